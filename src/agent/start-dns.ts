@@ -12,6 +12,8 @@ export interface DnsParts {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
+  /** On a machine, the rights of the anonymous token come apart from the registry. */
+  readonly hasRights?: () => boolean;
 }
 
 /**
@@ -60,7 +62,7 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
 }
 
 /** The rights and the freshness of DNS answers. */
-function readTerms({ config, replica }: DnsParts) {
+function readTerms({ config, replica, hasRights }: DnsParts) {
   const { isEnabled, isAllowedByDefault } = config.acl;
   const rights = new DnsRights(() => replica.fsm.acl, isAllowedByDefault);
   return {
@@ -70,6 +72,7 @@ function readTerms({ config, replica }: DnsParts) {
     isReadable: () => {
       // A client may keep the answer that a service does not exist: a state that is still replayed must not give it.
       if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;
+      if (isEnabled && hasRights?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
       return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);
     },

@@ -182,12 +182,17 @@ class Machine implements Agent {
   #onMessage(message: StreamMessage): void {
     if (message.kind === "welcome") this.#onWelcome(message);
     else if (message.kind === "members") this.#node.learn(message);
-    else if (message.kind === "pong")
-      // The next server may have heard the leader less recently than the last one, or never.
-      this.#heardAt = Math.max(this.#heardAt, this.#options.clock.now() - message.silenceMs);
+    else if (message.kind === "pong") this.#onPong(message);
     else if (message.kind === "rights") this.#learnRights();
     else if (message.kind === "listed") this.#onListed(message);
     else if (message.kind === "rows" && !this.#copy.take(message)) this.#link.sayHello();
+  }
+
+  #onPong({ silenceMs }: MessageOf<"pong">): void {
+    // The next server may have heard the leader less recently than the last one, or never.
+    this.#heardAt = Math.max(this.#heardAt, this.#options.clock.now() - silenceMs);
+    // A busy server may have left the last question unanswered.
+    this.#knowAnonymous();
   }
 
   #onListed({ refusal }: MessageOf<"listed">): void {
@@ -214,12 +219,18 @@ class Machine implements Agent {
     const { datacenter, access } = this.#cluster;
     const terms = { ...config, datacenter, acl: { ...config.acl, ...access } };
     const { metrics } = this.#files;
-    this.#endDns = startDns({ config: terms, replica: this.#replica, clock, metrics, logger }, this.#halt.tell);
+    const hasRights = (): boolean => this.#rights.hasAnonymous;
+    const parts = { config: terms, replica: this.#replica, clock, metrics, logger, hasRights };
+    this.#endDns = startDns(parts, this.#halt.tell);
   }
 
-  /** DNS and clients without a token need those of the anonymous one at any time. */
   #learnRights(): void {
     this.#rights.outdate();
+    this.#knowAnonymous();
+  }
+
+  /** DNS and clients without a token need its rights at any time. Asks only while they are unknown or outdated. */
+  #knowAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#rights.know("");
   }
 }

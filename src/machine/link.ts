@@ -199,9 +199,10 @@ export class Link {
     if (message.kind === "leave" && server === this.#reserve) server.close();
     if (server !== this.#main) return;
     if (message.kind === "leave") return this.#goTo(message.to, server);
+    // Whoever hears of the welcome may speak to the server at once.
+    if (message.kind === "welcome") this.#isWelcome = true;
     this.#options.onMessage(message);
     if (message.kind !== "welcome") return;
-    this.#isWelcome = true;
     this.#failures = 0;
     this.#reserveRest = 1;
     this.#options.logger.info("This machine is connected with a server", { server: server.key.replace(/~.*/, "") });

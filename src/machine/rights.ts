@@ -47,6 +47,11 @@ export class Rights {
     this.#known = new Map(Array.from(this.#known.keys(), (secretHash) => [secretHash, false]));
   }
 
+  /** Whether a server has ever told the rights of requests without a token. */
+  get hasAnonymous(): boolean {
+    return this.#answers.has("");
+  }
+
   /** Whether the rights of this token are known; empty: those of requests without one. */
   async know(secretHash: string): Promise<boolean> {
     if (this.#known.get(secretHash) === true) return true;

@@ -223,13 +223,29 @@ test("an agent that starts without any server is not open to everybody where the
   await first.stop();
   await nodes[0].stop();
   const second = await openAgent(settings);
-  for (const request of ["GET /v1/agent/services", "PUT /v1/agent/service/deregister/web", "PUT /v1/agent/leave"])
+  // It is refused, or shows nothing if the agent has learnt the rights of the anonymous token.
+  expect((await second.call("GET /v1/agent/services")).text).not.toContain("web");
+  for (const request of ["PUT /v1/agent/service/deregister/web", "PUT /v1/agent/leave"])
     expect([request, (await second.call(request)).status >= 400]).toEqual([request, true]);
   // The program that registered the service goes on with its heartbeats.
   expect((await second.call("PUT /v1/agent/check/pass/service:web", undefined, by)).status).toBe(200);
   const { body } = await second.call("GET /v1/agent/checks", undefined, by);
   expect(body["service:web"].Status).toBe("passing");
   expect((await second.call("PUT /v1/agent/check/pass/service:web")).status).toBeGreaterThanOrEqual(400);
+});
+
+test("a server that comes later hears what a machine cannot do", async () => {
+  const settings = { "dns.port": 0, data_dir: temporaryFolder() };
+  const { peers, nodes } = await startCluster(settings, 1);
+  const file = join(temporaryFolder(), "web.yaml");
+  await Bun.write(file, "name: web\nport: 80\n");
+  await startMachine(peers, { "raft.node_name": "m1", "machine.services": [join(file, "..")] });
+  await Bun.write(file, "name: web\nport: many\n");
+  const isTold = ({ items }) => items?.some(({ text }) => text.includes("web.yaml"));
+  await until(nodes[0], "GET /cluster/attention", isTold);
+  await nodes[0].stop();
+  const again = await startCluster({ ...settings, "raft.bind_addr": peers[0] }, 1);
+  expect(isTold(await until(again.nodes[0], "GET /cluster/attention", isTold))).toBe(true);
 });
 
 test("a service that the full cluster cannot take is told, and written when there is room", async () => {

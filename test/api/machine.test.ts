@@ -120,6 +120,30 @@ describe("a machine's own agent", () => {
     expect((await ask("/v1/kv/a")).status).toBe(500);
   });
 
+  test("answers in DNS what the anonymous token may read, though no right has changed since it came", async () => {
+    const { peers, nodes, token } = await startCluster({ "dns.port": 0, "acl.enabled": true }, 1);
+    const write = async (request: string, body: object) =>
+      expect((await nodes[0].call(request, body, { "x-konsul-token": token })).status).toBe(200);
+    const resolverAt = async (name: string) => {
+      const [port] = freePorts(1);
+      await startMachine(peers, { "dns.port": port, "raft.node_name": name });
+      const resolver = new Resolver();
+      resolver.setServers([`127.0.0.1:${port}`]);
+      return async () => resolver.resolve4("web.service.consul").catch(({ code }) => code);
+    };
+    await write("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
+    const early = await resolverAt("early");
+    await write("PUT /acl/policies/dns", { rules: [{ resource: "service", prefix: "", capabilities: ["read"] }] });
+    await write("PUT /acl/tokens/anonymous", { policies: ["dns"] });
+    // Then the server has told all machines of the change, and tells nobody again.
+    while (!Array.isArray(await early())) await Bun.sleep(10);
+    const late = await resolverAt("late");
+    // A resolver keeps the answer that there is no such name. After a failure it asks again.
+    let answer = await late();
+    while (/SERVFAIL|CONNREFUSED/.test(answer)) answer = await late();
+    expect(answer).toEqual(["127.0.0.7"]);
+  });
+
   test("finds what its clients have just registered", async () => {
     const { peers } = await startCluster({ "dns.port": 0 });
     const machine = await startMachine(peers);
