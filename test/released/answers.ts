@@ -4,12 +4,7 @@ import { join } from "node:path";
 import { KONSUL, tracked } from "../e2e/agent-process.ts";
 import { differences, isObject } from "./shapes.ts";
 
-export const RECORDED = join(import.meta.dir, "f805d76");
 const PATIENCE_MS = 60_000;
-
-export function recorded(name: string) {
-  return JSON.parse(readFileSync(join(RECORDED, name), "utf8"));
-}
 
 /** Numbers that JavaScript would round stay text. */
 export function parse(text: string) {
@@ -32,18 +27,24 @@ export async function ask(row, values: Values) {
   const [method, path] = fill(row.do, values).split(/ (.*)/s);
   const isJson = isObject(row.body);
   const headers = Object.entries(row.headers ?? {}).map(([name, value]) => [name, fill(String(value), values)]);
-  const body = row.repeat === undefined ? row.body : "x".repeat(row.repeat);
+  const body = sentBody(row, values);
   const answer = await fetch(`${values[row.at ?? "url"]}${path}`, {
     method,
     redirect: "manual",
     signal: AbortSignal.timeout(PATIENCE_MS),
     headers: { ...(isJson ? { "content-type": "application/json" } : {}), ...Object.fromEntries(headers) },
-    ...(body === undefined ? {} : { body: fill(isJson ? JSON.stringify(body) : body, values) }),
+    ...(body === undefined ? {} : { body }),
   });
   const text = row.until === undefined ? await answer.text() : await textUntil(answer, row.until);
   const found = { status: answer.status, headers: answer.headers, body: bodyOf(answer, text) };
   for (const [name, field] of Object.entries<string>(row.save ?? {})) values[name] = String(valueAt(found.body, field));
   return found;
+}
+
+function sentBody({ body, file, repeat }, values: Values) {
+  if (file !== undefined) return readFileSync(join(values.dir, file));
+  if (repeat !== undefined) return "x".repeat(repeat);
+  return body === undefined ? undefined : fill(typeof body === "string" ? body : JSON.stringify(body), values);
 }
 
 function valueAt(body, path: string) {
@@ -69,7 +70,9 @@ function bodyOf({ headers }: Response, text: string) {
   const json = type.includes("json") ? parse(text) : undefined;
   if (json?.openapi !== undefined) return describedApi(json);
   if (json !== undefined) return json;
-  return type.startsWith("application/octet-stream") && text.length < 200 ? { value: text } : { bytes: text !== "" };
+  // Consul's clients compare the text of errors.
+  const isShort = text.length < 300 && /^(?:text\/plain|application\/octet-stream)/.test(type);
+  return { ...(isShort ? { value: text } : {}), bytes: text !== "" };
 }
 
 /** Paths, methods, parameters, fields and status codes of the API's own description, without its words. */
@@ -111,17 +114,18 @@ function isSameHeader(name: string, was: string, is: string | null) {
 
 /** Leaves out the settings of the machine that runs the tests. */
 export const CLEAN = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => !/^(?:KONSUL|OTEL)_/.test(name)),
+  Object.entries(process.env).filter(([name]) => !/^(?:KONSUL|CONSUL|OTEL)_/.test(name)),
 );
 
 /** Runs a recorded command in the folder `values.dir`. */
 export async function runCommand(row, values: Values) {
   const environment = Object.entries(row.env ?? {}).map(([name, value]) => [name, fill(String(value), values)]);
+  const program = row.as === "consul" ? join(values.dir, "bin", "consul") : KONSUL;
   const child = tracked(
-    Bun.spawn([KONSUL, ...row.run.map((word) => fill(word, values))], {
+    Bun.spawn([program, ...row.run.map((word) => fill(word, values))], {
       cwd: values.dir,
       env: { ...CLEAN, ...Object.fromEntries(environment) },
-      stdin: Buffer.from(row.stdin ?? ""),
+      stdin: Buffer.from(fill(row.stdin ?? "", values)),
       stdout: "pipe",
       stderr: "pipe",
       timeout: PATIENCE_MS,
@@ -182,13 +186,20 @@ const IDS =
 /** Lines without ids and numbers. */
 function wordsOf(text: string) {
   const plain = text.replaceAll(IDS, "~").replaceAll(/\d+(?:\.\d+)*/g, "#");
-  return plain.split("\n").map((line) => line.trim().split(/\s+/));
+  return plain.split("\n").map((line) => singular(line.trim().replaceAll(/\s+/g, " ")).split(" "));
+}
+
+/** A number is not promised, so the plural behind it is not either. */
+function singular(line: string) {
+  return line.replaceAll(/# (\w+?)s\b/g, "# $1");
 }
 
 /** The same words in their order: columns and sentences may grow. */
 function hasWords(words: readonly string[], line: string) {
   let at = 0;
-  return line.split(" ").every((word) => (at = words.indexOf(word, at) + 1) > 0);
+  return singular(line)
+    .split(" ")
+    .every((word) => (at = words.indexOf(word, at) + 1) > 0);
 }
 
 /** Kind, labels and the values of some labels, by the name of the metric. */

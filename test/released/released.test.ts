@@ -1,80 +1,74 @@
-import { cpSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { cleanUp, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
-import { freePorts } from "../e2e/free-ports.ts";
-import { answerDifferences, ask, commandDifferences, metricsIn, RECORDED, recorded, runCommand } from "./answers.ts";
+import { cleanUp } from "../e2e/agent-process.ts";
+import { answerDifferences, ask, commandDifferences, metricsIn, runCommand, type Values } from "./answers.ts";
+import { startAskedAgents } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
-import { holdAddresses, openOldFolders, unpackFolders } from "./old-folders.ts";
+import { askDns, dnsDifferences } from "./dns.ts";
+import { holdAddresses, openOldFolder } from "./old-folders.ts";
+import { recorded, recordedPath, RELEASES, type Release } from "./releases.ts";
 import { storedAt, storedDifferences } from "./stored.ts";
 
-const [requests, commands, expected] = ["requests.json", "commands.json", "expected.json"].map(recorded);
-const [stored, tokens] = ["stored.json", "tokens.json"].map(recorded);
-const groups: string[] = [...new Set([...requests, ...commands].map((row) => row.group))];
-const nodes: string[] = [];
-const values: Record<string, string> = {};
-
-afterAll(cleanUp);
+let addresses: Bun.TCPSocketListener;
 
 beforeAll(async () => {
-  await holdAddresses();
-  const dir = temporaryFolder("promises");
-  for (const name of readdirSync(RECORDED))
-    if (!name.endsWith(".tar.gz")) cpSync(join(RECORDED, name), join(dir, name));
-  cpSync(unpackFolders(), join(dir, "offline"), { recursive: true });
-  const folder = temporaryFolder("promises");
-  const start = async (name: string, ...flags: string[]) =>
-    (await startAgent([`--data-dir=${join(folder, name)}`, ...flags])).url;
-  const open = ["--checks-allow=127.0.0.0/8", "--http-cors-origins=https://a.example"];
-  const [url, guarded, guarded2] = await Promise.all([
-    start("open", ...open),
-    start("guarded", "--acl-enabled"),
-    start("guarded2", "--acl-enabled"),
-  ]);
-  const three = await openOldFolders("three-clean", 0);
-  nodes.push(url, guarded, ...three);
-  Object.assign(values, { dir, url, guarded, guarded2 }, await rolesOf(three));
+  addresses = await holdAddresses();
 }, 300_000);
 
-async function rolesOf(three: readonly string[]) {
-  for (;;) {
-    const seen = await Promise.all(three.map(async (url) => (await fetch(`${url}/cluster/status`)).json()));
-    const id = seen[0].leader?.id;
-    if (id !== undefined && seen.every(({ state, leader }) => state === "healthy" && leader?.id === id)) {
-      const at = Number(id.slice(1)) - 1;
-      const other = (at + 1) % 3;
-      return { leader: three[at], follower: three[other], leaderid: id, followerid: `n${other + 1}` };
-    }
-    await Bun.sleep(50);
-  }
-}
+afterAll(() => addresses.stop());
 
-describe("what f805d76 promised", () => {
-  test.each(["one-clean", "one-killed", "three-killed"])("holds for the data in %s", async (name) => {
-    const [port] = freePorts(1);
-    for (const url of await openOldFolders(name, port)) {
-      expect(uncorrected(storedDifferences(stored[name], await storedAt(url, tokens[name])))).toEqual([]);
+describe.each(RELEASES)("the data of $version", (release) => {
+  const [stored, tokens] = ["stored.json", "tokens.json"].map((name) => recorded(release, name));
+
+  afterAll(cleanUp);
+
+  test.each(release.folders)("are whole in $name", async (folder) => {
+    for (const { url } of await openOldFolder(release, folder)) {
+      const is = await storedAt(url, tokens[folder.name], release);
+      expect(uncorrected(release, storedDifferences(stored[folder.name], is))).toEqual([]);
     }
   });
+});
+
+describe.each(RELEASES)("what $version promised", (release) => {
+  const [requests, commands, expected] = ["requests.json", "commands.json", "expected.json"].map((name) =>
+    recorded(release, name),
+  );
+  const dns = release.hasConsulApi ? recorded(release, "dns.json") : [];
+  const groups: string[] = [...new Set([...requests, ...dns, ...commands].map((row) => row.group))];
+  let agents: Awaited<ReturnType<typeof startAskedAgents>>;
+
+  beforeAll(async () => {
+    agents = await startAskedAgents(release);
+  }, 300_000);
+
+  afterAll(cleanUp);
 
   test.concurrent.each(groups)("holds for the answers to: %s", async (group) => {
-    const own = { ...values };
+    const own = { ...agents.values };
     const differences: string[] = [];
-    for (const [at, row] of requests.entries()) {
-      if (row.group !== group) continue;
-      differences.push(...answerDifferences(expected.answers[`requests ${at}`], await ask(row, own)));
+    const replay = async (kind: string, rows, differencesOf) => {
+      for (const [at, row] of rows.entries()) {
+        if (row.group === group) differences.push(...(await differencesOf(expected.answers[`${kind} ${at}`], row)));
+      }
+    };
+    await replay("requests", requests, async (was, row) => differencesOfRequest(release, was, row, own));
+    await replay("dns", dns, async (was, row) =>
+      dnsDifferences(was, await askDns(row, agents.dnsPorts[row.at ?? "dns"])),
+    );
+    await replay("commands", commands, async (was, row) => commandDifferences(was, await runCommand(row, own)));
+    if (group === "access commands") {
+      differences.push(...(await restore(release, "backup.konsul", `${own.guarded2}/snapshot`, own.root)));
     }
-    for (const [at, row] of commands.entries()) {
-      if (row.group !== group) continue;
-      differences.push(...commandDifferences(expected.answers[`commands ${at}`], await runCommand(row, own)));
+    if (group === "access" && release.hasConsulApi) {
+      differences.push(...(await restore(release, "archive.tgz", `${own.guarded}/v1/snapshot`, own.secret)));
     }
-    if (group === "access commands") differences.push(...(await restore(own.guarded2, own.root)));
-    expect(uncorrected(differences)).toEqual([]);
+    expect(uncorrected(release, differences)).toEqual([]);
   });
 
   test("holds for metrics: name, kind, labels and their values", async () => {
     const found = new Map<string, ReturnType<typeof metricsIn> extends Map<string, infer T> ? T : never>();
-    for (const url of nodes) {
+    for (const url of agents.urls) {
       for (const [name, { kind, labels, values: seen }] of metricsIn(await (await fetch(`${url}/metrics`)).text())) {
         const known = found.get(name);
         found.set(name, {
@@ -93,20 +87,35 @@ describe("what f805d76 promised", () => {
         ...pairs.filter((pair) => !is.values.has(pair)).map((pair) => `metric ${name}: no ${pair}`),
       ];
     });
-    expect(uncorrected(differences)).toEqual([]);
+    expect(uncorrected(release, differences)).toEqual([]);
   });
 });
 
-/** Restores the release's backup. It contains all data except indexes, and except sessions with their locks. */
-async function restore(url: string, token: string) {
-  const body = readFileSync(join(RECORDED, "backup.konsul"));
-  const answer = await fetch(`${url}/snapshot`, { method: "PUT", body, headers: { "x-konsul-token": token } });
-  if (answer.status !== 200) return [`the backup is not restored: ${await answer.text()}`];
-  const wanted = Object.entries<any>(stored["one-clean"]).flatMap(([name, value]) => {
-    if (/^session|^membership|gone-with-session/.test(name)) return [];
-    const { create_index: _, modify_index: __, lock_index: ___, session: ____, ...lasting } = value;
-    return [[name, lasting]];
-  });
-  const is = await storedAt(url, tokens["one-clean"]);
+/** A read that differs is asked again: on a busy machine a node tells less for a moment, as another one is late. */
+async function differencesOfRequest(release: Release, was, row, values: Values) {
+  for (let triesLeft = row.do.startsWith("GET ") ? 20 : 0; ; triesLeft -= 1) {
+    const found = uncorrected(release, answerDifferences(was, await ask(row, values)));
+    if (found.length === 0 || triesLeft === 0) return found;
+    await Bun.sleep(500);
+  }
+}
+
+/** Sessions with their locks, events and servers stay with the cluster that a backup came from. */
+const LEFT_BEHIND =
+  /^session|^membership|gone-with-session|v1-lock-2|^v1 (?:session|lock|event|node) |^v1 check \S+ serfHealth/;
+const GIVEN_ANEW = new Set(["create_index", "modify_index", "lock_index", "session", "CreateIndex", "ModifyIndex"]);
+
+/** Restores a backup of the folder `one-clean`. */
+async function restore(release: Release, file: string, route: string, token: string) {
+  const body = readFileSync(recordedPath(release, file));
+  const answer = await fetch(route, { method: "PUT", body, headers: { "x-konsul-token": token } });
+  if (answer.status !== 200) return [`${file} is not restored: ${await answer.text()}`];
+  const wanted = Object.entries<any>(recorded(release, "stored.json")["one-clean"])
+    .filter(([name]) => !LEFT_BEHIND.test(name))
+    .map(([name, value]) => [
+      name,
+      Object.fromEntries(Object.entries(value).filter(([field]) => !GIVEN_ANEW.has(field))),
+    ]);
+  const is = await storedAt(new URL(route).origin, recorded(release, "tokens.json")["one-clean"], release);
   return storedDifferences(Object.fromEntries(wanted), is).filter((line) => !line.endsWith("was not there"));
 }

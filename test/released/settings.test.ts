@@ -3,11 +3,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { CLEAN, recorded } from "./answers.ts";
-import { uncorrected } from "./corrections.ts";
+import { CLEAN } from "./answers.ts";
+import { recorded, RELEASES } from "./releases.ts";
 import { isObject } from "./shapes.ts";
 
-const settings = recorded("settings.json");
 let folder: string;
 
 afterAll(cleanUp);
@@ -35,7 +34,8 @@ function fileOf(name: string, rows, value: string) {
   for (const row of rows) {
     const path = row.key.split(".");
     const last = path.pop();
-    path.reduce((section, part) => (section[part] ??= {}), all)[last] = row[value];
+    path.reduce((section, part) => (section[part] ??= {}), all)[last] =
+      value === "good" ? (row.inFile ?? row.good) : row[value];
   }
   writeFileSync(join(folder, name), JSON.stringify(all));
   return name;
@@ -49,12 +49,14 @@ function variablesOf(rows, value: string) {
   return Object.fromEntries(rows.map((row) => [row.variable, String(row[value])]));
 }
 
-/** Good values, for an agent with this port for its peers. */
-function good(peerPort: number) {
-  return settings.map((row) => ({
-    ...row,
-    good: JSON.parse(JSON.stringify(row.good).replaceAll("<dir>", folder).replaceAll("PORT", String(peerPort))),
-  }));
+/** Good values, for an agent with these ports beside that for HTTP. The first one is for its peers. */
+function good(settings, ports: readonly number[]) {
+  const filled = (text: string) =>
+    text
+      .replaceAll("<dir>", folder)
+      .replaceAll(/"PORT(\d)"/g, (_, number) => String(ports[number - 1]))
+      .replaceAll("PORT", String(ports[0]));
+  return settings.map((row) => ({ ...row, good: JSON.parse(filled(JSON.stringify(row.good))) }));
 }
 
 /** `["section.name=value", …]` */
@@ -64,18 +66,18 @@ function leaves(value, path = ""): string[] {
 }
 
 /** The settings that an agent reports, without its ports. */
-async function taken(from: "file" | "flags" | "variables" | "nothing") {
-  const [port, peerPort] = freePorts(2);
-  const rows = from === "nothing" ? [] : good(peerPort).filter((row) => row.taken !== false);
+async function taken(settings, from: "file" | "flags" | "variables" | "nothing") {
+  const [port, ...others] = freePorts(4);
+  const rows = from === "nothing" ? [] : good(settings, others).filter((row) => row.taken !== false);
   const given = {
     file: () => [`--config=${join(folder, fileOf(`${from}.json`, rows, "good"))}`],
     flags: () => flagsOf(rows, "good"),
     variables: () => [],
     nothing: () => [],
   }[from]();
-  const dataDir = join(folder, "data-dir");
+  const dataDir = temporaryFolder("promises");
   const agent = await startAgent(
-    [`--port=${port}`, `--data-dir=${dataDir}-${from}`, ...given],
+    [`--port=${port}`, `--data-dir=${dataDir}`, ...given],
     from === "variables" ? variablesOf(rows, "good") : {},
     { isReadyAwaited: false },
   );
@@ -88,12 +90,15 @@ async function taken(from: "file" | "flags" | "variables" | "nothing") {
   // The tests set the reserve of free disk space themselves.
   const shown = leaves((await answer.json()).settings).filter((line) => !line.includes("diskReserveBytes"));
   await agent.end("SIGKILL");
+  const ports = new RegExp(`\\b(?:${[port, ...others].join("|")})\\b`, "g");
   return shown.map((line) =>
-    line.replaceAll(String(peerPort), "PEER").replaceAll(String(port), "PORT").replaceAll(`${dataDir}-${from}`, "DATA"),
+    line.replaceAll(dataDir, "DATA").replaceAll(ports, (one) => `PORT${others.indexOf(Number(one))}`),
   );
 }
 
-describe("the settings of f805d76", () => {
+describe.each(RELEASES)("the settings of $version", (release) => {
+  const settings = recorded(release, "settings.json");
+
   test.each(["wrong", "wrong_peer"])("name a value that is wrong (%s), wherever it stands", (kind) => {
     const rows = settings.filter((row) => row[kind] !== undefined);
     const raft = { key: "raft.enabled", flag: "--raft", variable: "KONSUL_RAFT_ENABLED", wrong_peer: true };
@@ -107,24 +112,24 @@ describe("the settings of f805d76", () => {
       ...(flags.said.includes(` ${row.flag}: `) ? [] : [row.flag]),
       ...(variables.said.includes(` ${row.variable}: `) ? [] : [row.variable]),
     ]);
-    expect(uncorrected(unnamed)).toEqual([]);
+    expect(unnamed).toEqual([]);
   });
 
   test("are right all together", () => {
-    const rows = good(26_997).filter((row) => row.key !== "raft.bootstrap");
+    const rows = good(settings, [26_997, 26_995, 26_996]).filter((row) => row.key !== "raft.bootstrap" && !row.alone);
     expect(run(["config", "validate", fileOf("good.json", rows, "good")])).toMatchObject({ code: 0 });
   });
 
   test("take effect from a file, as flags and as variables", async () => {
     const [file, flags, variables, nothing] = [
-      await taken("file"),
-      await taken("flags"),
-      await taken("variables"),
-      await taken("nothing"),
+      await taken(settings, "file"),
+      await taken(settings, "flags"),
+      await taken(settings, "variables"),
+      await taken(settings, "nothing"),
     ];
     expect(flags).toEqual(file);
     expect(variables).toEqual(file);
     const differing = file.filter((line) => !nothing.includes(line));
-    expect(differing.length).toBeGreaterThanOrEqual(recorded("expected.json").settings - 1);
+    expect(differing.length).toBeGreaterThanOrEqual(recorded(release, "expected.json").settings - 1);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The recorded form of a JSON value. A text names its type (`number`, `null|string`) or, behind `=`, the value itself.
+ * The recorded form of a JSON value. A text names its type (`number`, `null|string`, `any`) or, behind `=`, the value itself.
  * `[shape]` is a list of such values, `{ "#": [shape, …] }` a list with these first. In an object, `name?` may be
  * missing.
  */
@@ -30,7 +30,8 @@ export function differences(shape, value, where) {
 
 function isOf(shape, value) {
   if (shape.startsWith("=")) return contains(value, JSON.parse(shape.slice(1)));
-  return shape.split("|").includes(value === null ? "null" : Array.isArray(value) ? "array" : typeof value);
+  const type = value === null ? "null" : Array.isArray(value) ? "array" : typeof value;
+  return shape.split("|").some((one) => one === type || one === "any");
 }
 
 /** Whether every former field is still there, with its value. */

@@ -5,14 +5,14 @@ import { contains, shown } from "./shapes.ts";
 const LONG = 60;
 
 /** All data of a node, as clients see it, by names such as `key "a"`. */
-export async function storedAt(url: string, token: string | undefined): Promise<Record<string, any>> {
+export async function storedAt(url: string, token: string | undefined, { hasConsulApi }): Promise<Record<string, any>> {
   const get = async (path: string) => {
     for (;;) {
       const answer = await fetch(`${url}${path}`, { headers: token === undefined ? {} : { "x-konsul-token": token } });
       const text = await answer.text();
       if (answer.status === 200) return parse(text);
       // There may be no leader for a moment.
-      if (answer.status !== 503) throw new Error(`${path}: ${answer.status} ${text.slice(0, 200)}`);
+      if (![500, 503, 504].includes(answer.status)) throw new Error(`${path}: ${answer.status} ${text.slice(0, 200)}`);
       await Bun.sleep(50);
     }
   };
@@ -32,8 +32,39 @@ export async function storedAt(url: string, token: string | undefined): Promise<
     for (const one of (await get("/acl/tokens")).tokens) all[`token ${one.accessor_id}`] = one;
     for (const policy of (await get("/acl/policies")).policies) all[`policy ${policy.name}`] = policy;
   }
+  if (hasConsulApi) Object.assign(all, await seenByConsul(get), token === undefined ? {} : await rightsOfConsul(get));
   const { index: _, ...membership } = await get("/cluster/config");
   return { ...all, membership, autopilot: await get("/cluster/autopilot") };
+}
+
+async function seenByConsul(get) {
+  const all = {};
+  for (const node of await get("/v1/catalog/nodes")) all[`v1 node ${node.Node}`] = node;
+  const isServer = (name: string) => "consul-version" in (all[`v1 node ${name}`]?.Meta ?? {});
+  for (const check of await get("/v1/health/state/any")) {
+    if (check.CheckID !== "serfHealth" || !isServer(check.Node)) all[`v1 check ${check.Node} ${check.CheckID}`] = check;
+  }
+  for (const name of Object.keys(await get("/v1/catalog/services")).filter((one) => one !== "consul")) {
+    for (const { Node, Service } of await get(`/v1/health/service/${encodeURIComponent(name)}`)) {
+      all[`v1 instance ${Node.Node} ${Service.ID}`] = Service;
+    }
+  }
+  for (const session of await get("/v1/session/list")) all[`v1 session ${session.ID}`] = session;
+  for (const event of await get("/v1/event/list")) all[`v1 event ${event.ID}`] = event;
+  for (const entry of await get("/v1/kv/?recurse")) {
+    if (entry.LockIndex > 0 || entry.Session) all[`v1 lock ${JSON.stringify(entry.Key)}`] = entry;
+  }
+  return all;
+}
+
+async function rightsOfConsul(get) {
+  const all = {};
+  for (const { AccessorID: id } of await get("/v1/acl/tokens"))
+    all[`v1 token ${id}`] = await get(`/v1/acl/token/${id}`);
+  for (const { ID: id, Name: name } of await get("/v1/acl/policies")) {
+    if (!/^(?:global-management|builtin\/)/.test(name)) all[`v1 policy ${name}`] = await get(`/v1/acl/policy/${id}`);
+  }
+  return all;
 }
 
 /** Replaces long values by their length and the beginning of their hash. */
