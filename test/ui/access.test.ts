@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("access control in the browser", () => {
   let node: TestAgent;
@@ -9,7 +9,7 @@ describe.skipIf(!hasBrowser)("access control in the browser", () => {
     node = await startAgent({ "acl.enabled": true });
     root = (await node.call("POST /acl/bootstrap")).body.secret;
   });
-  afterEach(() => expect(takeComplaints()).toEqual([]));
+  afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();
     await stopAgents();

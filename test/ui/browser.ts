@@ -1,7 +1,9 @@
 // The page in a real browser, on real nodes.
 import { chromium, type Browser, type Page } from "playwright-core";
 
-const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? Bun.which("chromium") ?? Bun.which("google-chrome") ?? "";
+/** The first one draws no window around each tab, and so takes a third of the processor time. */
+const BROWSERS = ["chromium-headless-shell", "chromium", "google-chrome"];
+const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) => Bun.which(name)).find(Boolean) ?? "";
 
 export const hasBrowser = EXECUTABLE !== "";
 if (!hasBrowser) console.log("SKIP: the page in a browser: install chromium, or name one in KONSUL_BROWSER");
@@ -29,7 +31,7 @@ export async function openTab({ width = 1280, height = 800, isDark = false, zone
   });
   const page = await context.newPage();
   // Longer than any step needs on a busy machine, and shorter than a test's timeout.
-  page.setDefaultTimeout(20_000);
+  page.setDefaultTimeout(60_000);
   page.on("pageerror", (error) => complaints.push(String(error.stack)));
   page.on("console", (message) => {
     const text = message.text();
@@ -39,9 +41,15 @@ export async function openTab({ width = 1280, height = 800, isDark = false, zone
   return page;
 }
 
-/** Faults and refusals that the browser reported since the last call. */
-export function takeComplaints(): string[] {
-  return complaints.splice(0);
+/**
+ * Ends a test: an open tab goes on reading, and would slow down the tests that follow. Answers the faults and refusals
+ * that the browser has reported.
+ */
+export async function closeTabs(): Promise<string[]> {
+  const reported = [...complaints];
+  await Promise.all((browser?.contexts() ?? []).map(async (context) => context.close()));
+  complaints.length = 0;
+  return reported;
 }
 
 export async function closeBrowser(): Promise<void> {

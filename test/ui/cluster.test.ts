@@ -1,11 +1,11 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, untilRegistered } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("the state of the cluster in the browser", () => {
   afterEach(async () => {
-    expect(takeComplaints()).toEqual([]);
+    expect(await closeTabs()).toEqual([]);
     await stopAgents();
   });
   afterAll(closeBrowser);

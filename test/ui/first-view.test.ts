@@ -1,9 +1,9 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("the first view in the browser", () => {
-  afterEach(() => expect(takeComplaints()).toEqual([]));
+  afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();
     await stopAgents();

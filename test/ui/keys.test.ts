@@ -1,13 +1,13 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("keys in the browser", () => {
   let node: TestAgent;
   beforeAll(async () => {
     node = await startAgent();
   });
-  afterEach(() => expect(takeComplaints()).toEqual([]));
+  afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();
     await stopAgents();

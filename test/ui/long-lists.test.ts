@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 const SERVICES = 1000;
 const KEYS = 3840;
@@ -39,7 +39,7 @@ describe.skipIf(!hasBrowser)("long lists in the browser", () => {
       await node.call("POST /kv/txn", { operations });
     }
   });
-  afterEach(() => expect(takeComplaints()).toEqual([]));
+  afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();
     await stopAgents();

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("an operator in the browser", () => {
   let node: TestAgent;
@@ -8,7 +8,7 @@ describe.skipIf(!hasBrowser)("an operator in the browser", () => {
     node = await startAgent();
   });
   afterEach(async () => {
-    expect(takeComplaints()).toEqual([]);
+    expect(await closeTabs()).toEqual([]);
     await stopAgents();
   });
   afterAll(closeBrowser);

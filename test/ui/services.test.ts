@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees, takeComplaints } from "./browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("services in the browser", () => {
   let node: TestAgent;
@@ -16,7 +16,7 @@ describe.skipIf(!hasBrowser)("services in the browser", () => {
     await node.call("PUT /health/check/service:mail", { status: "critical", output: "no disk\nline 2" });
   });
   afterEach(async () => {
-    expect(takeComplaints()).toEqual([]);
+    expect(await closeTabs()).toEqual([]);
     await stopAgents();
   });
   afterAll(closeBrowser);

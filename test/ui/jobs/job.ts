@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { stopAgents } from "../../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, takeComplaints } from "../browser.ts";
+import { closeBrowser, closeTabs, hasBrowser, openTab } from "../browser.ts";
 
 export interface JobTerms {
   /** The most clicks that the job may take. */
@@ -27,7 +27,7 @@ export function testJob(name: string, { clicksMax = Infinity, work }: JobTerms):
       await work(open);
       console.log(`FIGURE clicks for "${name}": ${clicks}`);
       expect(clicks).toBeLessThanOrEqual(clicksMax);
-      expect(takeComplaints()).toEqual([]);
+      expect(await closeTabs()).toEqual([]);
     } finally {
       await closeBrowser();
       await stopAgents();
