@@ -102,5 +102,4 @@ test.skipIf(promtool === null)(
       expect([words, ran.exitCode, ran.stderr.toString()]).toEqual([words, 0, ""]);
     }
   },
-  120_000,
 );

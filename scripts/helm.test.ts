@@ -141,7 +141,7 @@ describe("the Helm chart", () => {
       const { code, out } = run(["lint", "--strict", CHART, ...flagsOf(values)]);
       expect([values, code, code === 0 ? "" : out]).toEqual([values, 0, ""]);
     }
-  }, 120_000);
+  });
 
   test("gives objects that Kubernetes' own types accept, with no field that they do not know", () => {
     const folder = mkdtempSync(join(tmpdir(), "konsul-chart-"));
@@ -187,7 +187,7 @@ describe("the Helm chart", () => {
     } finally {
       rmSync(folder, { recursive: true });
     }
-  }, 120_000);
+  });
 
   test("sets only settings that there are, and ones that fit together", () => {
     const forCommands = ["KONSUL_HTTP_ADDR", "KONSUL_CA_CERT", "KONSUL_CLIENT_CERT", "KONSUL_CLIENT_KEY"];

@@ -10,6 +10,11 @@ export interface Part {
   readonly counts: "tests" | "check" | "counting";
   /** Begins once the executable is built. */
   readonly needsBuild?: boolean;
+  /**
+   * Begins when the parts without this have ended. It is a chain of processes that wait for each other, and beside
+   * dozens of nodes each of its steps takes ten times as long.
+   */
+  readonly isLate?: boolean;
 }
 
 const bun = process.execPath;
@@ -43,7 +48,7 @@ export const PARTS: readonly Part[] = [
     // These wait for elections and time-outs most of the time: more of them than there are cores. Files that were slow
     // the last time begin first, as the others would end long before them.
     command: shortTest(4, "--timings=.cache/api-times.json", "--update-timings", "./test/api"),
-    levels: EVERY,
+    levels: ["standard", "all"],
     counts: "tests",
   },
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
@@ -74,12 +79,11 @@ export const PARTS: readonly Part[] = [
   {
     name: "e2e",
     // These wait for elections and time-outs most of the time.
-    command: test(4, "./test/e2e", "./test/ui"),
+    command: test(4, "./test/e2e"),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
   },
-  { name: "install", command: test(1, "./test/install"), levels: ["all"], counts: "tests", needsBuild: true },
   {
     name: "released",
     command: test(1, "./test/released"),
@@ -107,4 +111,6 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
   },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
+  { name: "install", command: test(1, "./test/install"), levels: ["all"], counts: "tests", isLate: true },
+  { name: "ui", command: test(2, "./test/ui"), levels: ["all"], counts: "tests", isLate: true },
 ];

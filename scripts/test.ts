@@ -3,17 +3,16 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { PARTS, type Level, type Part } from "./parts.ts";
 import { addCounts, countsOf, type Counts } from "./test-counts.ts";
+import { failedNames, failureReasons } from "./test-failures.ts";
 
 const root = join(import.meta.dir, "..");
 const AT_ONCE = 2;
-const PART_MS_MAX = 30 * 60_000;
-const SHOWN_FAILURES = 40;
-const SHOWN_LINES = 300;
+const PART_MS_MAX = 45 * 60_000;
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--all] [--only PART,…] [--long] [--system]
   without a flag   checks, builds, and runs what shows that everything works
-  --check          format, types, lint, unit and API tests, as "bun run check"
+  --check          format, types, lint and unit tests, as "bun run check"
   --all            every test, as on CI
   --only           these parts: ${NAMES.join(", ")}
   --long           longer histories, more rounds
@@ -25,6 +24,8 @@ interface Options {
 }
 
 const children = new Set<Bun.Subprocess>();
+/** What the parts that failed have printed, by their names. */
+const failedParts = new Map<string, string>();
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -97,17 +98,22 @@ function report(
   const verdict = counts.failed === 0 ? "ok" : "FAILED";
   const { passed, failed, skipped } = counts;
   say(`${name.padEnd(16)} ${verdict.padEnd(7)} ${passed} passed, ${failed} failed, ${skipped} skipped, in ${time}`);
-  const lines = output.split("\n");
-  for (const line of lines) if (/^ *(?:skip|note|figure):/i.test(line)) say(`    ${line.trim()}`);
-  if (failed === 0) return;
-  const failures = lines.filter((line) => /^\(fail\)|^seed \d+ broke|^SURVIVED/.test(line));
-  const shown = [...failures.slice(0, SHOWN_FAILURES), ...lines.slice(-SHOWN_LINES)];
-  say(shown.map((line) => `    ${line}`).join("\n"));
+  for (const line of output.split("\n")) if (/^ *(?:skip|note|figure):/i.test(line)) say(`    ${line.trim()}`);
+  if (failed > 0) failedParts.set(name, output);
+}
+
+/** Failures come last, as many readers see only the end of a log. */
+function reportFailures(): void {
+  for (const [name, output] of failedParts) {
+    say(`Why ${name} failed:`);
+    for (const line of failureReasons(output)) say(`    ${line}`);
+  }
+  for (const [name, output] of failedParts) say([`${name} FAILED`, ...failedNames(output)].join("\n    "));
 }
 
 /** A part that needs the executable waits until it is built. */
 async function runAll({ parts, isLong }: Options): Promise<Counts> {
-  const waiting = [...parts];
+  const waiting = parts.filter(({ isLate }) => isLate !== true);
   let total: Counts = { passed: 0, failed: 0, skipped: 0 };
   let built: Promise<unknown> = Promise.resolve();
   const work = async (): Promise<void> => {
@@ -120,6 +126,8 @@ async function runAll({ parts, isLong }: Options): Promise<Counts> {
     }
   };
   await Promise.all(Array.from({ length: AT_ONCE }, work));
+  waiting.push(...parts.filter(({ isLate }) => isLate === true));
+  await Promise.all(Array.from({ length: AT_ONCE }, work));
   return total;
 }
 
@@ -131,5 +139,6 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 
 const { passed, failed, skipped } = await runAll(readOptions());
+reportFailures();
 say(`${passed} passed, ${failed} failed, ${skipped} skipped`);
 process.exit(failed > 0 || passed === 0 ? 1 : 0);

@@ -101,7 +101,7 @@ beforeAll(async () => {
   // The agent looks at a service by itself when it begins to fail.
   while ((await call("GET /services/?detail")).body.services[0].day.length === 0) await Bun.sleep(50);
   afterTurn();
-}, 180_000);
+});
 
 afterAll(async () => {
   reads.mockRestore();
@@ -172,7 +172,7 @@ test("each list of both APIs is made once for all who wait for it, and in more t
   }
   // Else the test would have looked at lists that are empty.
   expect(lists.length).toBeGreaterThan(30);
-}, 180_000);
+});
 
 test("a write reads few rows, however many there are", async () => {
   const service = { Name: "new", Port: 1 };

@@ -78,7 +78,7 @@ test("each declared flag is asked for by the code of its command", async () => {
       .map(([flag]) => `${name} -${flag}`),
   );
   expect(untried).toEqual([]);
-}, 60_000);
+});
 
 test("a flag without effect is named, and one that guards or filters is refused", async () => {
   for (const { name, flags, takes } of COMMANDS) {

@@ -139,7 +139,7 @@ test("a command does not outlive its lock: not a signal, nor kill -9, nor the ag
   expect([await taken.held.exited, taken.isAtWork()]).toEqual([1, false]);
   // Its session can end after 15 s, and another holder can begin after a lock delay of 15 s more.
   expect([await silent.held.exited, silent.isAtWork()]).toEqual([1, false]);
-}, 60_000);
+});
 
 test("a lock that is not free in time is told", async () => {
   const { held } = await hold("busy");

@@ -32,7 +32,7 @@ describe("bootstrap_expect", () => {
     await first.end("SIGTERM");
     await startAgent(flags(0, "--bootstrap-expect=1"));
     expect((await statusOf(urls[0] ?? "")).cluster_id).toBe(id);
-  }, 60_000);
+  });
 
   test("contradictions are told before anything starts", async () => {
     const { flags, peer } = site(3);

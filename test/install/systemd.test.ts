@@ -45,7 +45,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     const built = { root: ROOT, folder, executable: KONSUL, version, name: "", os: "linux", cpu: "", debian };
     await engine.run(["docker", "cp", join(folder, packDebian(built)), "machine:/opt/konsul.deb"]);
     while (!["running", "degraded"].includes(await state("is-system-running", ""))) await Bun.sleep(100);
-  }, 600_000);
+  }, 1_200_000);
   afterAll(async () => {
     await engine.run(["docker", "rm", "--force", "machine"]);
     await cleanUp();
@@ -59,7 +59,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     expect(await inside("konsul kv get first")).toBe("key");
     expect(await state("show --property=NRestarts,ActiveState")).toBe("NRestarts=0\nActiveState=active");
     expect(await inside("journalctl -u konsul")).toContain("Read the settings again");
-  }, 60_000);
+  });
 
   test("its agent runs scripts and asks servers, and the timer's job saves a backup", async () => {
     await passes("script", { Args: ["sh", "-c", "ls / && test $(id -un) = konsul"] });
@@ -67,7 +67,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     await inside("systemctl start konsul-backup.service");
     const inspected = await inside("konsul snapshot inspect --json /var/lib/konsul-backup/*.konsul");
     expect(JSON.parse(inspected)).toMatchObject({ keys: 1 });
-  }, 60_000);
+  });
 
   test("a start is done at an address of its own, too, and a wrong setting ends it for good", async () => {
     await inside("echo KONSUL_PORT=9999 >> /etc/konsul/environment; systemctl restart konsul");
@@ -75,7 +75,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     await inside("echo KONSUL_PORT=none >> /etc/konsul/environment; systemctl restart konsul || true");
     expect(await state("show --property=NRestarts,ActiveState")).toBe("NRestarts=0\nActiveState=failed");
     await inside("sed -i /PORT/d /etc/konsul/environment; systemctl restart konsul");
-  }, 60_000);
+  });
 
   test("an upgrade restarts the agent, and leaves one alone that its owner has stopped or disabled", async () => {
     const pid = await state("show --property=MainPID");
@@ -93,7 +93,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     await inside("systemctl enable konsul; dpkg --remove konsul");
     await install();
     expect([await state("is-enabled"), await state("is-active")]).toEqual(["enabled", "active"]);
-  }, 120_000);
+  });
 
   test("an executable in /usr/local/bin is the one that runs, as on the command line", async () => {
     const own = '#!/bin/sh\\nKONSUL_PORT=9999 exec /usr/bin/konsul "$@"\\n';
@@ -101,7 +101,7 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     expect(await inside("/usr/bin/konsul kv get first --http-addr http://127.0.0.1:9999")).toBe("key");
     expect(await install()).toContain("/usr/local/bin/konsul");
     await inside("rm /usr/local/bin/konsul; systemctl restart konsul; konsul health --ready");
-  }, 60_000);
+  });
 
   test("a unit of Consul starts the executable under the name consul", async () => {
     const start = "ExecStart=/usr/bin/consul agent -config-dir=/etc/consul.d";
@@ -115,11 +115,11 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     expect(await inside("consul kv get a")).toBe("b");
     expect(await state("show --property=NRestarts,ActiveState", "consul")).toBe("NRestarts=0\nActiveState=active");
     await inside("systemctl stop consul");
-  }, 60_000);
+  });
 
   test("a purge leaves the data alone, and nothing else", async () => {
     await inside("dpkg --purge konsul");
     const left = "find / -xdev -path /proc -prune -o -name '*konsul*' ! -path '/var/lib/*/*' -print | sort";
     expect(await inside(left)).toBe("/opt/konsul.deb\n/var/lib/konsul\n/var/lib/konsul-backup");
-  }, 60_000);
+  });
 });

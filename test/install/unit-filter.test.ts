@@ -63,5 +63,4 @@ test.skipIf(missing.length > 0)(
     while (!agent.log().includes("Read the settings again")) await Bun.sleep(20);
     expect([await agent.end("SIGTERM"), agent.log()]).toEqual([0, expect.stringContaining("Stopped")]);
   },
-  60_000,
 );

@@ -56,30 +56,26 @@ test("npm's client locks, watches and goes on when the leader is killed", async 
   );
   const done = await second.transaction.create([{ KV: { Verb: "get", Key: "npm/lock" } }]);
   expect(done.Results).toMatchObject([{ KV: { LockIndex: 2, Session: other.ID } }]);
-}, 120_000);
+});
 
-test.skipIf(!hasPython)(
-  "Debian's python3-consul keeps its lock when the leader is killed",
-  async () => {
-    const { leader, followers } = await startThreeNodes();
-    const { hostname, port } = new URL(followers[0].url);
-    const script = join(import.meta.dir, "python.py");
-    const client = Bun.spawn([PYTHON, script, hostname, port], { stdin: "pipe", stdout: "pipe", stderr: "pipe" });
-    const reader = client.stdout.getReader();
-    let said = "";
-    while (!said.includes("\n")) {
-      const part = await reader.read();
-      if (part.done) break;
-      said += new TextDecoder().decode(part.value);
-    }
-    expect(said).toBe("elected\n");
-    await leader.end("SIGKILL");
-    void client.stdin.write("\n");
-    await client.stdin.end();
-    expect([await new Response(client.stderr).text(), await client.exited]).toEqual(["", 0]);
-  },
-  120_000,
-);
+test.skipIf(!hasPython)("Debian's python3-consul keeps its lock when the leader is killed", async () => {
+  const { leader, followers } = await startThreeNodes();
+  const { hostname, port } = new URL(followers[0].url);
+  const script = join(import.meta.dir, "python.py");
+  const client = Bun.spawn([PYTHON, script, hostname, port], { stdin: "pipe", stdout: "pipe", stderr: "pipe" });
+  const reader = client.stdout.getReader();
+  let said = "";
+  while (!said.includes("\n")) {
+    const part = await reader.read();
+    if (part.done) break;
+    said += new TextDecoder().decode(part.value);
+  }
+  expect(said).toBe("elected\n");
+  await leader.end("SIGKILL");
+  void client.stdin.write("\n");
+  await client.stdin.end();
+  expect([await new Response(client.stderr).text(), await client.exited]).toEqual(["", 0]);
+});
 
 /** A build of `go.go` with the module github.com/hashicorp/consul/api. */
 test.skipIf(GO === "")(
@@ -89,5 +85,4 @@ test.skipIf(GO === "")(
     const client = Bun.spawnSync([GO, followers[0].url]);
     expect([client.stdout.toString(), client.stderr.toString()]).toEqual(["done\n", ""]);
   },
-  120_000,
 );
