@@ -1,4 +1,4 @@
-const FAILED_TEST = /^\(fail\) /;
+const FAILED_TEST = /^\(fail\) |^✗ /;
 const FAILED_RUN = /^seed \d+ broke|^SURVIVED/;
 /** The runner repeats the names below this line, without their reasons. */
 const REPEATED = /^\d+ tests? failed:$/;

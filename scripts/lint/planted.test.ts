@@ -18,6 +18,12 @@ function inPureRoom(name: string, text: string, message: string): Plant {
 }
 
 const PLANTS: readonly Plant[] = [
+  {
+    name: "a test that waits inside expect",
+    path: "src/base/waits.test.ts",
+    text: 'import { expect } from "bun:test";\nawait expect(Promise.resolve(1)).resolves.toBe(1);',
+    message: "event loop of its own",
+  },
   inPureRoom("Date", "export const now = (): number => Date.now();", NO_GLOBAL),
   inPureRoom("globalThis Date", "export const now = (): number => globalThis.Date.now();", NO_GLOBAL),
   inPureRoom("self Date", "export const now = (): number => self.Date.now();", NO_GLOBAL),

@@ -20,6 +20,6 @@ function request(): Request {
 test("readStream() gives the whole body, and ends at the first part that is too much", async () => {
   const tooLarge = (size: number): Error => new RangeError(`after ${size} bytes`);
   expect(await readStream(request(), 6, tooLarge)).toEqual(Uint8Array.of(1, 2, 3, 4, 5, 6));
-  await expect(readStream(request(), 3, tooLarge)).rejects.toThrow("after 4 bytes");
+  expect(await readStream(request(), 3, tooLarge).then(() => "", String)).toContain("after 4 bytes");
   expect(await readStream(new Request("http://localhost/"), 0, tooLarge)).toHaveLength(0);
 });

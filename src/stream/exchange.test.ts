@@ -114,20 +114,22 @@ describe("a request that a machine hands on", () => {
     if (answer.kind !== "answer") throw new Error(answer.kind);
     close();
     expect(await waiting).toEqual({ kind: "lost", reason: "closed" });
-    expect(answer.response.bytes()).rejects.toThrow("closed");
+    expect(await answer.response.bytes().then(() => "", String)).toContain("closed");
     expect(await asking.ask(ask("/"))).toEqual({ kind: "not-sent" });
   });
 
   test("gets no whole answer where the server's own breaks off", async () => {
+    const begun = Promise.withResolvers();
     const broken = new ReadableStream({
       pull: async (controller) => {
-        await new Promise((resolve) => void setTimeout(resolve, 1));
+        await begun.promise;
         controller.error(new Error("the disk failed"));
       },
     });
     const { asking } = connect(() => new Response(broken));
     const answer = await asking.ask(ask("/"));
     if (answer.kind !== "answer") throw new Error(answer.kind);
-    expect(answer.response.text()).rejects.toThrow("broke off");
+    begun.resolve();
+    expect(await answer.response.text().then(() => "", String)).toContain("broke off");
   });
 });

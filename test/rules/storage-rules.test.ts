@@ -75,7 +75,7 @@ describe("rule 84: bootstrap is one durable record", () => {
     const other = { ...identity, clusterId: "ffffffffffffffffffffffffffffffff" };
     const second = outcome((done) => store.bootstrap(other, { hard, entries: [first] }, done));
     // eslint-disable-next-line typescript/await-thenable -- bun's matcher is a promise, its type does not say so
-    await expect(second).rejects.toThrow();
+    expect(await second.catch((cause) => cause)).toBeInstanceOf(Error);
     await closed(store);
     const again = await openLog();
     expect(again.initial.identity?.clusterId).toBe(identity.clusterId);

@@ -335,7 +335,7 @@ describe("the history", () => {
     });
     await history.close(clock.now());
     isOver = true;
-    await expect(history.state()).rejects.toThrow("closed");
+    expect(await history.state().then(() => "", String)).toContain("closed");
   });
 
   test("waits for another program that holds the file for a moment, and begins anew in another format", async () => {

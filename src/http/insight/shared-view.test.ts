@@ -11,6 +11,6 @@ test("a view is shared by those who accept its age, and a failed one by nobody w
   clock.at = 1999;
   expect([await get(2000), await get(1000)]).toEqual([2, 3]);
   const failed = view.get(0, async () => Promise.reject(new Error("no leader")));
-  await expect(failed).rejects.toThrow("no leader");
+  expect(await failed.then(() => "", String)).toContain("no leader");
   expect(await get(2000)).toBe(4);
 });

@@ -46,5 +46,5 @@ test("a file is read as editors save it", async () => {
 });
 
 test.each(["", "no json", "[1]", '{"key":"a","flags":-1}', '{"a":{"b":1}}'])("%p is refused", async (content) => {
-  await expect(read(content)).rejects.toThrow();
+  expect(await read(content).catch((cause) => cause)).toBeInstanceOf(Error);
 });

@@ -85,7 +85,7 @@ test("what Konsul does not have is refused by its name, where an empty list woul
     ["{{ peerings }}", "asks for other clusters"],
     ['{{ service "web|heatlhy" }}', '"heatlhy" is no status'],
   ] as const)
-    await expect(render(template)).rejects.toThrow(wanted);
+    expect(await render(template).then(() => "", String)).toContain(wanted);
 });
 
 test("what a token may not see is refused, where Consul's API gives an empty list", async () => {
@@ -104,11 +104,15 @@ test("what a token may not see is refused, where Consul's API gives an empty lis
     '{{ len (tree "app") }}',
     '{{ keyOrDefault "app/a" "standard" }}',
   ])
-    await expect(without(template)).rejects.toThrow(/may not see|This needs/);
-  await expect(withRight("{{ range nodes }}{{ .Node }}{{ end }}")).rejects.toThrow("may not see any node");
+    expect(await without(template).then(() => "", String)).toMatch(/may not see|This needs/);
+  expect(await withRight("{{ range nodes }}{{ .Node }}{{ end }}").then(() => "", String)).toContain(
+    "may not see any node",
+  );
   // As with earlier releases, the right to see a service is enough for its instances.
   expect(await withRight('{{ range service "web" }}{{ .Name }} {{ .Address }}{{ end }}')).toBe("web 10.0.0.1");
-  await expect(withRight('{{ range service "web" }}{{ .Node }}{{ end }}')).rejects.toThrow("there is no field Node");
+  expect(await withRight('{{ range service "web" }}{{ .Node }}{{ end }}').then(() => "", String)).toContain(
+    "there is no field Node",
+  );
 });
 
 test("the first evaluation has all data, where consul-template fails for want of them", async () => {
