@@ -7,12 +7,12 @@ import { etcdSystem, konsulSystem, seed, type System } from "./systems.ts";
 import { missingTools } from "./tools.ts";
 import { wrk } from "./wrk.ts";
 
-interface Figure {
+export interface Figure {
   readonly name: string;
   readonly kind: "write" | "consistentRead";
   readonly at: "leader" | "follower";
   readonly clients: number;
-  /** The lowest acceptable ratio to etcd's figure. */
+  /** The lowest acceptable ratio to the other system's figure. */
   readonly aim: number;
 }
 
@@ -52,7 +52,7 @@ export const againstEtcd: Bench = {
   },
 };
 
-function contender(system: System, running: Running, { kind, at }: Figure): Contender {
+export function contender(system: System, running: Running, { kind, at }: Figure): Contender {
   return {
     name: system.name,
     pids: () => running.pids(),

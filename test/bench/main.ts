@@ -1,5 +1,6 @@
 import { cleanUp } from "../e2e/agent-process.ts";
 import { againstEtcd } from "./against-etcd.ts";
+import { againstReleases } from "./against-releases.ts";
 import { complain, say, type Bench } from "./bench.ts";
 import { leaveNothingBehind, wasCutShort } from "./cut.ts";
 import { consulApi } from "./consul-api.ts";
@@ -30,6 +31,7 @@ const ALL: readonly Bench[] = [
   startup,
   failover,
   againstEtcd,
+  againstReleases,
   grpc,
   etcdApi,
   prototype,
