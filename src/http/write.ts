@@ -49,7 +49,7 @@ export function termsOf(deps: HttpDeps, call: WriteCall): WriteTerms {
 /** The same terms for a write that ignores the `Idempotency-Key`. */
 export function unrepeated(deps: HttpDeps, { request, caller }: WriteCall): WriteTerms {
   return {
-    handsOver: isHandedOver(deps, request),
+    handsOver: () => isHandedOver(deps, request),
     by: caller.accessor,
     secret: caller.secret ?? "",
     confirm: () => caller.confirm(),

@@ -72,14 +72,12 @@ export class StateTables {
         const { index, sub } = feed.nextPlace();
         this.marks.onKey(index);
         if (row === undefined && this.marks.isKept) this.marks.onDeletion(key, index);
-        const change = {
-          index,
-          sub,
-          table: "kv",
-          key,
-          ...(replaced === undefined ? {} : { before: replaced }),
-        } as const;
-        feed.record(row === undefined ? { ...change, kind: "delete" } : { ...change, kind: "put", row });
+        // Every write comes by here, so the usual change is made without a spread.
+        const change =
+          row === undefined
+            ? ({ index, sub, table: "kv", key, kind: "delete" } as const)
+            : ({ index, sub, table: "kv", key, kind: "put", row } as const);
+        feed.record(replaced === undefined ? change : { ...change, before: replaced });
       },
     });
     this.leases = new LeaseTable(tables, this.keys);

@@ -54,7 +54,7 @@ export class PlainWrites {
         // The lead may have moved while the body came.
         return replica.write(
           { kind: "kv-set", key, value, flags: 0n },
-          { handsOver: isHandedOver(this.#deps, request) },
+          { handsOver: () => isHandedOver(this.#deps, request) },
         );
       })
       .then((outcome) => stored(this.#deps, { respond, keyText, hint }, resultOf(outcome)))
