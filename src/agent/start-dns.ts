@@ -5,6 +5,7 @@ import { DnsRights } from "../consul/index.ts";
 import { startDnsServer, type DnsServer } from "../dns/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
+import type { ClusterTerms } from "./cluster-terms.ts";
 
 export interface DnsParts {
   readonly config: Config;
@@ -12,6 +13,8 @@ export interface DnsParts {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
+  /** On a machine, the servers say how access is controlled, and may say otherwise later. Missing: the settings do. */
+  readonly access?: ClusterTerms["access"];
   /** On a machine, the rights of the anonymous token come apart from the registry. */
   readonly hasRights?: () => boolean;
 }
@@ -62,17 +65,19 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
 }
 
 /** The rights and the freshness of DNS answers. */
-function readTerms({ config, replica, hasRights }: DnsParts) {
-  const { isEnabled, isAllowedByDefault } = config.acl;
-  const rights = new DnsRights(() => replica.fsm.acl, isAllowedByDefault);
+function readTerms({ config, replica, access = config.acl, hasRights }: DnsParts) {
+  const allowing = new DnsRights(() => replica.fsm.acl, true);
+  const denying = new DnsRights(() => replica.fsm.acl, false);
+  const rights = (): DnsRights => (access.isAllowedByDefault ? allowing : denying);
   return {
-    rightsVersion: () => replica.fsm.acl.version,
-    mayReadNode: (node: string) => !isEnabled || rights.mayReadNode(node),
-    mayReadInstance: (service: string, node: string) => !isEnabled || rights.mayReadInstance(service, node),
+    // Answers are remembered until this number changes.
+    rightsVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
+    mayReadNode: (node: string) => !access.isEnabled || rights().mayReadNode(node),
+    mayReadInstance: (service: string, node: string) => !access.isEnabled || rights().mayReadInstance(service, node),
     isReadable: () => {
       // A client may keep the answer that a service does not exist: a state that is still replayed must not give it.
       if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;
-      if (isEnabled && hasRights?.() === false) return false;
+      if (access.isEnabled && hasRights?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
       return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);
     },

@@ -217,10 +217,17 @@ class Machine implements Agent {
     if (this.#endDns !== undefined) return;
     const { config, clock, logger } = this.#options;
     const { datacenter, access } = this.#cluster;
-    const terms = { ...config, datacenter, acl: { ...config.acl, ...access } };
     const { metrics } = this.#files;
     const hasRights = (): boolean => this.#rights.hasAnonymous;
-    const parts = { config: terms, replica: this.#replica, clock, metrics, logger, hasRights };
+    const parts = {
+      config: { ...config, datacenter },
+      replica: this.#replica,
+      clock,
+      metrics,
+      logger,
+      access,
+      hasRights,
+    };
     this.#endDns = startDns(parts, this.#halt.tell);
   }
 

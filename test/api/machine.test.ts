@@ -144,6 +144,37 @@ describe("a machine's own agent", () => {
     expect(answer).toEqual(["127.0.0.7"]);
   });
 
+  test("answers in DNS by the access control that its servers have now", async () => {
+    const settings = { "dns.port": 0, data_dir: temporaryFolder() };
+    const { peers, nodes } = await startCluster(settings, 1);
+    const [port] = freePorts(1);
+    await startMachine(peers, { "dns.port": port, "raft.node_name": "m1" });
+    await nodes[0].call("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
+    const resolver = new Resolver();
+    resolver.setServers([`127.0.0.1:${port}`]);
+    const answer = async () => String(await resolver.resolve4("web.service.consul").catch(({ code }) => code));
+    while ((await answer()) !== "127.0.0.7") await Bun.sleep(10);
+    let [server] = nodes;
+    for (const [policy, wanted] of [
+      ["deny", "ENOTFOUND"],
+      ["allow", "127.0.0.7"],
+      ["deny", "ENOTFOUND"],
+    ]) {
+      await server.stop();
+      const own = { "raft.node_id": "node-0", "raft.bind_addr": peers[0], "raft.join_tokens": ["secret"] };
+      const acl = { "acl.enabled": true, "acl.default_policy": policy };
+      server = await openAgent({
+        ...settings,
+        ...own,
+        ...acl,
+        data_dir: join(settings.data_dir, "0"),
+        "raft.bootstrap": true,
+      });
+      while ((await answer()) !== wanted) await Bun.sleep(10);
+    }
+    expect(await answer()).toBe("ENOTFOUND");
+  });
+
   test("finds what its clients have just registered", async () => {
     const { peers } = await startCluster({ "dns.port": 0 });
     const machine = await startMachine(peers);
