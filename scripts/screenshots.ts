@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
+import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
 import { fill, fillAccess } from "./screenshots/fill.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
 
@@ -116,10 +117,9 @@ async function takeAll(browser: Browser, name: string, { nodes, views }: Scene):
   }
 }
 
-const executablePath = process.env["KONSUL_BROWSER"] ?? Bun.which("chromium") ?? Bun.which("google-chrome");
-if (executablePath === null) throw new Error("There is no browser: install chromium, or name one in KONSUL_BROWSER");
+if (!hasBrowser) throw new Error("There is no browser: install chromium, or name one in KONSUL_BROWSER");
 mkdirSync(resolve(folder), { recursive: true });
-const browser = await chromium.launch({ executablePath, args: ["--no-sandbox"] });
+const browser = await chromium.launch({ executablePath: EXECUTABLE, args: ["--no-sandbox"] });
 try {
   for (const [name, start] of Object.entries(SCENES)) {
     if (only !== undefined && only !== name) continue;

@@ -134,6 +134,7 @@ async function runAll({ parts, isLong }: Options): Promise<Counts> {
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.on(signal, () => {
     for (const child of children) child.kill("SIGTERM");
+    reportFailures();
     process.exit(1);
   });
 }

@@ -10,9 +10,12 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
     [/^hcl GET \S+\.Services\.consul\.Meta: was =\{"konsul_version":"0\.2\.0"/, "it names the release that runs"],
     [/^v1 event .*"NodeFilter":"host".*, is undefined$/, "an agent lists the events that mean its node, and no others"],
-    [/^consul (?:acl policy list|maint|operator autopilot get-config): printed/, AS_CONSUL],
+    [/^consul acl policy list: printed "(?:Name: \S+|Rules:)", prints "global-management:/, AS_CONSUL],
+    [/^consul maint: printed "(?:Check Reason|\S+ disk)", prints "Service:\s+ID: +cli\s+Reason: disk/, AS_CONSUL],
+    [/^consul operator autopilot get-config: printed "(\w+) = "#m?s"", prints .*\n\1 = \d+m?s\n/s, AS_CONSUL],
     [/^consul acl token .*: printed "CreateTime: ~"/, AS_CONSUL],
-    [/^consul (?:kv get -recurse cli\/|members -status=failed): printed/, AS_CONSUL],
+    [/^consul kv get -recurse cli\/: printed "(.*)\n(cli\/d:[^"]*)", prints "\1\n\n\2"$/s, AS_CONSUL],
+    [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
 };
 

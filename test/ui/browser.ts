@@ -3,7 +3,7 @@ import { chromium, type Browser, type Page } from "playwright-core";
 
 /** The first one draws no window around each tab, and so takes a third of the processor time. */
 const BROWSERS = ["chromium-headless-shell", "chromium", "google-chrome"];
-const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) => Bun.which(name)).find(Boolean) ?? "";
+export const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) => Bun.which(name)).find(Boolean) ?? "";
 
 export const hasBrowser = EXECUTABLE !== "";
 if (!hasBrowser) console.log("SKIP: the page in a browser: install chromium, or name one in KONSUL_BROWSER");
