@@ -104,23 +104,29 @@ describe.skipIf(!canTrace())("a leader whose disk", () => {
 });
 
 test("a leader whose event loop chokes hands over by itself", async () => {
-  const nodes = new AutopilotNodes(named(3), PATIENT);
+  // No pause costs it the lead by an election, however busy the machine is.
+  const timeouts = [
+    "heartbeat-timeout",
+    "election-timeout",
+    "leader-lease-timeout",
+    "autopilot-last-contact-threshold",
+  ];
+  const flags = [...timeouts.map((name) => `--${name}=20s`), "--autopilot-server-stabilization-time=3s"];
+  const nodes = new AutopilotNodes(named(3), flags);
   await nodes.startAll();
   const { leader: sick = "" } = await nodes.until(isFormed);
-  const isTold = (): boolean => nodes.logOf(sick).includes("hands leadership to");
-  while (!isTold()) {
+  // It chokes until another one leads, as a hand-over may fail, and is tried again only while the trouble lasts.
+  let isReplaced = false;
+  const replaced = nodes.until(({ leader }) => leader !== sick).finally(() => (isReplaced = true));
+  while (!isReplaced) {
     nodes.pause(sick);
     await Bun.sleep(1200);
     nodes.resume(sick);
-    await Bun.sleep(100);
-    // On a busy machine an election may take the lead away before the node hands it over.
-    for (const [id, { url }] of nodes.agents) {
-      const isLeading = id !== sick && (await stateOf(url)) !== undefined;
-      if (isLeading && !isTold()) await konsul(["cluster", "transfer", "--to", sick], { url });
-    }
+    await Bun.sleep(200);
   }
+  await replaced;
+  while (!nodes.logOf(sick).includes("hands leadership to")) await Bun.sleep(50);
   expect(nodes.logOf(sick)).toMatch(/its event loop is \d+ ms late/);
-  await nodes.until(({ leader }) => leader !== undefined && leader !== sick);
 }, 600_000);
 
 describe.skipIf(!isLong)("with a partition in the middle", () => {
