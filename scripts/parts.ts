@@ -1,6 +1,12 @@
 /** How much is run: `check` while working, `standard` on a new machine, `all` before a change is accepted. */
 export type Level = "check" | "standard" | "all";
 
+/**
+ * Dozens of real nodes fill two cores. Beside other work they hold elections that no test asked for, and each step of
+ * an installation or a browser takes ten times as long beside them.
+ */
+export const STAGES = ["first", "clusters", "last"] as const;
+
 /** One part of the test run. */
 export interface Part {
   readonly name: string;
@@ -10,11 +16,8 @@ export interface Part {
   readonly counts: "tests" | "check" | "counting";
   /** Begins once the executable is built. */
   readonly needsBuild?: boolean;
-  /**
-   * Begins when the parts without this have ended. It is a chain of processes that wait for each other, and beside
-   * dozens of nodes each of its steps takes ten times as long.
-   */
-  readonly isLate?: boolean;
+  /** Begins when the parts of the stages before have ended. Missing: the first one. */
+  readonly stage?: (typeof STAGES)[number];
 }
 
 const bun = process.execPath;
@@ -82,7 +85,7 @@ export const PARTS: readonly Part[] = [
     command: test(4, "./test/e2e"),
     levels: ["all"],
     counts: "tests",
-    needsBuild: true,
+    stage: "clusters",
   },
   {
     name: "released",
@@ -111,6 +114,6 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
   },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
-  { name: "install", command: test(1, "./test/install"), levels: ["all"], counts: "tests", isLate: true },
-  { name: "ui", command: test(2, "./test/ui"), levels: ["all"], counts: "tests", isLate: true },
+  { name: "install", command: test(1, "./test/install"), levels: ["all"], counts: "tests", stage: "last" },
+  { name: "ui", command: test(2, "./test/ui"), levels: ["all"], counts: "tests", stage: "last" },
 ];

@@ -1,7 +1,7 @@
 // Runs the parts of the test suite, two at a time, and prints one closing line that counts real tests.
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { PARTS, type Level, type Part } from "./parts.ts";
+import { PARTS, STAGES, type Level, type Part } from "./parts.ts";
 import { addCounts, countsOf, type Counts } from "./test-counts.ts";
 import { failedNames, failureReasons } from "./test-failures.ts";
 
@@ -113,7 +113,7 @@ function reportFailures(): void {
 
 /** A part that needs the executable waits until it is built. */
 async function runAll({ parts, isLong }: Options): Promise<Counts> {
-  const waiting = parts.filter(({ isLate }) => isLate !== true);
+  const waiting: Part[] = [];
   let total: Counts = { passed: 0, failed: 0, skipped: 0 };
   let built: Promise<unknown> = Promise.resolve();
   const work = async (): Promise<void> => {
@@ -125,9 +125,10 @@ async function runAll({ parts, isLong }: Options): Promise<Counts> {
       total = addCounts(total, counts);
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
-  waiting.push(...parts.filter(({ isLate }) => isLate === true));
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
+  for (const now of STAGES) {
+    waiting.push(...parts.filter(({ stage = "first" }) => stage === now));
+    await Promise.all(Array.from({ length: AT_ONCE }, work));
+  }
   return total;
 }
 
