@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
-import { cleanUp, KONSUL, konsul } from "./agent-process.ts";
+import { cleanUp, KONSUL } from "./agent-process.ts";
 import { AutopilotNodes, PATIENT, stateOf, type ClusterState } from "./autopilot-nodes.ts";
 import { canTrace, injectIntoSyncs } from "./disk-faults/tracer.ts";
 import { buildReleased, hasReleasedSource } from "./released-build.ts";
