@@ -2,8 +2,8 @@
 export type Level = "check" | "standard" | "all";
 
 /**
- * Dozens of real nodes fill two cores. Beside other work they hold elections that no test asked for, and each step of
- * an installation or a browser takes ten times as long beside them.
+ * The clusters' dozens of real nodes fill two cores, so they run alone. Beside them, an installation or a browser would
+ * run into its time limit.
  */
 export const STAGES = ["first", "clusters", "last"] as const;
 

@@ -236,7 +236,7 @@ class Machine implements Agent {
     this.#knowAnonymous();
   }
 
-  /** DNS and clients without a token need its rights at any time. Asks only while they are unknown or outdated. */
+  /** DNS needs the anonymous token's rights at any time. The server is asked only if they are unknown or outdated. */
   #knowAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#rights.know("");
   }
