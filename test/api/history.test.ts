@@ -138,6 +138,8 @@ test("the history names who changed something, and shows a denied value by no wa
   expect(versions).toMatchObject([{ by: expect.stringMatching(/^[0-9a-f-]{36}$/), by_name: "deployer" }]);
   for (const path of ["/kv/secret?versions", "/kv/secret?at=1", "/changes?since=1", "/changes?prefix=s", "/kv/?at=1"])
     expect([path, (await server.call(`GET ${path}`, undefined, own)).status]).toEqual([path, 403]);
+  const page = await server.call("GET /kv/?prefix=web/&after=a&at=0s", undefined, own);
+  expect(page.body.entries.map(({ key }) => key)).toEqual(["web/port"]);
   const revert = "PUT /kv/?revert=1&prefix=web/";
   expect((await server.call(revert, undefined, own)).status).toBe(403);
 });

@@ -32,7 +32,8 @@ export async function keysAt(
   { prefix, after, limit }: { readonly prefix: Uint8Array; readonly after?: Uint8Array; readonly limit: number },
 ): Promise<PastPage> {
   const { fsm } = deps.replica;
-  const from = after === undefined ? prefix : Uint8Array.of(...after, 0);
+  // The caller's permission covers the prefix alone, so a page never begins before it.
+  const from = after === undefined || compareBytes(after, prefix) < 0 ? prefix : Uint8Array.of(...after, 0);
   const { moment, old } = await whileKnown(deps, at, async () => {
     const [now, until] = [fsm.kv.moment(), fsm.stateIndex];
     const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: at, until };
