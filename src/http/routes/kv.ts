@@ -10,6 +10,7 @@ import { checkKey, checkPrefix, checkWrittenKey, parseKey, rawParameter, type Na
 import { CAS, parameter, READ, type QueryParameter } from "../parameters.ts";
 import { keyList } from "../keys/key-list.ts";
 import { pageElsewhere } from "../keys/page-elsewhere.ts";
+import { putWithTtl } from "../keys/put-with-ttl.ts";
 import { answerList, MAX_AGE } from "../lists.ts";
 import { MOMENT, momentOf } from "../past/moments.ts";
 import { keyAt, keysAt } from "../past/past-keys.ts";
@@ -192,8 +193,8 @@ async function putKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Respo
   const ttlMs = query.durationMs("ttl");
   if (ttlMs !== undefined) {
     if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be 1s to a year");
-    const lease = { kind: "lease-put", id: crypto.randomUUID(), ttlMs, key, value, flags } as const;
-    return stored(deps, stores, await write(deps, call, cas === undefined ? lease : { ...lease, cas }));
+    const put = { ttlMs, key, value, flags };
+    return stored(deps, stores, await putWithTtl(deps, call, cas === undefined ? put : { ...put, cas }));
   }
   const command: KvCommand = { kind: "kv-set", key, value, flags };
   return stored(deps, stores, await write(deps, call, cas === undefined ? command : { ...command, cas }));
