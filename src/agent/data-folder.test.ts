@@ -26,12 +26,12 @@ test("a folder of another user is named, with this process's user", () => {
   mkdirSync(folder);
   chmodSync(folder, 0o500);
   chmodSync(top, 0o755);
-  // Permissions do not stop root.
-  const isRoot = process.getuid?.() === 0;
-  const code = `console.log((await import(${JSON.stringify(join(import.meta.dir, "data-folder.ts"))})).dataFolderProblem(${JSON.stringify(folder)}))`;
-  const problem = isRoot
-    ? spawnSync(process.execPath, ["-e", code], { uid: 65_534, encoding: "utf8", env: { HOME: "/tmp" } }).stdout
-    : dataFolderProblem(folder);
+  // Permissions do not stop root. Its child becomes another user only after the import: that user may not reach the clone.
+  const code = `
+    const { dataFolderProblem } = await import(${JSON.stringify(join(import.meta.dir, "data-folder.ts"))});
+    if (process.getuid() === 0) process.setuid(65534);
+    console.log(dataFolderProblem(${JSON.stringify(folder)}));`;
+  const problem = spawnSync(process.execPath, ["-e", code], { encoding: "utf8" }).stdout;
   expect(problem).toMatch(/may not write to .*closed: chown \S+ .*closed, or set another data_dir/);
 });
 
