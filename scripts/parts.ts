@@ -57,7 +57,7 @@ export const PARTS: readonly Part[] = [
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   {
     name: "unit",
-    command: shortTest(2, "./src", "./test/sim/planted", "./scripts/docs.test.ts"),
+    command: shortTest(2, "./src", "./test/sim/planted", "./test/until.test.ts", "./scripts/docs.test.ts"),
     levels: EVERY,
     counts: "tests",
   },

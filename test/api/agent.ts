@@ -6,7 +6,9 @@ import { startAgent as start } from "../../src/agent/start-agent.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { createLogger } from "../../src/telemetry/index.ts";
+import { afterTests } from "../clean-up.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { reportLog, until } from "../until.ts";
 
 /** For an agent on a machine whose clock is ahead by so much. */
 export interface WrongClock {
@@ -39,6 +41,10 @@ export const SOON_MISSED = {
 const running = new Set<{ readonly stop: () => Promise<void> }>();
 const folders = new Set<string>();
 const clock = createSystemClock();
+/** The log of a stopped agent may still explain a failure, so it is reported until `stopAgents`. */
+const reportedLogs: (() => void)[] = [];
+
+afterTests(stopAgents);
 
 /** A folder that `stopAgents` removes. */
 export function temporaryFolder() {
@@ -87,15 +93,13 @@ export async function startCluster(settings: Settings = {}, size = 3, wrongClock
     );
   await Promise.all(nodes.map(untilReady));
   const token = settings["acl.enabled"] === true ? (await nodes[0].call("POST /acl/bootstrap")).body.secret : "";
-  for (;;) {
-    const { body } = await nodes[0].call("GET /cluster/status", undefined, { "x-konsul-token": token });
-    const leader = nodes[Number(body.leader?.id.split("-")[1])];
-    const isWhole = body.voters === size && body.failure_tolerance === Math.floor((size - 1) / 2);
-    if (isWhole && leader !== undefined) {
-      return { nodes, leader, followers: nodes.filter((node) => node !== leader), token, peers };
-    }
-    await Bun.sleep(10);
-  }
+  const status = await until(
+    "all nodes vote and one leads",
+    async () => (await nodes[0].call("GET /cluster/status", undefined, { "x-konsul-token": token })).body,
+    { is: (body) => body.voters === size && body.failure_tolerance === Math.floor((size - 1) / 2) && body.leader },
+  );
+  const leader = nodes[Number(status.leader.id.split("-")[1])];
+  return { nodes, leader, followers: nodes.filter((node) => node !== leader), token, peers };
 }
 
 /** Starts the agent of a machine that is no server, and waits until a server has taken it in. */
@@ -114,7 +118,9 @@ export async function untilRegistered(agent: TestAgent, token = "") {
   const ask = async (path: string) =>
     (await agent.call(`GET /v1/${path}`, undefined, { "x-konsul-token": token })).body;
   const own = (await ask("agent/self")).Config.NodeName;
-  while (!(await ask("catalog/nodes"))?.some(({ Node }) => Node === own)) await Bun.sleep(10);
+  await until("the agent is in the catalog", () => ask("catalog/nodes"), {
+    is: (nodes) => nodes?.some(({ Node }) => Node === own),
+  });
   // The time of day is written within the first look of the leader's keepers.
   let [index, since] = [0, clock.now()];
   while (clock.now() - since < QUIET_MS) {
@@ -131,6 +137,7 @@ export async function stopAgents() {
   await Promise.all([...running].map(async (agent) => agent.stop()));
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
   folders.clear();
+  for (const remove of reportedLogs.splice(0)) remove();
 }
 
 /** A server, and the agent of a machine before it, which should answer as the server does. */
@@ -197,11 +204,12 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     },
   };
   running.add(agent);
+  reportedLogs.push(reportLog(`${String(settings["raft.node_id"] ?? "the agent")} at ${url}`, agent.log));
   return agent;
 }
 
 async function untilReady(agent: { readonly url: string }) {
-  while ((await fetch(`${agent.url}/health/ready`)).status !== 200) await Bun.sleep(10);
+  await until("the agent is ready", () => call(agent.url, "GET /health/ready"), { is: ({ status }) => status === 200 });
 }
 
 /**

@@ -1,13 +1,19 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { afterTests } from "../clean-up.ts";
+import { KONSUL } from "../executable.ts";
+import { reportLog, until } from "../until.ts";
 
-/** The compiled executable under test. */
-export const KONSUL = process.env["KONSUL_BIN"] ?? join(import.meta.dir, "..", "..", "dist", "konsul");
+export { KONSUL };
 
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
+/** The log of an ended agent may still explain a failure, so it is reported until `cleanUp`. */
+const reportedLogs: (() => void)[] = [];
+
+afterTests(cleanUp);
 
 /** A folder that `cleanUp` removes. */
 export function temporaryFolder(name = "konsul-e2e"): string {
@@ -57,25 +63,15 @@ export async function startAgent(
     more.executable,
   );
   if (!more.isReadyAwaited) return { url: "", ...agent };
-  for (;;) {
-    const port = /http=http:\/\/127\.0\.0\.1:(\d+)/.exec(agent.log())?.[1];
-    if (agent.child.exitCode !== null || agent.child.signalCode !== null)
-      throw new Error(`the agent ended: ${agent.log()}`);
-    if (port !== undefined) {
-      const url = `http://127.0.0.1:${port}`;
-      await untilReady(url, agent.child);
-      return { url, ...agent };
-    }
-    await Bun.sleep(5);
-  }
-}
-
-async function untilReady(url: string, child: Bun.Subprocess): Promise<void> {
-  while (child.exitCode === null && child.signalCode === null) {
-    const answer = await fetch(`${url}/health/ready`).catch(() => undefined);
-    if (answer?.status === 200) return;
-    await Bun.sleep(5);
-  }
+  const hasEnded = (): boolean => agent.child.exitCode !== null || agent.child.signalCode !== null;
+  const port = await until("the agent listens", () => {
+    if (hasEnded()) throw new Error(`the agent ended: ${agent.log()}`);
+    return /http=http:\/\/127\.0\.0\.1:(\d+)/.exec(agent.log())?.[1];
+  });
+  const url = `http://127.0.0.1:${port}`;
+  const readiness = async () => (await fetch(`${url}/health/ready`).catch(() => undefined))?.status;
+  await until("the agent is ready", readiness, { is: (status) => status === 200 || hasEnded() });
+  return { url, ...agent };
 }
 
 /** Starts an agent without waiting for it. `inside`: a command that runs another one elsewhere. */
@@ -98,6 +94,7 @@ function launch(
   });
   processes.add(child);
   let log = "";
+  reportedLogs.push(reportLog(`process ${child.pid}, konsul ${command.join(" ")}`, () => log));
   void (async () => {
     const decoder = new TextDecoder();
     for await (const chunk of child.stderr) log += decoder.decode(chunk, { stream: true });
@@ -125,6 +122,7 @@ export async function cleanUp(): Promise<void> {
   mounts.clear();
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
   folders.clear();
+  for (const remove of reportedLogs.splice(0)) remove();
 }
 
 export interface Ran {

@@ -1,0 +1,66 @@
+// The one way in which tests wait for a condition.
+
+/** Generous, for a busy machine, and well below the time limit of a test, which could only say "timed out". */
+const DEADLINE_MS = 120_000;
+const PAUSE_MS_MAX = 50;
+const LOG_LINES = 30;
+const VALUE_CHARACTERS = 4000;
+
+interface Options<T> {
+  /** Accepts the probe's value. Default: any truthy value. */
+  readonly is?: (value: T) => unknown;
+  /** For a wait that takes minutes by design. */
+  readonly withinMs?: number;
+}
+
+const logs = new Set<{ readonly name: string; readonly read: () => string }>();
+
+/** Adds an agent's log to the error of a wait that fails. Returns the function that removes it. */
+export function reportLog(name: string, read: () => string): () => void {
+  const log = { name, read };
+  logs.add(log);
+  return () => void logs.delete(log);
+}
+
+/**
+ * Calls `probe` until its value is accepted, and returns that value. At the deadline, also of a probe that hangs, it
+ * throws an error with the last value and the agents' logs. An error of the probe ends the wait.
+ *
+ *     await until("the file exists", () => existsSync(file));
+ *     const { body } = await until("the key is gone", () => call("GET /kv/a"), { is: ({ status }) => status === 404 });
+ */
+export async function until<T>(
+  what: string,
+  probe: () => T | Promise<T>,
+  { is = Boolean, withinMs = DEADLINE_MS }: Options<T> = {},
+): Promise<NonNullable<T>> {
+  // Created here, so that its stack names the caller.
+  const failure = new Error();
+  const startedAt = performance.now();
+  const deadline = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => deadline.resolve(undefined), withinMs);
+  let last = "none, the probe has not returned";
+  let seen: { readonly value: T } | undefined;
+  try {
+    while (performance.now() - startedAt < withinMs) {
+      const probed = await Promise.race([(async () => ({ value: await probe() }))(), deadline.promise]);
+      if (probed === undefined) break;
+      if (is(probed.value)) return probed.value as NonNullable<T>;
+      seen = probed;
+      // A short wait ends promptly, and a long one costs little CPU time.
+      await Bun.sleep(Math.min(PAUSE_MS_MAX, 1 + (performance.now() - startedAt) / 10));
+    }
+  } finally {
+    clearTimeout(timer);
+  }
+  if (seen !== undefined) last = Bun.inspect(seen.value, { depth: 6 }).slice(0, VALUE_CHARACTERS);
+  failure.message = [`Waited ${withinMs} ms in vain until ${what}`, `Last value: ${last}`, ...logTails()].join("\n");
+  throw failure;
+}
+
+function logTails(): string[] {
+  return [...logs].map(({ name, read }) => {
+    const tail = read().trimEnd().split("\n").slice(-LOG_LINES).join("\n");
+    return `Log of ${name}:\n${tail === "" ? "(empty)" : tail}`;
+  });
+}
