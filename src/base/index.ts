@@ -14,6 +14,7 @@ export * from "./is-object.ts";
 export * from "./json-text.ts";
 export * from "./message-of.ts";
 export * from "./plain.ts";
+export * from "./point-in-time.ts";
 export * from "./prng.ts";
 export * as format from "./record.ts";
 export * from "./repeat.ts";
