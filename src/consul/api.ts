@@ -1,4 +1,4 @@
-import type { KvRow } from "../fsm/index.ts";
+import { type KvRow, OutputGate } from "../fsm/index.ts";
 import type { Api, Shown } from "../http/index.ts";
 import { secretOf } from "./access.ts";
 import { json } from "./answer.ts";
@@ -50,7 +50,7 @@ function show(name: string, row: KvRow, { deps, request, requestId }: Shown): Re
   // At cluster version 1 keys have no index of their own.
   if (!replica.isSettledLeader() || !replica.fsm.registry.isConverted) return undefined;
   const state = { index: row.modifyIndex, consistency: "leader" } as const;
-  return respond(json([keyFields(name, row)], { state }), { request, requestId, deps });
+  return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, deps });
 }
 
 /** An address has no letters beyond ASCII, and what is no address is refused later. */

@@ -1,13 +1,13 @@
 import { exactNumber } from "../base/index.ts";
-import { lockCount, type KvRow } from "../fsm/index.ts";
+import { lockCount, type KvRow, type OutputGate } from "../fsm/index.ts";
 import { base64 } from "./base64.ts";
 
 /** A key as all answers show it. */
-export function keyFields(name: string, row: KvRow): Readonly<Record<string, unknown>> {
+export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<Record<string, unknown>> {
   const { lock, flags, value, createIndex, modifyIndex } = row;
   const fields = {
     LockIndex: lockCount(lock),
-    Key: name,
+    Key: gate.key(name),
     Flags: exactNumber(flags),
     Value: base64(value),
     CreateIndex: createIndex,

@@ -1,5 +1,5 @@
 import { indented, type LogIndex, type Texts } from "../base/index.ts";
-import { registryScope, type StateScope } from "../fsm/index.ts";
+import { registryScope, type StateScope, type OutputGate } from "../fsm/index.ts";
 import { questionOf, type FoundList, type ListNote } from "../replica/index.ts";
 import type { Rights } from "./access.ts";
 import type { Answer } from "./answer.ts";
@@ -19,7 +19,7 @@ export interface ListLook {
    * Gives the answer as JSON. The first step fixes the moment, and no step reads more than a few rows. All callers with
    * the same question and rights share the text: it must depend on nothing else of the caller than `sees`.
    */
-  readonly text: (sees: Sees) => Texts<ListNote>;
+  readonly text: (sees: Sees, gate: OutputGate) => Texts<ListNote>;
   /** The text also depends on the time, or on what this server knows besides the state. */
   readonly isOfNow?: boolean;
   /** The content type; missing: JSON. */
@@ -82,6 +82,7 @@ async function listAnswer(call: Call, look: ListLook): Promise<ListAnswer> {
 
 function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListLook, rights: Rights) {
   const { fsm } = call.deps.replica;
+  const gate = call.caller.gateOfRules;
   const isPretty = call.query.has("pretty");
   return {
     key: `${questionOf(call.request)} ${type} ${rights.name}`,
@@ -96,7 +97,7 @@ function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListLo
         return isSeen;
       };
       const index = "prefix" in scope ? fsm.indexUnder(scope.prefix) : fsm.indexOf(scope);
-      const texts = text(sees);
+      const texts = text(sees, gate);
       const note = yield* isPretty ? indented(texts) : texts;
       return { ...note, index: typeof index === "number" ? index : yield* index, isFiltered };
     },

@@ -71,7 +71,7 @@ export async function leaderOf(
 ): Promise<GivenOf<typeof M.LeaderResponse>> {
   const found = await oldest(call, candidatesOf(name));
   if (found === undefined) throw new EtcdError(CODE.unknown, "election: no leader");
-  return { header: call.header(), kv: toKeyValue(found) };
+  return { header: call.header(), kv: toKeyValue(found, call.caller.gate) };
 }
 
 /** Tells each leader, and the newest value of each. */
@@ -87,7 +87,7 @@ export async function observe(
     const seenAt = call.deps.replica.fsm.stateIndex;
     if (found !== undefined && found.row.modifyIndex !== told) {
       told = found.row.modifyIndex;
-      out.send({ header: call.header(), kv: toKeyValue(found) });
+      out.send({ header: call.header(), kv: toKeyValue(found, call.caller.gate) });
     }
     await untilChanged(call, candidates, seenAt);
   }

@@ -1,5 +1,12 @@
 import type { LogIndex } from "../base/index.ts";
-import { findKeys, type EtcdFound, type EtcdOperation, type FoundKeys, type KeyRead } from "../fsm/index.ts";
+import {
+  findKeys,
+  type EtcdFound,
+  type EtcdOperation,
+  type FoundKeys,
+  type KeyRead,
+  type OutputGate,
+} from "../fsm/index.ts";
 import { toKeyValue, toRange, toResponses } from "./answers.ts";
 import { doneOrThrow, type Call } from "./call.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
@@ -31,16 +38,17 @@ export async function range(call: Call, request: RangeRequest): Promise<GivenOf<
     request.revision > 0 && request.revision < now
       ? await keysAt(call.deps, request.revision, read)
       : replica.fsm.kv.moment();
-  const answer = await replica.lists.run(rangeInSteps(source, read));
+  const answer = await replica.lists.run(rangeInSteps(source, read, call.caller.gate));
   return { header: call.header(now), ...answer };
 }
 
 function* rangeInSteps(
   source: Parameters<typeof findKeys>[0],
   read: KeyRead,
+  gate: OutputGate,
 ): Generator<undefined, GivenOf<typeof M.RangeResponse>> {
   const found: FoundKeys = yield* findKeys(source, read);
-  return yield* toRange(found);
+  return yield* toRange(found, gate);
 }
 
 /** @throws EtcdError if there is no such revision yet, or no more. 0 stands for the present one. */
@@ -54,14 +62,18 @@ export async function put(call: Call, request: PutRequest): Promise<GivenOf<type
   call.deps.kvCounters.put.increase();
   const [revision, found] = await writeOne(call, toPut(request, call.deps));
   const before = found?.kind === "put" ? found.before : undefined;
-  return { header: call.header(revision), ...(before === undefined ? {} : { prev_kv: toKeyValue(before) }) };
+  return {
+    header: call.header(revision),
+    ...(before === undefined ? {} : { prev_kv: toKeyValue(before, call.caller.gate) }),
+  };
 }
 
 export async function deleteRange(call: Call, request: DeleteRequest): Promise<GivenOf<typeof M.DeleteRangeResponse>> {
   call.deps.kvCounters[request.range_end.length === 0 ? "delete" : "delete-tree"].increase();
   const [revision, found] = await writeOne(call, toDelete(request));
   const { deleted, before } = found?.kind === "delete" ? found : { deleted: 0, before: [] };
-  return { header: call.header(revision), deleted, prev_kvs: before.map(toKeyValue) };
+  const { gate } = call.caller;
+  return { header: call.header(revision), deleted, prev_kvs: before.map((pair) => toKeyValue(pair, gate)) };
 }
 
 async function writeOne(call: Call, operation: EtcdOperation): Promise<readonly [LogIndex, EtcdFound | undefined]> {
@@ -79,7 +91,11 @@ export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.Txn
   if (isRead) await call.readable(true);
   const done = isRead ? doneOrThrow(fsm.look({ kind: "etcd-txn", ...wanted })) : await call.write(wanted);
   const { revision, hasSucceeded, found } = done;
-  return { header: call.header(revision), succeeded: hasSucceeded, responses: toResponses(found, revision) };
+  return {
+    header: call.header(revision),
+    succeeded: hasSucceeded,
+    responses: toResponses(found, revision, call.caller.gate),
+  };
 }
 
 function mayWrite(operation: EtcdOperation): boolean {

@@ -98,10 +98,11 @@ export async function timeToLive(
     if (leftMs === undefined) return { TTL: -1 };
     const attached = keys ? leases.keysOf(id) : [];
     await call.demand(...onEach("read", attached));
+    const { gate } = call.caller;
     return {
       TTL: Math.floor(leftMs / 1000),
       grantedTTL: Math.ceil((leases.get(id)?.ttlMs ?? 0) / 1000),
-      keys: attached,
+      keys: attached.map((key) => gate.key(key)),
     };
   });
   return { ...found, header: call.header(), ID };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { createPrng, fromUtf8, utf8 } from "../base/index.ts";
-import { createKonsulFsm, encodeCommand } from "../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../fsm/index.ts";
 import { PAGE } from "./event-source.ts";
 import { Event, WatchRequest, WatchResponse } from "./messages.ts";
 import { decode, encode } from "./protobuf.ts";
@@ -20,7 +20,7 @@ function world() {
       replica: { fsm },
       limits: { watchersMax: 9 },
     },
-    caller: { denial: () => undefined },
+    caller: { denial: () => undefined, gate: OutputGate.OPEN },
     demand: async () => state.rights,
     header: (revision = fsm.keysChangedAt) => ({ revision }),
   };

@@ -195,7 +195,7 @@ export class WatchSession {
       } else if (!this.#out.hasRoom()) this.#fallBehind(watcher, first.index);
       else if (wanted.length < events.length || watcher.isFragmented) this.#tell(watcher, wanted, header);
       else {
-        const answer = whole.get(watcher.wantsBefore) ?? watcher.encodeAll(events, header);
+        const answer = whole.get(watcher.wantsBefore) ?? watcher.encodeAll(events, header, this.#call.caller.gate);
         whole.set(watcher.wantsBefore, answer);
         watcher.isBusy = true;
         this.#out.sendParts(answer, watcher.idBytes);
@@ -205,7 +205,7 @@ export class WatchSession {
 
   #tell(watcher: Watcher, events: readonly KeyEvent[], header: WatchAnswer["header"]): void {
     watcher.isBusy = true;
-    for (const answer of watcher.answers(events, header)) this.#out.send(answer);
+    for (const answer of watcher.answers(events, header, this.#call.caller.gate)) this.#out.send(answer);
   }
 
   #fallBehind(watcher: Watcher, from: LogIndex): void {
@@ -243,6 +243,8 @@ export class WatchSession {
     this.#reading = undefined;
     // It was cancelled meanwhile.
     if (!this.#behind.delete(watcher)) return;
+    const denial = this.#call.caller.denial();
+    if (denial !== undefined) return this.#out.fail(denial);
     if (page === undefined) return this.#endForgotten(watcher);
     const events = page.events.filter((event) => watcher.wants(event));
     // The watch is not as far as the server.

@@ -1,4 +1,5 @@
 import type { LogIndex } from "../base/index.ts";
+import type { OutputGate } from "../fsm/index.ts";
 import { toKeyValue } from "./answers.ts";
 import { MESSAGE_BYTES_MAX } from "./body.ts";
 import type { KeyEvent } from "./event-source.ts";
@@ -47,13 +48,13 @@ export class Watcher {
   }
 
   /** The messages with these events, which it wants. */
-  *answers(events: readonly KeyEvent[], header: WatchAnswer["header"]): Generator<WatchAnswer> {
+  *answers(events: readonly KeyEvent[], header: WatchAnswer["header"], gate: OutputGate): Generator<WatchAnswer> {
     let [part, size]: [Uint8Array[], number] = [[], 0];
     const message = (fragment: boolean): WatchAnswer => {
       return { ...(header === undefined ? {} : { header }), watch_id: this.id, events: part, fragment };
     };
     for (const event of events) {
-      const encoded = this.#encode(event);
+      const encoded = this.#encode(event, gate);
       if (this.isFragmented && part.length > 0 && size + encoded.length > MESSAGE_BYTES_MAX) {
         yield message(true);
         [part, size] = [[], 0];
@@ -65,20 +66,21 @@ export class Watcher {
   }
 
   /** One answer with these events, but for the id. */
-  encodeAll(events: readonly KeyEvent[], header: Uint8Array): Uint8Array {
-    return encode(WatchResponse, { header, events: events.map((event) => this.#encode(event)) });
+  encodeAll(events: readonly KeyEvent[], header: Uint8Array, gate: OutputGate): Uint8Array {
+    return encode(WatchResponse, { header, events: events.map((event) => this.#encode(event, gate)) });
   }
 
-  #encode(event: KeyEvent): Uint8Array {
-    const encoded = this.#encoded.get(event) ?? this.#encodeAnew(event);
+  #encode(event: KeyEvent, gate: OutputGate): Uint8Array {
+    const encoded = this.#encoded.get(event) ?? this.#encodeAnew(event, gate);
     this.#encoded.set(event, encoded);
     return encoded;
   }
 
-  #encodeAnew({ key, index, row, before }: KeyEvent): Uint8Array {
-    const prev_kv = this.wantsBefore && before !== undefined ? { prev_kv: toKeyValue({ key, row: before }) } : {};
-    if (row === undefined) return encode(Event, { type: EVENTS.delete, kv: { key, mod_revision: index }, ...prev_kv });
-    return encode(Event, { kv: toKeyValue({ key, row }), ...prev_kv });
+  #encodeAnew({ key, index, row, before }: KeyEvent, gate: OutputGate): Uint8Array {
+    const prev_kv = this.wantsBefore && before !== undefined ? { prev_kv: toKeyValue({ key, row: before }, gate) } : {};
+    if (row === undefined)
+      return encode(Event, { type: EVENTS.delete, kv: { key: gate.key(key), mod_revision: index }, ...prev_kv });
+    return encode(Event, { kv: toKeyValue({ key, row }, gate), ...prev_kv });
   }
 }
 

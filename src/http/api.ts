@@ -61,7 +61,7 @@ export interface Target extends Counted {
 export interface KeyRoute {
   readonly path: string;
   readonly matches: (pathname: string) => boolean;
-  /** Answers a read of a key by its path alone, as the route would. Undefined: the route must do it. */
+  /** With ACLs disabled, answers a read of a key by its path alone, as the route would. Undefined: the route must. */
   readonly show: (name: string, row: KvRow, asked: Shown) => Response | undefined;
   /** Answers the simplest writes, as the route would. */
   readonly writes?: (deps: HttpDeps, target: Target, requests: RequestMetrics) => Shortcut;

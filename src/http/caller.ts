@@ -1,5 +1,13 @@
 import { pause, type Clock } from "../base/index.ts";
-import { ANONYMOUS, type AclIdentity, type AclNeed, type KonsulFsm } from "../fsm/index.ts";
+import {
+  ANONYMOUS,
+  type AclIdentity,
+  type AclNeed,
+  type KonsulFsm,
+  grantOf,
+  isAllowed,
+  OutputGate,
+} from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import { ApiError, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
@@ -61,6 +69,10 @@ export class Caller {
   readonly secret: string | undefined;
   readonly #secretHash: string | undefined;
   readonly #granted: Check[] = [];
+  /** What `demand` has allowed. */
+  readonly #demanded: (readonly AclNeed[])[] = [];
+  /** The rules of the last decision that allowed the request. */
+  #allowing: Reach | undefined;
   /** The version of access control at the last decision. */
   #version = -1;
   /** When the token of the last decision expires; 0: never. */
@@ -177,7 +189,10 @@ export class Caller {
       if (missing !== undefined) throw denied(missing, this.isAnonymous);
     };
     const isOfCluster = needs.every(({ resource }) => resource === "cluster");
-    return this.whenKnown((): undefined => this.grant({ decide, isOfCluster }));
+    return this.whenKnown((): undefined => {
+      this.grant({ decide, isOfCluster });
+      this.#demanded.push(needs);
+    });
   }
 
   /**
@@ -200,6 +215,32 @@ export class Caller {
   may(need: AclNeed): boolean {
     const { identity } = this;
     return this.isOff || (identity !== undefined && this.#deps.access.hasRight(identity, need));
+  }
+
+  /**
+   * Checks what a response discloses: by the rules that allowed the request, or the present ones. A write that has
+   * happened must get its response, also if the token has lost its permissions since; for reads, `confirm` sees to that.
+   */
+  get gate(): OutputGate {
+    if (this.isOff) return OutputGate.OPEN;
+    const allowing = this.#allowing;
+    let present: Reach | undefined;
+    return new OutputGate((need) => allowing?.may(need) === true || (present ??= this.reach("kv")).may(need));
+  }
+
+  /**
+   * The gate of a response that is cached for all clients with the same request. It passes only what was demanded of
+   * each of them, as this token may have more permissions than the next.
+   */
+  get sharedGate(): OutputGate {
+    if (this.isOff) return OutputGate.OPEN;
+    const rules = this.#demanded.flat().map(grantOf);
+    return new OutputGate((need) => isAllowed(rules, need));
+  }
+
+  /** The gate of a response that is cached for all tokens with the present rules of this one. */
+  get gateOfRules(): OutputGate {
+    return this.isOff ? OutputGate.OPEN : new OutputGate(this.reach("kv").may);
   }
 
   /** What the client's rules open. Call `demand` first. */
@@ -270,12 +311,14 @@ export class Caller {
   }
 
   #decide(checks: readonly Check[]): void {
+    let identity: AclIdentity | undefined;
     for (const { decide, isOfCluster } of checks) {
-      const identity = this.judged(isOfCluster);
+      identity = this.judged(isOfCluster);
       this.#version = this.#deps.replica.fsm.acl.version;
       this.#expiresAt = identity.expiresAt;
       decide(identity);
     }
+    this.#allowing = identity && this.#deps.access.reachOf(identity, "kv");
   }
 
   /** Why this node cannot know what is still allowed; undefined: it knows. */

@@ -40,7 +40,7 @@ test("a token that gets more rights while its list is made shows them to no othe
   const countFor = async (secret: string) => {
     const caller = new Caller({ replica, access, clock }, secret);
     const list = keyList({ replica, clock, limits: { page: 9 } }, new Query(new URL(url)), { at: undefined, caller });
-    return (await (await answerList({ replica }, { request: new Request(url), respond }, list)).json()).total;
+    return (await (await answerList({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
   };
   const answers = [countFor("one"), countFor("two")];
   apply({ kind: "acl-token-update", accessor: "one", ...token, policies: ["all"] });

@@ -1,5 +1,5 @@
 import { objectText, type Rows } from "../base/index.ts";
-import { registryScope, type StateScope } from "../fsm/index.ts";
+import { registryScope, type StateScope, type OutputGate } from "../fsm/index.ts";
 import { questionOf, type FoundList } from "../replica/index.ts";
 import type { Reach } from "./caller.ts";
 import type { HttpDeps } from "./deps.ts";
@@ -22,7 +22,7 @@ export interface List {
    * The first step fixes the moment, and no step reads more than a few rows. All callers with the same path and query
    * share the answer: it must depend on nothing else.
    */
-  readonly fields: (reach: Reach | undefined) => FieldsInSteps;
+  readonly fields: (gate: OutputGate, reach: Reach | undefined) => FieldsInSteps;
   /** The answer also shows the time, or what this server remembers. */
   readonly isOfNow?: boolean;
   /** How old it may be; undefined: nothing may have changed since. */
@@ -53,19 +53,20 @@ export function ageMsMaxOf(query: Query): number | undefined {
 /** Answers a list, which is made once for all who ask for it at the same time. */
 export async function answerList(
   { replica }: Pick<HttpDeps, "replica">,
-  { request, respond }: Pick<Call, "request" | "respond">,
+  { request, respond, caller }: Pick<Call, "request" | "respond" | "caller">,
   { fields, ageMsMax, reach, ...list }: List,
 ): Promise<Response> {
   let [found, held]: [FoundList | undefined, Reach | undefined] = [undefined, undefined];
   // A right may be taken away while the list is made.
   while (found === undefined || held?.rules !== reach?.().rules) {
     const present = reach?.();
+    const gate = present === undefined ? caller.sharedGate : caller.gateOfRules;
     held = present;
     found = await replica.lists.get({
       ...list,
       ...(ageMsMax === undefined ? {} : { ageMsMax }),
       key: `${questionOf(request)} ${present?.rules ?? ""}`,
-      write: () => objectText(fields(present)),
+      write: () => objectText(fields(gate, present)),
     });
   }
   const { text, stateIndex } = found;

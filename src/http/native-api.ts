@@ -1,3 +1,4 @@
+import { OutputGate } from "../fsm/index.ts";
 import type { Api, Refused } from "./api.ts";
 import { addRoutes } from "./all-routes.ts";
 import { ApiError, type Failure } from "./errors.ts";
@@ -36,7 +37,8 @@ export function nativeApi(terms: NativeApiTerms): Api {
     keys: {
       path: KEY_PATH,
       matches: isKeyPath,
-      show: (name, row, { deps, requestId }) => new Responder(deps.replica, requestId).json(keyFields(name, row)),
+      show: (name, row, { deps, requestId }) =>
+        new Responder(deps.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
       writes: (deps, target, requests) => {
         const writes = new PlainWrites(deps, requests, target);
         return (request, url) => writes.answer(request, url);

@@ -26,10 +26,14 @@ export function reachOf(
   { resource, isAllowedByDefault }: { readonly resource: "kv" | "service"; readonly isAllowedByDefault: boolean },
 ): Reach {
   const rules = tokenRulesOf(acl).of(token);
-  const named = rules.beginningsOf(resource === "kv" ? "key" : resource, resource);
   return {
-    rules: rules.name,
-    beginnings: isAllowedByDefault ? [""] : [...named],
+    // Most requests need `may` alone.
+    get rules() {
+      return rules.name;
+    },
+    get beginnings() {
+      return isAllowedByDefault ? [""] : [...rules.beginningsOf(resource === "kv" ? "key" : resource, resource)];
+    },
     may: (need) => rules.decide(toRight(need), need, isAllowedByDefault),
   };
 }

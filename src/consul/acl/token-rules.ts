@@ -1,11 +1,4 @@
-import {
-  beginningsIn,
-  isAllowed,
-  type AclIdentity,
-  type AclNeed,
-  type AclQueries,
-  type AclRule,
-} from "../../fsm/index.ts";
+import { beginningsIn, grantOf, isAllowed, type AclIdentity, type AclNeed, type AclQueries } from "../../fsm/index.ts";
 import type { Right } from "../right.ts";
 import { policyDetail, tokenDetail } from "./details.ts";
 import { Rules, type RuleLevel } from "./rules.ts";
@@ -94,12 +87,4 @@ class TokenRules {
 /** As in Consul, a client that may read keys may also list them. */
 function suffices(level: RuleLevel, wanted: Right["level"]): boolean {
   return level === "write" || (level !== "deny" && wanted !== "write");
-}
-
-function grantOf({ resource, capability, scope }: AclNeed): AclRule {
-  const match =
-    "exact" in scope
-      ? ({ kind: "exact", pattern: scope.exact } as const)
-      : ({ kind: "prefix", pattern: scope.prefix } as const);
-  return { resource, match, capabilities: [capability] };
 }

@@ -1,5 +1,5 @@
 import { listText, objectText, type Rows, type Texts } from "../../base/index.ts";
-import { registryScope, type RegistryMoment, type RegistryScope } from "../../fsm/index.ts";
+import { registryScope, type RegistryMoment, type RegistryScope, type OutputGate } from "../../fsm/index.ts";
 import type { ListNote } from "../../replica/index.ts";
 import type { Answer } from "../answer.ts";
 import { filterOf } from "../filter/filter-rows.ts";
@@ -23,21 +23,21 @@ export interface RegistryList<Row> {
 export async function readRegistry<Row>(
   call: Call,
   scope: RegistryScope,
-  list: (sees: Sees) => RegistryList<Row>,
+  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
 ): Promise<Answer> {
-  const text = (sees: Sees): Texts<ListNote> =>
-    atMoment(call, (moment) => listText(registryRows(call, moment, list(sees))));
+  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+    atMoment(call, (moment) => listText(registryRows(call, moment, list(sees, gate))));
   return readList(call, { scope, text });
 }
 
 /** Answers a list of the asked server's own rows, as an object by the field `id`. */
 export async function localRegistry<Row>(
   call: Call,
-  list: (sees: Sees) => RegistryList<Row>,
+  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
   id: string,
 ): Promise<Answer> {
-  const text = (sees: Sees): Texts<ListNote> =>
-    atMoment(call, (moment) => objectText(by(id, registryRows(call, moment, list(sees)))));
+  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+    atMoment(call, (moment) => objectText(by(id, registryRows(call, moment, list(sees, gate)))));
   return localList(call, { scope: registryScope.everything, text });
 }
 

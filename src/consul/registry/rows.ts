@@ -1,5 +1,5 @@
 import { formatGoDuration, isObject, NANOSECONDS_PER_MS } from "../../base/index.ts";
-import type { CheckRow, InstanceRow, LocatedInstance, NodeRow } from "../../fsm/index.ts";
+import type { CheckRow, InstanceRow, LocatedInstance, NodeRow, OutputGate } from "../../fsm/index.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -37,11 +37,11 @@ function weights({ weights: { passing, warning } }: InstanceRow): Json {
   return { Passing: passing, Warning: warning };
 }
 
-function commonFields(instance: InstanceRow): Json {
+function commonFields(instance: InstanceRow, gate: OutputGate): Json {
   const tagged = taggedAddresses(instance);
   return {
     ID: instance.id,
-    Service: instance.service,
+    Service: gate.service(instance.service),
     Tags: instance.tags,
     Meta: Object.fromEntries(instance.meta),
     Port: instance.port,
@@ -53,15 +53,15 @@ function commonFields(instance: InstanceRow): Json {
 }
 
 /** A service of an agent. */
-export function agentServiceFields(instance: InstanceRow, datacenter: string): Json {
+export function agentServiceFields(instance: InstanceRow, datacenter: string, gate: OutputGate): Json {
   const { Proxy: _proxy, Connect: _connect, ...extra } = extraOf(instance);
-  return { ...commonFields(instance), Datacenter: datacenter, ...extra };
+  return { ...commonFields(instance, gate), Datacenter: datacenter, ...extra };
 }
 
 /** A service inside of a node, of `health/service`, and in the results of transactions. */
-export function serviceFields(instance: InstanceRow): Json {
+export function serviceFields(instance: InstanceRow, gate: OutputGate): Json {
   return {
-    ...commonFields(instance),
+    ...commonFields(instance, gate),
     Proxy: {},
     Connect: {},
     PeerName: "",
@@ -72,7 +72,7 @@ export function serviceFields(instance: InstanceRow): Json {
 }
 
 /** An instance with its node in one flat row, as `catalog/service` shows it. */
-export function flatFields({ instance, node }: LocatedInstance, datacenter: string): Json {
+export function flatFields({ instance, node }: LocatedInstance, datacenter: string, gate: OutputGate): Json {
   const { Kind = "", Proxy = {}, Connect = {}, SocketPath = "", Locality = null, Ports } = extraOf(instance);
   const tagged = taggedAddresses(instance);
   return {
@@ -84,7 +84,7 @@ export function flatFields({ instance, node }: LocatedInstance, datacenter: stri
     NodeMeta: mapOf(node.meta),
     ServiceKind: Kind,
     ServiceID: instance.id,
-    ServiceName: instance.service,
+    ServiceName: gate.service(instance.service),
     ServiceTags: instance.tags,
     ServiceAddress: instance.address,
     ...(tagged === undefined ? {} : { ServiceTaggedAddresses: tagged }),
@@ -103,7 +103,7 @@ export function flatFields({ instance, node }: LocatedInstance, datacenter: stri
 }
 
 /** `tags` are the tags of its service. */
-export function checkFields(check: CheckRow, tags: readonly string[]): Json {
+export function checkFields(check: CheckRow, tags: readonly string[], gate: OutputGate): Json {
   const { definition } = check;
   const { Definition = {} } = extraOf(check);
   const isTimed = !["none", "ttl"].includes(definition.kind);
@@ -115,7 +115,7 @@ export function checkFields(check: CheckRow, tags: readonly string[]): Json {
     Notes: check.notes,
     Output: check.output,
     ServiceID: check.serviceId,
-    ServiceName: check.service,
+    ServiceName: check.service === "" ? "" : gate.service(check.service),
     ServiceTags: tags,
     Type: check.type,
     Interval: isTimed ? secondsText(definition.intervalMs) : "",

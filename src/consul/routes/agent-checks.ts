@@ -129,14 +129,14 @@ async function register(call: Call): Promise<Answer> {
 async function list(call: Call): Promise<Answer> {
   return localRegistry(
     call,
-    (sees) => ({
+    (sees, gate) => ({
       shape: CHECK,
       find: (moment) => moment.checksOn(call.deps.ownNodeName()),
       show: (check, moment) => {
         const instance = moment.instanceWith(check);
         if (check.id === SERF_HEALTH || instance?.origin === "server" || !sees(checkRight(check, "read")))
           return undefined;
-        return { ...checkFields(check, instance?.tags ?? []), CreateIndex: 0, ModifyIndex: 0 };
+        return { ...checkFields(check, instance?.tags ?? [], gate), CreateIndex: 0, ModifyIndex: 0 };
       },
     }),
     "CheckID",

@@ -1,5 +1,5 @@
 import { listText, type Texts } from "../../base/index.ts";
-import { registryScope, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
+import { registryScope, type PlacedInstance, type RegistryMoment, type OutputGate } from "../../fsm/index.ts";
 import type { ListNote } from "../../replica/index.ts";
 import { json, type Answer } from "../answer.ts";
 import { localList } from "../lists.ts";
@@ -43,20 +43,20 @@ function healthOfOne(call: Call): Answer {
   const status = codeOf(health);
   if (wantsText(call)) return { status, body: { text: health ?? "critical" } };
   const nothing = { AggregatedStatus: "critical", Service: null, Checks: null };
-  return json(placed === undefined ? nothing : healthFields(call, placed), { status });
+  return json(placed === undefined ? nothing : healthFields(call, placed, call.caller.gate), { status });
 }
 
 async function healthOfAll(call: Call): Promise<Answer> {
   call.access.demand({ resource: "service", level: "read", name: call.name });
   const isText = wantsText(call);
-  const text = function* (moment: RegistryMoment): Texts<ListNote> {
+  const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListNote> {
     const found = new Set<Health>();
     const rows = moment.instancesOn(call.deps.ownNodeName()).map((located) => {
       const { service, origin } = located.instance;
       if (service !== call.name || origin === "server") return undefined;
       const placed = moment.place(located);
       found.add(healthOf(placed));
-      return healthFields(call, placed);
+      return healthFields(call, placed, gate);
     });
     // As text, the rows only tell the status.
     for (const piece of listText(rows)) yield isText ? undefined : piece;
@@ -66,7 +66,7 @@ async function healthOfAll(call: Call): Promise<Answer> {
   };
   return localList(call, {
     scope: registryScope.everything,
-    text: () => atMoment(call, text),
+    text: (_, gate) => atMoment(call, (moment) => text(moment, gate)),
     ...(isText ? { type: PLAIN_TEXT } : {}),
   });
 }
@@ -84,11 +84,11 @@ function codeOf(health: Health | undefined): number {
   return health === undefined ? 404 : CODES[health];
 }
 
-function healthFields({ deps }: Call, placed: PlacedInstance): object {
+function healthFields({ deps }: Call, placed: PlacedInstance, gate: OutputGate): object {
   const { instance, checks } = placed;
   return {
     AggregatedStatus: healthOf(placed),
-    Service: agentServiceFields(instance, deps.datacenter),
-    Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags)),
+    Service: agentServiceFields(instance, deps.datacenter, gate),
+    Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags, gate)),
   };
 }

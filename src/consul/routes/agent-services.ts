@@ -81,12 +81,12 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     answer: async (call) =>
       localRegistry(
         call,
-        (sees) => ({
+        (sees, gate) => ({
           shape: SERVICE,
           find: (moment) => moment.instancesOn(call.deps.ownNodeName()),
           show: ({ instance }) =>
             instance.origin !== "server" && sees({ resource: "service", level: "read", name: instance.service })
-              ? agentServiceFields(instance, call.deps.datacenter)
+              ? agentServiceFields(instance, call.deps.datacenter, gate)
               : undefined,
         }),
         "ID",
@@ -193,7 +193,7 @@ async function oneService(call: Call): Promise<Answer> {
     return placed;
   };
   const look = (): { readonly hash: string; readonly fields: object } => {
-    const fields = agentServiceFields(find().instance, call.deps.datacenter);
+    const fields = agentServiceFields(find().instance, call.deps.datacenter, call.caller.gate);
     return { hash: Bun.hash(JSON.stringify(fields)).toString(16).padStart(16, "0"), fields };
   };
   const known = call.query.text("hash");

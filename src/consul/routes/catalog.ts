@@ -1,5 +1,5 @@
 import { listText, objectText, type Rows, type Texts } from "../../base/index.ts";
-import { registration, registryScope, type RegistryMoment } from "../../fsm/index.ts";
+import { registration, registryScope, type RegistryMoment, type OutputGate } from "../../fsm/index.ts";
 import { unexpected } from "../../http/index.ts";
 import { emptyLargeNode } from "../../replica/index.ts";
 import { json, type Answer } from "../answer.ts";
@@ -142,35 +142,41 @@ async function nodes(call: Call): Promise<Answer> {
 
 async function instances(call: Call): Promise<Answer> {
   const isAskedFor = asksFor(call);
-  return readRegistry(call, registryScope.service(call.name), (sees) => ({
+  return readRegistry(call, registryScope.service(call.name), (sees, gate) => ({
     shape: FLAT,
     find: (moment) => moment.instances(call.name),
     show: (placed) =>
-      isAskedFor(placed) && seesInstance(sees, placed) ? flatFields(placed, call.deps.datacenter) : undefined,
+      isAskedFor(placed) && seesInstance(sees, placed) ? flatFields(placed, call.deps.datacenter, gate) : undefined,
   }));
 }
 
 async function services(call: Call): Promise<Answer> {
   return readList(call, {
     scope: registryScope.services,
-    text: (sees) => atMoment(call, (moment) => objectText(tagsByService(call, sees, moment))),
+    text: (sees, gate) => atMoment(call, (moment) => objectText(tagsByService(call, sees, moment, gate))),
   });
 }
 
 /** The instances of a service come one after the other. */
-function* tagsByService(call: Call, sees: Sees, moment: RegistryMoment): Generator<TagsOfService | undefined> {
+function* tagsByService(
+  call: Call,
+  sees: Sees,
+  moment: RegistryMoment,
+  gate: OutputGate,
+): Generator<TagsOfService | undefined> {
   const [isAskedFor, fits] = [asksFor(call), filterOf(call, FLAT)];
   const hasFilter = call.query.has("filter");
   let name = "";
   let tags: Set<string> | undefined;
-  const known = (): TagsOfService | undefined => (tags === undefined ? undefined : [name, [...tags].toSorted()]);
+  const known = (): TagsOfService | undefined =>
+    tags === undefined ? undefined : [gate.service(name), [...tags].toSorted()];
   for (const placed of moment.instances()) {
     const { instance } = placed;
     const isNext = instance.service !== name;
     yield isNext ? known() : undefined;
     if (isNext) [name, tags] = [instance.service, undefined];
     if (!isAskedFor(placed) || !sees({ resource: "service", level: "read", name })) continue;
-    if (hasFilter && !fits(flatFields(placed, call.deps.datacenter))) continue;
+    if (hasFilter && !fits(flatFields(placed, call.deps.datacenter, gate))) continue;
     tags ??= new Set();
     for (const tag of instance.tags) tags.add(tag);
   }
@@ -192,7 +198,7 @@ async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
   const isAskedFor = asksFor(call);
   return readList(call, {
     scope: registryScope.node(nameNow()),
-    text: (sees) =>
+    text: (sees, gate) =>
       atMoment(call, function* (moment) {
         const node = moment.node(nameNow());
         if (node === undefined || !sees({ resource: "node", level: "read", name: node.name })) {
@@ -204,7 +210,7 @@ async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
           shape: SERVICE,
           find: () => moment.instancesOn(node.name),
           show: (placed) =>
-            isAskedFor(placed) && seesInstance(sees, placed) ? serviceFields(placed.instance) : undefined,
+            isAskedFor(placed) && seesInstance(sees, placed) ? serviceFields(placed.instance, gate) : undefined,
         });
         yield* list(rows);
         yield "}";

@@ -56,7 +56,7 @@ async function service(call: Call): Promise<Answer> {
   const { datacenter } = call.deps;
   const isPassingOnly = call.query.truth("passing") === true;
   const isAskedFor = asksFor(call);
-  return readRegistry(call, registryScope.serviceHealth(call.name), (sees) => ({
+  return readRegistry(call, registryScope.serviceHealth(call.name), (sees, gate) => ({
     shape: HEALTH,
     find: (moment) => moment.instances(call.name),
     show: (located, moment) => {
@@ -65,8 +65,8 @@ async function service(call: Call): Promise<Answer> {
       if (isPassingOnly && placed.status !== "passing") return undefined;
       return {
         Node: nodeFields(placed.node, datacenter),
-        Service: serviceFields(placed.instance),
-        Checks: placed.checks.map((check) => checkFields(check, tagsFor(placed.instance, check))),
+        Service: serviceFields(placed.instance, gate),
+        Checks: placed.checks.map((check) => checkFields(check, tagsFor(placed.instance, check), gate)),
       };
     },
   }));
@@ -89,13 +89,13 @@ async function checks(
   find: (moment: RegistryMoment) => Iterable<CheckRow | undefined>,
 ): Promise<Answer> {
   const hasMeta = call.query.has("node-meta") ? withNodeMeta(call) : undefined;
-  return readRegistry<CheckRow | undefined>(call, scope, (sees) => ({
+  return readRegistry<CheckRow | undefined>(call, scope, (sees, gate) => ({
     shape: CHECK,
     find,
     show: (check, moment) => {
       if (check === undefined || !sees(checkRight(check, "read"))) return undefined;
       if (hasMeta?.(moment.node(check.node)?.meta ?? []) === false) return undefined;
-      return checkFields(check, tagsFor(moment.instanceWith(check), check));
+      return checkFields(check, tagsFor(moment.instanceWith(check), check), gate);
     },
   }));
 }

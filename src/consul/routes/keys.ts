@@ -1,5 +1,5 @@
 import { fromUtf8, utf8, listText, type Rows } from "../../base/index.ts";
-import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows } from "../../fsm/index.ts";
+import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../fsm/index.ts";
 import { fullSession, unexpected } from "../../http/index.ts";
 import { json, type Answer } from "../answer.ts";
 import { readBytes } from "../body.ts";
@@ -68,30 +68,33 @@ function readKey(call: Call): Answer | Promise<Answer> {
       deps.kvCounters.get.increase();
       const row = deps.replica.fsm.kv.get(key);
       if (row === undefined) return NONE;
-      if (query.has("raw")) return { body: { bytes: row.value, type: "text/plain" }, headers: RAW_HEADERS };
-      return json([keyFields(name, row)]);
+      const { gate } = call.caller;
+      if (!query.has("raw")) return json([keyFields(name, row, gate)]);
+      gate.key(name);
+      return { body: { bytes: row.value, type: "text/plain" }, headers: RAW_HEADERS };
     },
   });
 }
 
 async function readTree(call: Call): Promise<Answer> {
-  return readKeys(call, NONE, function* (keys, sees) {
+  return readKeys(call, NONE, function* (keys, sees, gate) {
     for (const { key, row } of keys.pairs({ prefix: utf8(call.name) })) {
       const name = fromUtf8(key);
-      yield sees({ resource: "key", level: "read", name }) ? keyFields(name, row) : undefined;
+      yield sees({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
     }
   });
 }
 
 async function readNames(call: Call): Promise<Answer> {
   const separator = call.query.text("separator") ?? call.query.text("seperator") ?? "";
-  return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, sees) {
+  return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, sees, gate) {
     let last: string | undefined;
     for (const key of keys.names({ prefix: utf8(call.name) })) {
       const name = fromUtf8(key);
       const at = separator === "" ? -1 : name.indexOf(separator, call.name.length);
       const cut = at === -1 ? name : name.slice(0, at + separator.length);
       const isShown = cut !== last && sees({ resource: "key", level: "list", name });
+      if (isShown) gate.keyName(name);
       yield isShown ? cut : undefined;
       if (isShown) last = cut;
     }
@@ -102,12 +105,12 @@ async function readNames(call: Call): Promise<Answer> {
 async function readKeys(
   call: Call,
   none: Answer | undefined,
-  rows: (keys: KvRows, sees: Sees) => Rows<unknown>,
+  rows: (keys: KvRows, sees: Sees, gate: OutputGate) => Rows<unknown>,
 ): Promise<Answer> {
   const answer = await readList(call, {
     scope: { prefix: utf8(call.name) },
-    *text(sees) {
-      return yield* listText(rows(call.deps.replica.fsm.kv.moment(), sees));
+    *text(sees, gate) {
+      return yield* listText(rows(call.deps.replica.fsm.kv.moment(), sees, gate));
     },
     ...(none === undefined ? {} : { none }),
   });

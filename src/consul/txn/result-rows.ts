@@ -1,5 +1,5 @@
 import { fromUtf8 } from "../../base/index.ts";
-import type { TxnOperation, TxnRow } from "../../fsm/index.ts";
+import type { TxnOperation, TxnRow, OutputGate } from "../../fsm/index.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { checkRight } from "../registry/visible.ts";
@@ -12,9 +12,10 @@ export function resultRows(
   operations: readonly TxnOperation[],
   rows: readonly TxnRow[],
 ): readonly unknown[] {
+  const { gate } = call.caller;
   return call.access
     .visible(rows, rightOf)
-    .map((row) => fieldsOf(row, operations[row.operation], call.deps.datacenter));
+    .map((row) => fieldsOf(row, operations[row.operation], call.deps.datacenter, gate));
 }
 
 function rightOf(row: TxnRow): Right {
@@ -25,19 +26,19 @@ function rightOf(row: TxnRow): Right {
 }
 
 /** Lists and maps without entries are `null` or missing here: a test of the Go client compares exactly. */
-function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: string): unknown {
+function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: string, gate: OutputGate): unknown {
   if ("node" in row) return { Node: nodeFields(row.node, datacenter) };
-  if ("check" in row) return { Check: { ...checkFields(row.check, row.tags), ServiceTags: orNull(row.tags) } };
+  if ("check" in row) return { Check: { ...checkFields(row.check, row.tags, gate), ServiceTags: orNull(row.tags) } };
   if ("instance" in row) {
     const { tags, meta } = row.instance;
-    const fields = serviceFields(row.instance);
+    const fields = serviceFields(row.instance, gate);
     return { Service: { ...fields, Tags: orNull(tags), Meta: meta.length === 0 ? null : fields["Meta"] } };
   }
   const name = fromUtf8(row.key);
   if (row.row === undefined) {
     return { KV: { LockIndex: 0, Key: name, Flags: 0, Value: null, CreateIndex: 0, ModifyIndex: 0 } };
   }
-  const fields = keyFields(name, row.row);
+  const fields = keyFields(name, row.row, gate);
   // Only the verbs that read give the value.
   return { KV: operation?.verb.startsWith("get") === true ? fields : { ...fields, Value: null } };
 }

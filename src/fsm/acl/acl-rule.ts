@@ -71,6 +71,13 @@ export function isAllowed(rules: readonly AclRule[], { resource, capability, sco
   return isGranted;
 }
 
+/** The rule that allows exactly this. */
+export function grantOf({ resource, capability, scope }: AclNeed): AclRule {
+  const by: AclMatch =
+    "exact" in scope ? { kind: "exact", pattern: scope.exact } : { kind: "prefix", pattern: scope.prefix };
+  return { resource, match: by, capabilities: [capability] };
+}
+
 /** How the names begin for which a rule allows something. Another rule may deny it. */
 export function* beginningsIn(rules: readonly AclRule[], resource: AclResource): IterableIterator<string> {
   for (const { resource: of, match: by, capabilities: all } of rules) {

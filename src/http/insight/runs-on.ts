@@ -1,3 +1,4 @@
+import type { OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import type { ReadableNames } from "../readable.ts";
 import { instanceFields } from "../services/instance-fields.ts";
@@ -12,10 +13,11 @@ interface RunsOnTerms {
   readonly day: Day;
   /** The services that the client may read. */
   readonly names: ReadableNames;
+  readonly gate: OutputGate;
 }
 
 /** The instances on a machine, and the last changes of their status, newest first. */
-export function* runsOn(deps: HttpDeps, { machine, day, names }: RunsOnTerms): Generator<undefined, object> {
+export function* runsOn(deps: HttpDeps, { machine, day, names, gate }: RunsOnTerms): Generator<undefined, object> {
   const { registry, services } = deps.replica.fsm;
   const moment = registry.moment();
   const instances: object[] = [];
@@ -28,7 +30,12 @@ export function* runsOn(deps: HttpDeps, { machine, day, names }: RunsOnTerms): G
     if (row === undefined || !names.allows(name)) continue;
     const entry = { name, id, row };
     const { condition: status } = healthOf(moment.place(located));
-    instances.push({ service: name, ...instanceFields(entry), ...instanceDetail(deps, day, entry), status });
+    instances.push({
+      service: gate.service(name),
+      ...instanceFields(entry),
+      ...instanceDetail(deps, day, entry),
+      status,
+    });
     for (const event of serviceEvents(day, name)) if (event.instance === id) events.push({ ...event, service: name });
   }
   return { instances, events: events.toSorted((a, b) => (a.time < b.time ? 1 : -1)).slice(0, EVENTS_MAX) };

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { utf8 } from "../../base/index.ts";
-import type { KvRow } from "../../fsm/index.ts";
+import { type KvRow, OutputGate } from "../../fsm/index.ts";
 import { keyFields } from "./key-fields.ts";
 
 const ROW: KvRow = { value: utf8("über"), modifyIndex: 12, createIndex: 3, flags: 0n };
@@ -23,5 +23,6 @@ const SHOWN: readonly (readonly [Partial<KvRow>, string])[] = [
 ];
 
 test("keyFields() shows text, bytes, all digits of flags, and locks, always in the same order", () => {
-  for (const [change, text] of SHOWN) expect(JSON.stringify(keyFields("k", { ...ROW, ...change }))).toBe(text);
+  for (const [change, text] of SHOWN)
+    expect(JSON.stringify(keyFields("k", { ...ROW, ...change }, OutputGate.OPEN))).toBe(text);
 });

@@ -1,11 +1,12 @@
 import { exactNumber, fromUtf8 } from "../../base/index.ts";
-import type { KonsulFsm, KvRow } from "../../fsm/index.ts";
+import type { KonsulFsm, KvRow, OutputGate } from "../../fsm/index.ts";
 
 /**
  * The fields of a key in answers and events. The value is text if it is UTF-8, else base64. Each case is one object
  * literal, because building the object step by step would cost more than the read.
  */
-export function keyFields(key: string, row: KvRow): KeyFields {
+export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
+  gate.key(key);
   const { value: bytes, modifyIndex: modify_index, createIndex: create_index, lock } = row;
   const value = textOf(bytes);
   const flags = exactNumber(row.flags);

@@ -1,5 +1,5 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import type { KvRange } from "../../fsm/index.ts";
+import type { KvRange, OutputGate } from "../../fsm/index.ts";
 import type { Caller, Reach } from "../caller.ts";
 import type { HttpDeps } from "../deps.ts";
 import { badRequest } from "../errors.ts";
@@ -40,28 +40,30 @@ export function keyList(
   const reach = isPartial ? { reach: () => caller.reach("kv") } : {};
   const list = { prefix, scopes: [{ prefix }], ageMsMax: ageMsMaxOf(query), ...reach };
   const { kv } = deps.replica.fsm;
-  const browse = (show: (keys: SeenKeys) => FieldsInSteps): List["fields"] =>
-    function* (held) {
+  const browse = (show: (keys: SeenKeys, gate: OutputGate) => FieldsInSteps): List["fields"] =>
+    function* (gate, held) {
       const all = kv.moment();
-      yield* show(held === undefined ? all : yield* seenKeys(all, new ReadableNames(held, "kv")));
+      yield* show(held === undefined ? all : yield* seenKeys(all, new ReadableNames(held, "kv")), gate);
     };
   const wanted = query.text("search");
   if (wanted !== undefined) {
     const { clock } = deps;
-    const fields = browse((keys) => search(keys, prefix, { wanted: fromUtf8(wanted), limit, after, clock }));
+    const fields = browse((keys, gate) =>
+      search(keys, prefix, { wanted: fromUtf8(wanted), limit, after, clock, gate }),
+    );
     return { ...list, fields, isOfNow: true };
   }
   if (query.flag("ending")) {
-    const fields = (held: Reach | undefined): FieldsInSteps => {
+    const fields = (gate: OutputGate, held: Reach | undefined): FieldsInSteps => {
       const names = held && new ReadableNames(held, "kv");
-      return ending(deps.replica.fsm, { prefix, limit, isSeen: (name) => names?.allows(name) ?? true });
+      return ending(deps.replica.fsm, { prefix, limit, gate, isSeen: (name) => names?.allows(name) ?? true });
     };
     return { ...list, fields };
   }
-  if (query.flag("folders")) return { ...list, fields: browse((keys) => folders(keys, prefix)) };
+  if (query.flag("folders")) return { ...list, fields: browse((keys, gate) => folders(keys, prefix, gate)) };
   if (query.flag("rows")) {
     const offset = query.integer("offset", { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? 0;
-    return { ...list, fields: browse((keys) => rows(keys, prefix, { offset, limit })) };
+    return { ...list, fields: browse((keys, gate) => rows(keys, prefix, { offset, limit, gate })) };
   }
   if (isPartial) throw badRequest("readable", "goes with folders, rows, ending or search alone");
   const range = {
@@ -71,7 +73,7 @@ export function keyList(
     ...(at === undefined ? {} : { bytesMax: HANDED_BYTES_MAX }),
   };
   const page = { ...range, hasValues: !query.flag("keys"), at };
-  return { ...list, fields: () => pageOf(deps, page), isOfNow: at !== undefined };
+  return { ...list, fields: (gate) => pageOf(deps, page, gate), isOfNow: at !== undefined };
 }
 
 interface Page extends KvRange {
@@ -80,7 +82,7 @@ interface Page extends KvRange {
   readonly at: LogIndex | undefined;
 }
 
-function* pageOf({ replica, kvMoments }: HttpDeps, { hasValues, at, ...range }: Page): FieldsInSteps {
+function* pageOf({ replica, kvMoments }: HttpDeps, { hasValues, at, ...range }: Page, gate: OutputGate): FieldsInSteps {
   const { fsm } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
   const moment = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);
@@ -90,12 +92,12 @@ function* pageOf({ replica, kvMoments }: HttpDeps, { hasValues, at, ...range }: 
     let step = page.next();
     for (; step.done !== true; step = page.next()) {
       const { value } = step;
-      yield value instanceof Uint8Array ? fromUtf8(value) : keyFields(fromUtf8(value.key), value.row);
+      yield value instanceof Uint8Array ? gate.keyName(value) : keyFields(fromUtf8(value.key), value.row, gate);
     }
     next = step.value;
   };
   yield [hasValues ? "entries" : "keys", items()];
-  if (next !== undefined) yield ["next", fromUtf8(next)];
+  if (next !== undefined) yield ["next", gate.keyName(next)];
   if (index === undefined) return;
   yield ["at", index];
   // A list that fits one page needs no moment.

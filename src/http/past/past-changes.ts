@@ -1,5 +1,5 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import type { AclNeed, KvRow } from "../../fsm/index.ts";
+import type { AclNeed, KvRow, OutputGate } from "../../fsm/index.ts";
 import type { Caller } from "../caller.ts";
 import type { HttpDeps } from "../deps.ts";
 import { badRequest } from "../errors.ts";
@@ -45,6 +45,7 @@ export async function pastChanges(deps: HttpDeps, { caller }: Call, query: Query
       deps,
       { since, until, prefix, from: query.text("from") ?? prefix, limit },
       query.flag("brief"),
+      caller.gate,
     );
   }
   // With the right to all of them, a client may hear of keys that are no more as well.
@@ -63,15 +64,20 @@ async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
   );
 }
 
-async function differenceFields(deps: HttpDeps, between: Between, isBrief: boolean): Promise<KeyFields> {
+async function differenceFields(
+  deps: HttpDeps,
+  between: Between,
+  isBrief: boolean,
+  gate: OutputGate,
+): Promise<KeyFields> {
   const { found, next } = await differences(deps, between);
   const shown = found.map(({ key, before, after, ...change }) =>
     isBrief
-      ? { key: fromUtf8(key), ...changeText(before, after), index: change.index, ...authorOf(deps, change) }
-      : { key: fromUtf8(key), before: fieldsOf(key, before), after: fieldsOf(key, after) },
+      ? { key: gate.key(fromUtf8(key)), ...changeText(before, after), index: change.index, ...authorOf(deps, change) }
+      : { key: gate.key(fromUtf8(key)), before: fieldsOf(key, before, gate), after: fieldsOf(key, after, gate) },
   );
   const { since, until } = between;
-  return { differences: shown, ...(next === undefined ? {} : { next: fromUtf8(next) }), since, until };
+  return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
 }
 
 interface OutageQuery {
@@ -112,6 +118,6 @@ async function otherFields(
   return { differences: found.filter((one) => caller.may(needOf({ ...one, kind: "" }))), ...span };
 }
 
-function fieldsOf(key: Uint8Array, row: KvRow | undefined): KeyFields | null {
-  return row === undefined ? null : keyFields(fromUtf8(key), row);
+function fieldsOf(key: Uint8Array, row: KvRow | undefined, gate: OutputGate): KeyFields | null {
+  return row === undefined ? null : keyFields(fromUtf8(key), row, gate);
 }

@@ -1,5 +1,5 @@
 import { fromUtf8 } from "../../base/index.ts";
-import { KEYS_TABLE, readKvRow, type KvRow } from "../../fsm/index.ts";
+import { KEYS_TABLE, readKvRow, type KvRow, type OutputGate } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { keyFields, type KeyFields } from "../keys/key-fields.ts";
@@ -13,10 +13,10 @@ import { historyOf } from "./moments.ts";
 export async function versionsOf(
   deps: HttpDeps,
   key: Uint8Array,
-  { limit, isBrief }: { readonly limit: number; readonly isBrief: boolean },
+  { limit, isBrief, gate }: { readonly limit: number; readonly isBrief: boolean; readonly gate: OutputGate },
 ): Promise<{ readonly versions: readonly KeyFields[]; readonly more: boolean }> {
   const { fsm } = deps.replica;
-  const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
+  const [now, until] = [fsm.kv.get(gate.key(key)), fsm.stateIndex];
   const query = { table: KEYS_TABLE, key, behind: 0, until, isNewestFirst: true, limit };
   const { changes, hasMore } = await historyOf(deps).changes(query);
   const versions: KeyFields[] = [];
@@ -26,7 +26,7 @@ export async function versionsOf(
     const row =
       isBrief || after === undefined
         ? { modify_index: change.index, ...(isBrief ? changeText(before, after) : {}) }
-        : keyFields(fromUtf8(key), after);
+        : keyFields(fromUtf8(key), after, gate);
     versions.push({ ...row, kind: kindOf(before, after), ...authorOf(deps, change) });
     after = before;
   }

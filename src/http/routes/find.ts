@@ -1,4 +1,4 @@
-import { overallStatus, type ServiceEntry } from "../../fsm/index.ts";
+import { overallStatus, type ServiceEntry, type OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { badRequest } from "../errors.ts";
 import { answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
@@ -25,12 +25,18 @@ async function find(deps: HttpDeps, call: Call, query: Query): Promise<Response>
   const text = query.raw("text")?.toLowerCase() ?? "";
   if (text === "") throw badRequest("text", "must name a part of an id or address");
   const readable = await readableServices(call, query);
-  const fields: List["fields"] = (reach) => matching(deps.replica.fsm.services.list(), text, shownServices(reach));
+  const fields: List["fields"] = (gate, reach) =>
+    matching(deps.replica.fsm.services.list(), text, shownServices(reach), gate);
   return answerList(deps, call, { ...readable, scopes: REGISTRY, fields });
 }
 
 /** What has exactly this id or address stands first. */
-function* matching(all: Iterable<ServiceEntry>, text: string, isSeen: (service: string) => boolean): FieldsInSteps {
+function* matching(
+  all: Iterable<ServiceEntry>,
+  text: string,
+  isSeen: (service: string) => boolean,
+  gate: OutputGate,
+): FieldsInSteps {
   const [exact, others]: [object[], object[]] = [[], []];
   let count = 0;
   for (const { name, id, row } of all) {
@@ -39,7 +45,8 @@ function* matching(all: Iterable<ServiceEntry>, text: string, isSeen: (service: 
     if (isFound && isSeen(name)) {
       count += 1;
       const found = [id, address, row.address].some((one) => one.toLowerCase() === text) ? exact : others;
-      if (found.length < FOUND_MAX) found.push({ service: name, id, address, status: overallStatus(row) });
+      if (found.length < FOUND_MAX)
+        found.push({ service: gate.service(name), id, address, status: overallStatus(row) });
     }
     yield undefined;
   }

@@ -1,5 +1,12 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../fsm/index.ts";
+import {
+  KEYS_DELETED_IN_STEP,
+  type AclNeed,
+  type KvCommand,
+  type KvResult,
+  type KvRow,
+  type OutputGate,
+} from "../../fsm/index.ts";
 import { KEY_REQUEST } from "../bodies/bodies.ts";
 import { hintOf, readValue } from "../bodies/body.ts";
 import type { HttpDeps } from "../deps.ts";
@@ -260,18 +267,20 @@ async function answerPast(deps: HttpDeps, call: KvCall, query: Query): Promise<R
     return answerRow(deps, call, await keyAt(deps, call.key, at), query);
   }
   const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
-  const found = await versionsOf(deps, call.key, { limit, isBrief: query.flag("brief") });
+  const found = await versionsOf(deps, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
   return call.respond.json({ key: call.keyText, ...found });
 }
 
 function answerRow({ replica }: HttpDeps, call: KvCall, row: KvRow | undefined, query: Query): Response {
   const { keyText, respond } = call;
   if (row === undefined) throw new ApiError("not_found", "There is no such key", { fields: { key: keyText } });
+  const { gate } = call.caller;
   if (query.flag("raw")) {
+    gate.key(keyText);
     const headers = { "X-Konsul-Modify-Index": String(row.modifyIndex), "X-Konsul-Flags": String(row.flags) };
     return respond.bytes(row.value, { type: "application/octet-stream", headers });
   }
-  return respond.json({ ...keyFields(keyText, row), ...expiryFields(replica.fsm, row) });
+  return respond.json({ ...keyFields(keyText, row, gate), ...expiryFields(replica.fsm, row) });
 }
 
 export async function deleteKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Response> {
@@ -346,7 +355,7 @@ async function listKeys(deps: HttpDeps, call: Call, query: Query): Promise<Respo
   if (at === undefined || at === 0 || deps.kvMoments.has(at)) return answerList(deps, call, list);
   const page = await pageElsewhere(deps, call);
   if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
-  return call.respond.json(await pastPage(deps, query, at));
+  return call.respond.json(await pastPage(deps, query, at, caller.gate));
 }
 
 async function revertAll(deps: HttpDeps, call: Call, query: Query): Promise<Response> {
@@ -357,15 +366,15 @@ async function revertAll(deps: HttpDeps, call: Call, query: Query): Promise<Resp
   return call.respond.json({ message: "Reverted", ...(await revertKeys(deps, call, { prefix, to, until })) });
 }
 
-async function pastPage(deps: HttpDeps, query: Query, at: LogIndex): Promise<unknown> {
+async function pastPage(deps: HttpDeps, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
   const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? deps.limits.page;
   const after = query.text("after");
   const { pairs, next } = await keysAt(deps, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
   const items = query.flag("keys")
-    ? { keys: pairs.map(({ key }) => fromUtf8(key)) }
-    : { entries: pairs.map(({ key, row }) => keyFields(fromUtf8(key), row)) };
-  return { ...items, ...(next === undefined ? {} : { next: fromUtf8(next) }), at };
+    ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
+    : { entries: pairs.map(({ key, row }) => keyFields(fromUtf8(key), row, gate)) };
+  return { ...items, ...(next === undefined ? {} : { next: gate.keyName(next) }), at };
 }
 
 /** The outcomes that any write to a key can have. */

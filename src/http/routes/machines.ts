@@ -1,4 +1,4 @@
-import { isMaintenance, SERF_HEALTH, type NodeRow } from "../../fsm/index.ts";
+import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../fsm/index.ts";
 import { isObject } from "../../base/index.ts";
 import { emptyLargeNode } from "../../replica/index.ts";
 import type { HttpDeps } from "../deps.ts";
@@ -37,11 +37,14 @@ export function machineRoutes(router: Router): void {
     });
 }
 
-async function machines(deps: HttpDeps): Promise<Fields> {
-  return { machines: await lookOnce(deps, { key: "machines", isOfNow: true, look: () => rows(deps) }) };
+async function machines(deps: HttpDeps, { caller }: Call): Promise<Fields> {
+  const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
+  const look = (): ReturnType<typeof rows> => rows(deps, new ReadableNames(reach, "service"), gate);
+  return { machines: await lookOnce(deps, { key: `machines ${reach.rules}`, isOfNow: true, look }) };
 }
 
-function* rows(deps: HttpDeps): Generator<undefined, readonly object[]> {
+/** All instances are counted, but only the services that the client may read are named. */
+function* rows(deps: HttpDeps, names: ReadableNames, gate: OutputGate): Generator<undefined, readonly object[]> {
   const moment = deps.replica.fsm.registry.moment();
   const fieldsOf = machineFields(deps);
   const found: object[] = [];
@@ -49,7 +52,9 @@ function* rows(deps: HttpDeps): Generator<undefined, readonly object[]> {
     yield undefined;
     if (node.kind !== "machine") continue;
     const own = [...moment.instancesOn(node.name)];
-    const services = [...new Set(own.map(({ instance }) => instance.service))];
+    const services = [...new Set(own.map(({ instance }) => instance.service))]
+      .filter((name) => names.allows(name))
+      .map((name) => gate.service(name));
     found.push({ ...fieldsOf(node), instances: own.length, services });
   }
   return found;
@@ -84,11 +89,11 @@ async function oneMachine(deps: HttpDeps, { rawName, caller }: Call): Promise<Fi
   const { name, kind } = node;
   const own = registry.checksOn(name).filter(({ service }) => service === "");
   const day = await deps.insight.day.get();
-  const reach = caller.reach("service");
+  const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
   const runs = await lookOnce(deps, {
     key: `machine ${name} ${reach.rules}`,
     isOfNow: true,
-    look: () => runsOn(deps, { machine: name, day, names: new ReadableNames(reach, "service") }),
+    look: () => runsOn(deps, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
   });
   return {
     ...machineFields(deps)(node),

@@ -1,5 +1,6 @@
 import { fromUtf8, utf8 } from "../../base/index.ts";
-import type { SessionEntry, SessionQueries } from "../../fsm/index.ts";
+import type { Reach } from "../caller.ts";
+import type { SessionEntry, SessionQueries, OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { formatDuration } from "../duration.ts";
 import { ApiError } from "../errors.ts";
@@ -25,7 +26,7 @@ export function sessionRoutes(router: Router): void {
       needs: SESSION_READ,
       summary: "Lists sessions",
       query: QUIET_READ,
-      answers: { 200: "the sessions, with the keys that each holds" },
+      answers: { 200: "the sessions, with the keys that each holds and the token may list or read" },
     })
     .post("/sessions", createSession, {
       needs: SESSION_WRITE,
@@ -60,7 +61,7 @@ export async function createSession(deps: HttpDeps, call: Call): Promise<Respons
   const id = crypto.randomUUID();
   const result = await write(deps, call, { kind: "session-create", id, terms }, unrepeated(deps, call));
   if (result.kind !== "session-created") throw new ApiError("internal", `The session was not made: ${result.kind}`);
-  return respond.json(fields(deps.replica.fsm.sessions, { id, row: { ...terms, createIndex: result.createIndex } }));
+  return respond.json(oneSession(deps, call, { id, row: { ...terms, createIndex: result.createIndex } }));
 }
 
 async function listSessions(deps: HttpDeps, call: Call, query: Query): Promise<Response> {
@@ -68,7 +69,8 @@ async function listSessions(deps: HttpDeps, call: Call, query: Query): Promise<R
   return answerList(deps, call, {
     // Keys that get a lock or lose it change the list, too.
     scopes: [{ all: "sessions" }, { prefix: utf8("") }],
-    fields: () => [["sessions", rows(deps.replica.fsm.sessions)]],
+    reach: () => call.caller.reach("kv"),
+    fields: (gate, reach) => [["sessions", rows(deps.replica.fsm.sessions, { gate, reach })]],
   });
 }
 
@@ -77,7 +79,7 @@ async function getSession(deps: HttpDeps, call: Call, query: Query): Promise<Res
   const id = idOf(call);
   const row = deps.replica.fsm.sessions.get(id);
   if (row === undefined) throw noSession(id);
-  return call.respond.json(fields(deps.replica.fsm.sessions, { id, row }));
+  return call.respond.json(oneSession(deps, call, { id, row }));
 }
 
 export async function destroySession(deps: HttpDeps, call: Call): Promise<Response> {
@@ -98,19 +100,37 @@ export async function renewSession(deps: HttpDeps, call: Call): Promise<Response
   if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: deps.replica.whereToWrite() });
   const row = deps.replica.fsm.sessions.get(id);
   if (row === undefined) throw noSession(id);
-  return respond.json(fields(deps.replica.fsm.sessions, { id, row }));
+  return respond.json(oneSession(deps, call, { id, row }));
 }
 
-function* rows(sessions: SessionQueries): Generator<object> {
+/** Whose view of the keys. */
+interface Viewer {
+  readonly gate: OutputGate;
+  readonly reach: Reach | undefined;
+}
+
+function oneSession({ replica }: HttpDeps, { caller }: Call, session: SessionEntry): object {
+  return fields(replica.fsm.sessions, session, { gate: caller.gate, reach: caller.reach("kv") });
+}
+
+function* rows(sessions: SessionQueries, viewer: Viewer): Generator<object> {
   const moment = sessions.moment();
   try {
-    for (const session of moment.list()) yield fields(moment, session);
+    for (const session of moment.list()) yield fields(moment, session, viewer);
   } finally {
     moment.release();
   }
 }
 
-function fields({ keysOf }: Pick<SessionQueries, "keysOf">, { id, row }: SessionEntry): object {
+function fields(
+  { keysOf }: Pick<SessionQueries, "keysOf">,
+  { id, row }: SessionEntry,
+  { gate, reach }: Viewer,
+): object {
+  const isVisible = (exact: string): boolean =>
+    (["list", "read"] as const).some(
+      (capability) => reach?.may({ resource: "kv", capability, scope: { exact } }) === true,
+    );
   return {
     id,
     name: row.name,
@@ -118,7 +138,10 @@ function fields({ keysOf }: Pick<SessionQueries, "keysOf">, { id, row }: Session
     behavior: row.behavior,
     lock_delay: formatDuration(row.lockDelayMs),
     create_index: row.createIndex,
-    keys: keysOf(id).map(fromUtf8),
+    keys: keysOf(id)
+      .map(fromUtf8)
+      .filter(isVisible)
+      .map((key) => gate.keyName(key)),
   };
 }
 

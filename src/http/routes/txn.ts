@@ -1,5 +1,5 @@
 import { fromUtf8, isObject, utf8 } from "../../base/index.ts";
-import type { KvCommand, KvOperation, KvOperationResult } from "../../fsm/index.ts";
+import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../fsm/index.ts";
 import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/bodies.ts";
 import { checkSize, JSON_GROWTH, isJson, parseJson, readBytes, valueOf } from "../bodies/body.ts";
 import type { HttpDeps } from "../deps.ts";
@@ -57,9 +57,10 @@ export async function transact(deps: HttpDeps, call: Call): Promise<Response> {
   const result = await write(deps, call, command, isReading ? unrepeated(deps, call) : termsOf(deps, call));
   deps.kvCounters.txn.increase();
   if (result.kind === "kv-txn") {
+    const { gate } = call.caller;
     return call.respond.json({
       modify_index: result.modifyIndex,
-      results: result.results.map((one) => resultFields(one, result.modifyIndex)),
+      results: result.results.map((one) => resultFields(one, result.modifyIndex, gate)),
     });
   }
   if (result.kind !== "kv-txn-failed") throw unexpected(result);
@@ -124,10 +125,10 @@ function isOperation(op: unknown): op is keyof typeof OPERATION_BODIES {
   return typeof op === "string" && Object.hasOwn(OPERATION_BODIES, op);
 }
 
-function resultFields(result: KvOperationResult, index: number): Readonly<Record<string, unknown>> {
+function resultFields(result: KvOperationResult, index: number, gate: OutputGate): Readonly<Record<string, unknown>> {
   const key = fromUtf8(result.key);
   if (result.op === "set") return { op: "set", key, modify_index: index };
   if (result.op === "delete") return { op: "delete", key };
   if (result.op === "check-index") return { op: "check-index", key, modify_index: result.modifyIndex };
-  return { op: "get", ...keyFields(key, result.row) };
+  return { op: "get", ...keyFields(key, result.row, gate) };
 }

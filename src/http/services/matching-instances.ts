@@ -1,4 +1,4 @@
-import { overallStatus, registryScope, type ServiceEntry } from "../../fsm/index.ts";
+import { overallStatus, registryScope, type ServiceEntry, type OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { ageMsMaxOf, answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
@@ -34,10 +34,10 @@ export async function answerInstances(
   await prepareRead(deps, call, query, scope);
   await prepare?.();
   const readable = await readableServices(call, query);
-  const found: List["fields"] = (reach) => {
+  const found: List["fields"] = (gate, reach) => {
     const isSeen = shownServices(reach);
     const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isSeen(entry.name);
-    return fields(matching(deps.replica.fsm.services.list(name), isShown, name));
+    return fields(matching(deps.replica.fsm.services.list(name), isShown, name, gate));
   };
   return answerList(deps, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
 }
@@ -46,11 +46,14 @@ function* matching(
   instances: Iterable<ServiceEntry>,
   isWanted: (entry: ServiceEntry) => boolean,
   name: string | undefined,
+  gate: OutputGate,
 ): Instances {
   let isThere = name === undefined;
   for (const entry of instances) {
     isThere = true;
-    yield isWanted(entry) ? entry : undefined;
+    const isShown = isWanted(entry);
+    if (isShown) gate.service(entry.name);
+    yield isShown ? entry : undefined;
   }
   if (!isThere) throw new ApiError("not_found", `No instance of ${name ?? ""} is registered`, { fields: { name } });
 }

@@ -1,0 +1,53 @@
+import { fromUtf8 } from "../../base/index.ts";
+import type { AclNeed } from "./acl-rule.ts";
+
+/** A handler tried to return data that its client may not read. The message names no data: clients may see it. */
+class OutputDenied extends Error {
+  override readonly name = "OutputDenied";
+}
+
+/**
+ * Checks authorisation on what is returned. Every function that formats a key, a value (present or past) or a service
+ * for a client takes a gate and passes the name through it.
+ *
+ * It is no filter: a handler must have denied the request, or left the row out, before. So a name that does not pass is
+ * a bug, and the request fails instead of disclosing it.
+ */
+export class OutputGate {
+  /** For ACLs that are disabled. */
+  static readonly OPEN = new OutputGate(undefined);
+
+  readonly #may: ((need: AclNeed) => boolean) | undefined;
+
+  constructor(may: ((need: AclNeed) => boolean) | undefined) {
+    this.#may = may;
+  }
+
+  /** Passes a key whose value is returned. @throws OutputDenied */
+  key<Key extends string | Uint8Array>(key: Key): Key {
+    if (this.#may === undefined || this.#allows("kv", "read", textOf(key))) return key;
+    throw new OutputDenied("The response was withheld: it contains a value that the token may not read");
+  }
+
+  /** Passes a key of which only the name is returned. @throws OutputDenied */
+  keyName(key: string | Uint8Array): string {
+    const name = textOf(key);
+    if (this.#may === undefined || this.#allows("kv", "list", name) || this.#allows("kv", "read", name)) return name;
+    throw new OutputDenied("The response was withheld: it contains a key that the token may not list");
+  }
+
+  /** Passes a service whose name, instances or checks are returned. @throws OutputDenied */
+  service(name: string): string {
+    if (this.#may === undefined || this.#allows("service", "read", name) || this.#allows("health", "read", name))
+      return name;
+    throw new OutputDenied("The response was withheld: it contains a service that the token may not read");
+  }
+
+  #allows(resource: AclNeed["resource"], capability: AclNeed["capability"], exact: string): boolean {
+    return this.#may?.({ resource, capability, scope: { exact } }) === true;
+  }
+}
+
+function textOf(key: string | Uint8Array): string {
+  return typeof key === "string" ? key : fromUtf8(key);
+}
