@@ -28,8 +28,9 @@ export const SNAPSHOT_COMMANDS: readonly Command[] = [
       const [file = ""] = words.positions;
       const body = fileIn(file);
       await check(file);
-      await client.done("snapshot", { body });
+      const leftOut = (await client.done("snapshot", { body })).get("x-konsul-left-out");
       out("Restored snapshot");
+      if (leftOut !== null) problem(`Left out: ${leftOut}`);
     },
   }),
   {

@@ -85,7 +85,7 @@ function otherCommand(prng, index) {
   ]);
 }
 
-/** The commands of a restore, as a leader writes them at cluster version 1 or 2. */
+/** The commands of a restore, as a leader writes them at cluster version 1, 3 or 4. */
 function restoreOf(source, { id, stamp, version }) {
   const frozen = source.freeze();
   const { bytes, hash } = drain(frozen);
@@ -96,11 +96,11 @@ function restoreOf(source, { id, stamp, version }) {
   ];
   if (version === 0) return [...parts, { kind: "restore-abort", id }];
   if (version === 1) return [...parts, { kind: "restore-commit", id, chunks: 1, ...claim }];
-  const rows = new BackupRows(readState);
+  const rows = new BackupRows(readState, version + 1);
   const batches = [...rows.part(bytes), ...rows.end(claim)];
   return [
     { kind: "restore-stage", id, stamp },
-    ...batches.map((batch, number) => ({ kind: "restore-rows", id, number, ...batch })),
+    ...batches.map((batch, number) => ({ id, number, ...batch })),
     { kind: "restore-finish", id, count: batches.length },
   ];
 }
@@ -150,7 +150,7 @@ test.each(Array.from({ length: LOGS }, (_, at) => at + 1))(
       }
       if (prng.chance(0.03) && !waiting.some(({ kind }) => kind.startsWith("restore-"))) {
         const stamp = whole.stateIndex + INDEX_MARGIN;
-        const terms = { id: `r${entry.index}`, stamp, version: prng.pick([0, 1, 2, 2]) };
+        const terms = { id: `r${entry.index}`, stamp, version: prng.pick([0, 1, 2, 3]) };
         waiting = mix(prng, waiting, restoreOf(backupOf(whole, prng), terms));
       }
       if (prng.chance(command.kind.startsWith("restore-") ? 0.5 : 0.06)) {

@@ -81,6 +81,11 @@ export class LeaseKeeper {
     return { kind: "renewed", ttlMs: row.ttlMs };
   }
 
+  /** All rows were replaced by those of a backup: each begins with its full TTL. */
+  restart(): void {
+    this.#leases.begin();
+  }
+
   /** How long it lasts at least, if nobody renews it. Only the leader knows. Undefined: it is not there. */
   leftMs(id: string): number | undefined {
     const row = this.#options.rows.get(id);

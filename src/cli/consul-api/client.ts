@@ -64,10 +64,10 @@ export class ConsulClient {
   }
 
   /** A change that is answered by nothing, or by `true`. @throws Unreachable, CommandFailed */
-  async done(path: string, options: RequestOptions = {}): Promise<void> {
+  async done(path: string, options: RequestOptions = {}): Promise<Headers> {
     const { value, headers } = await this.ask(path, { method: "PUT", ...options });
     tellPending(headers);
-    if (value === undefined || value === true) return;
+    if (value === undefined || value === true) return headers;
     throw new CommandFailed(`It was not done: the agent answered ${JSON.stringify(value).slice(0, SHOWN)}`);
   }
 

@@ -12,6 +12,7 @@ import { answer, counted, fieldTable } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
 import { write } from "../terminal/standard-output.ts";
 import { giveName } from "./give-name.ts";
+import { leftOutLines } from "./left-out.ts";
 
 export async function save(call: Call): Promise<number> {
   const [file = ""] = call.positions;
@@ -69,7 +70,9 @@ export async function restore(call: Call): Promise<number> {
       const changes = await new Client(call).upload("PUT", "/snapshot?check", Bun.file(file));
       const counts = `${counted(changes["returning"], "key")} would come back or change, ${counted(changes["vanishing"], "key")} would go`;
       const rights = rightsOf(toFields(changes["after"]), "would take the place of the present ones");
-      return answer(call, changes, { text: `${counts}${rights}. Nothing was changed${lostToken(changes)}` });
+      return answer(call, changes, {
+        text: `${counts}${rights}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
+      });
     }
     if (!call.has("yes")) {
       throw new CommandFailed(
@@ -84,7 +87,7 @@ export async function restore(call: Call): Promise<number> {
     );
     const note = `Restored ${counted(body["keys"], "key")} and ${counted(body["services"], "service")}`;
     const rights = rightsOf(body, "took the place of the former ones");
-    return answer(call, body, { note: `${note}${rights}${lostToken(body)}` });
+    return answer(call, body, { note: `${note}${rights}${lostToken(body)}${leftOutLines(body)}` });
   } finally {
     remove();
   }

@@ -1,4 +1,4 @@
-import { restore, takeBackup } from "../../http/index.ts";
+import { leftOutCounts, restore, takeBackup } from "../../http/index.ts";
 import { EMPTY, type Answer } from "../answer.ts";
 import { fromSnapshotArchive, toSnapshotArchive } from "../archive/snapshot-archive.ts";
 import { operate, refuseOlderLeader } from "../at-leader.ts";
@@ -49,9 +49,10 @@ async function restoreArchive(call: Call): Promise<Answer> {
     damage = reason;
   });
   try {
-    await operate(restore(call.deps, call, backup));
+    const counts = leftOutCounts((await operate(restore(call.deps, call, backup))).leftOut);
+    // Consul's response has no body.
+    return counts === "" ? EMPTY : { ...EMPTY, headers: { "X-Konsul-Left-Out": counts } };
   } catch (cause) {
     throw damage === "" ? cause : serverError(`failed to read snapshot file: ${damage}`);
   }
-  return EMPTY;
 }

@@ -20,7 +20,7 @@ const lease = record({
 
 export type LeaseRow = format.ValueOf<typeof lease>;
 
-const leaseRowFormat: StoredRowFormat<LeaseRow> = { section: 41, name: "leases", ...lease };
+export const leaseRowFormat: StoredRowFormat<LeaseRow> = { section: 41, name: "leases", ...lease };
 
 /** An undefined row means that the lease ended. */
 export type LeaseListener = (id: string, row: LeaseRow | undefined) => void;
@@ -45,13 +45,13 @@ export interface LeaseQueries {
 export class LeaseTable implements LeaseQueries {
   readonly table: StateTable<LeaseRow>;
   /** Which keys hang on each lease: derived from the rows of the keys. */
-  readonly attached = new LockHolders((row) => row?.lease ?? "");
+  attached = new LockHolders((row) => row?.lease ?? "");
   readonly #kv: KvTable;
   readonly #listeners = new Set<LeaseListener>();
 
-  constructor(tables: TableFactory, kv: KvTable) {
+  constructor(tables: TableFactory, kv: KvTable, rowFormat = leaseRowFormat) {
     this.#kv = kv;
-    this.table = new StateTable(tables(), leaseRowFormat, (key, row) => {
+    this.table = new StateTable(tables(), rowFormat, (key, row) => {
       for (const listener of this.#listeners) listener(fromUtf8(key), row);
     });
   }
@@ -85,6 +85,12 @@ export class LeaseTable implements LeaseQueries {
 
   onChange(listener: LeaseListener): void {
     this.#listeners.add(listener);
+  }
+
+  /** Exchanges all leases with those of another table in constant time, without reporting any change. */
+  exchange(other: LeaseTable): void {
+    this.table.exchange(other.table);
+    [this.attached, other.attached] = [other.attached, this.attached];
   }
 
   /** A key's row was set or (undefined) deleted. A lease that was made with its only key is of no use without it. */

@@ -52,13 +52,14 @@ export function replaceByTables(state: StateTables, { id, stamp }: FinishedStagi
   leases.table.clear();
   once.clear();
   restore.parts.clear();
-  restore.state.exchange({ kv: keys, settings, registry: registry.tables, ...acl });
+  // Without sessions and leases this reads no key. The staged leases bring their own look-up.
+  runAll(rebuildLocks(sessions, state.places, leases));
+  restore.state.exchange({ kv: keys, leases, settings, registry: registry.tables, ...acl });
   state.indexOffset = Math.max(state.indexOffset, stamp - entry.index);
   keepOffset(settings, state.indexOffset, stamp);
   noteRestore(settings, { id, time: entry.time }, stamp);
   state.events.table.clear();
   state.marks.reset(stamp);
-  runAll(rebuildLocks(sessions, state.places, leases));
   state.access.changed();
   return { kind: "restore-done", modifyIndex: stamp, keys: keys.size, services: registry.services.count };
 }

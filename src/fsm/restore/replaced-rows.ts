@@ -26,7 +26,15 @@ interface ReplacedTable {
 }
 
 /** What a restore stamps anew in each row. */
-const STAMPS = { createIndex: 0, modifyIndex: 0, since: 0, statusAt: 0, outputAt: 0, criticalSince: 0 } as const;
+const STAMPS = {
+  createIndex: 0,
+  modifyIndex: 0,
+  version: 0,
+  since: 0,
+  statusAt: 0,
+  outputAt: 0,
+  criticalSince: 0,
+} as const;
 
 /** Restores, and tells whoever follows how the rows differ. */
 export function tellingReplaced(

@@ -4,6 +4,7 @@ import type { AclTables } from "../acl/acl-apply.ts";
 import { detailRowFormat } from "../acl/acl-detail.ts";
 import type { KvTable } from "../kv/kv-apply.ts";
 import { kvRow, kvRowFormat } from "../kv/kv-row.ts";
+import { leaseRowFormat, LeaseTable } from "../leases/lease-table.ts";
 import { checkRowFormat } from "../registry/check-row.ts";
 import { instanceRowFormat } from "../registry/instance-row.ts";
 import { NativeTable } from "../registry/native-table.ts";
@@ -15,10 +16,12 @@ import { isOwnSetting, settingsRowFormat, type SettingsRow } from "../settings/s
 import { staged } from "../state/row-format.ts";
 import type { Section } from "../state/section.ts";
 import { StateTable, type TableFactory } from "../state/state-table.ts";
+import type { RowBatch } from "./restore-command.ts";
 
 /** The present tables, which a restore replaces. */
 export interface LiveTables extends AclTables {
   readonly kv: KvTable;
+  readonly leases: LeaseTable;
   readonly settings: StateTable<SettingsRow>;
   readonly registry: RegistryTables;
 }
@@ -36,8 +39,15 @@ export const RESTORED_SECTIONS: ReadonlySet<number> = new Set(
     instanceRowFormat,
     checkRowFormat,
     detailRowFormat,
+    leaseRowFormat,
   ].map(({ section }) => section),
 );
+
+interface BackupRow {
+  readonly key: Uint8Array;
+  readonly reader: ByteReader;
+  readonly keepsLeases: boolean;
+}
 
 interface Stamp {
   readonly index: LogIndex;
@@ -51,12 +61,14 @@ interface Stamp {
  */
 export class StagedState {
   readonly #kv: KvTable;
+  readonly #leases: LeaseTable;
   readonly #settings: StateTable<SettingsRow>;
   readonly #acl: AclTables;
   readonly #registry: RegistryTables;
 
   constructor(tables: TableFactory) {
-    this.#kv = new StateTable(tables(), staged(kvRowFormat), tellNobody);
+    this.#kv = new StateTable(tables(), staged(kvRowFormat), (key, row) => this.#leases.attached.onChange(key, row));
+    this.#leases = new LeaseTable(tables, this.#kv, staged(leaseRowFormat));
     this.#settings = new StateTable(tables(), staged(settingsRowFormat), tellNobody);
     this.#acl = {
       policies: new StateTable(tables(), staged(policyRowFormat), tellNobody),
@@ -70,14 +82,16 @@ export class StagedState {
   /** By ascending number. */
   get sections(): readonly Section[] {
     const { policies, tokens, bootstrap, details } = this.#acl;
-    return [this.#kv, policies, tokens, bootstrap, this.#settings, ...this.#registry.sections, details];
+    const first = [this.#kv, policies, tokens, bootstrap, this.#settings];
+    return [...first, ...this.#registry.sections, details, this.#leases.table];
   }
 
   /** Adds rows of the table with this number. All indexes in them become that of the stamp, and all times its time. */
-  add(section: number, rows: readonly Uint8Array[], stamp: Stamp): void {
+  add({ kind, section, rows }: RowBatch, stamp: Stamp): void {
+    const keepsLeases = kind === "restore-leased-rows";
     for (const bytes of rows) {
       const reader = new ByteReader(bytes);
-      this.#add(section, { key: reader.bytes(), reader }, stamp);
+      this.#add(section, { key: reader.bytes(), reader, keepsLeases }, stamp);
     }
     this.#registry.finish(stamp.index);
   }
@@ -86,11 +100,18 @@ export class StagedState {
   *rebuild(): Steps {
     yield* this.#registry.rebuild();
     this.#registry.finish(0);
+    const { attached } = this.#leases;
+    attached.clear();
+    for (const [key, row] of this.#kv.range({})) {
+      attached.onChange(key, row);
+      yield;
+    }
   }
 
   /** Moves the staged rows into the live tables, and drops the old rows. */
   exchange(live: LiveTables): void {
     this.#kv.exchange(live.kv);
+    this.#leases.exchange(live.leases);
     this.#settings.exchange(live.settings);
     this.#acl.policies.exchange(live.policies);
     this.#acl.tokens.exchange(live.tokens);
@@ -103,19 +124,22 @@ export class StagedState {
   clear(): void {
     for (const section of this.sections) section.clear();
     this.#registry.clear();
+    this.#leases.attached.clear();
   }
 
-  #add(
-    section: number,
-    { key, reader }: { readonly key: Uint8Array; readonly reader: ByteReader },
-    stamp: Stamp,
-  ): void {
+  #add(section: number, { key, reader, keepsLeases }: BackupRow, stamp: Stamp): void {
     const stamps = { createIndex: stamp.index, modifyIndex: stamp.index };
     const { policies, tokens, bootstrap, details } = this.#acl;
     switch (section) {
       case kvRowFormat.section: {
-        const { value, flags } = kvRowFormat.read(reader);
-        return this.#kv.set(key, kvRow({ value, flags, ...stamps }));
+        const { value, flags, lease } = kvRowFormat.read(reader);
+        const attached = keepsLeases && lease !== undefined ? { lease } : {};
+        return this.#kv.set(key, kvRow({ value, flags, ...stamps, ...attached }));
+      }
+      case leaseRowFormat.section: {
+        if (!keepsLeases) return undefined;
+        const row = leaseRowFormat.read(reader);
+        return this.#leases.table.set(key, { ...row, endsAt: stamp.time + row.ttlMs });
       }
       case serviceRowFormat.section:
         return new NativeTable(this.#registry, stamp).set(key, { ...serviceRowFormat.read(reader), ...stamps });

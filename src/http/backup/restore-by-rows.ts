@@ -1,10 +1,9 @@
 import { randomInt } from "node:crypto";
 import { pause, type Clock } from "../../base/index.ts";
 import {
-  BackupRows,
   INDEX_MARGIN,
   LAST_RESTORE,
-  readState,
+  type BackupRows,
   type RestoreCommand,
   type RestoreResult,
   type RowBatch,
@@ -54,9 +53,8 @@ export class RestoreByRows {
   }
 
   /** @throws BackupDamaged, RestoreFailed, NotWritten */
-  async run(body: AsyncIterable<Uint8Array>): Promise<RestoreResult> {
+  async run(body: AsyncIterable<Uint8Array>, rows: BackupRows): Promise<RestoreResult> {
     const id = this.#id;
-    const rows = new BackupRows(readState, this.#deps.replica.clusterVersion());
     let header: BackupHeader | undefined;
     for await (const part of readBackup(body)) {
       if (part.kind === "header") {
@@ -80,7 +78,7 @@ export class RestoreByRows {
     for (const batch of batches) {
       const number = this.#count;
       this.#count += 1;
-      await this.#write({ kind: "restore-rows", id: this.#id, number, ...batch }, () => this.#progress() > number);
+      await this.#write({ id: this.#id, number, ...batch }, () => this.#progress() > number);
       this.#checkSize();
     }
   }

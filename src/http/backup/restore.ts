@@ -1,7 +1,10 @@
 import {
+  BackupRows,
   ClusterTooOld,
   commandSince,
+  readState,
   RestoreFailed,
+  type LeftOut,
   type RestoreCommand,
   type RestoreResult,
 } from "../../fsm/index.ts";
@@ -22,25 +25,36 @@ export async function restore(
   deps: HttpDeps,
   { requestId, caller }: Pick<Asked, "requestId" | "caller">,
   body: ReadableStream<Uint8Array> | null,
-): Promise<Extract<RestoreResult, { kind: "restore-done" }>> {
+): Promise<Extract<RestoreResult, { kind: "restore-done" }> & { readonly leftOut: LeftOut }> {
   if (body === null) throw damaged("there is no body");
   if (deps.replica.takesOnlyDeletes())
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
   const id = crypto.randomUUID();
   const confirm = (): void => caller.confirm();
   const isByRows = deps.replica.clusterVersion() >= commandSince("restore-stage");
+  const rows = new BackupRows(readState, deps.replica.clusterVersion());
   try {
     const result = isByRows
-      ? await new RestoreByRows({ ...deps, confirm }, id).run(body)
-      : await restoreByParts(id, body, async (command) => writePart(deps, command, confirm));
+      ? await new RestoreByRows({ ...deps, confirm }, id).run(body, rows)
+      : await restoreByParts(id, body, rows, async (command) => writePart(deps, command, confirm));
     if (result.kind === "restore-refused") throw refused(result);
     if (result.kind !== "restore-done") throw damaged("it holds nothing");
-    deps.logger.warn("A backup took the place of the state", { request_id: requestId, keys: result.keys });
-    return result;
+    const { leftOut } = rows;
+    const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
+    deps.logger.warn("A backup took the place of the state", fields);
+    return { ...result, leftOut };
   } catch (cause) {
     await deps.replica.write({ kind: "restore-abort", id }, { handsOver: true });
     throw cause instanceof NotWritten ? writeFailure(cause.outcome) : inWords(cause);
   }
+}
+
+/** Such as `sessions=2, locks=1`; empty if nothing is left out. */
+export function leftOutCounts(leftOut: LeftOut): string {
+  return Object.entries(leftOut)
+    .filter(([, { count }]) => count > 0)
+    .map(([kind, { count }]) => `${kind}=${count}`)
+    .join(", ");
 }
 
 /** The failure of a backup that cannot be read. All others stay as they are. */
