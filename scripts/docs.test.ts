@@ -1,19 +1,106 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "bun:test";
+import { parse } from "yaml";
+import { checkArguments } from "../src/cli/arguments.ts";
+import { COMMANDS } from "../src/cli/commands.ts";
+import { visit } from "../src/cli/tree.ts";
+import { SETTINGS, flagOf, variableOf } from "../src/config/index.ts";
+import { addRoutes } from "../src/http/all-routes.ts";
+import { STATUS_OF } from "../src/http/index.ts";
+import { Router } from "../src/http/router.ts";
 import { CATALOGUE } from "../src/telemetry/index.ts";
 import { readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
-import { MADE, withMade } from "./docs.ts";
+import { GENERATED, regenerate } from "./docs.ts";
+import { EXAMPLES } from "./docs/cli-examples.ts";
+import { anchorOf } from "./docs/markdown.ts";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
 
-test("the tables of pages are what the code gives: bun scripts/docs.ts writes them", () => {
-  for (const [name, made] of Object.entries(MADE)) {
-    const page = read("docs", name);
-    expect(page).toBe(withMade(page, made()));
-  }
+/** The texts that a page lacks. */
+function missingIn(name: string, wanted: readonly string[]): readonly string[] {
+  expect(wanted.length).toBeGreaterThan(10);
+  const page = read(`docs/${name}`);
+  return wanted.filter((text) => !page.includes(text));
+}
+
+test.each(Object.keys(GENERATED))("docs/%s is up to date: bun scripts/docs.ts writes it", (name) => {
+  expect(read(`docs/${name}`)).toBe(regenerate(name));
 });
+
+describe("the reference has every", () => {
+  test("command and flag", () => {
+    const headings = COMMANDS.map(({ path }) => `### konsul ${path.join(" ")}\n`);
+    const flags = COMMANDS.flatMap((command) => command.flags).filter(({ isSetting }) => isSetting !== true);
+    expect(missingIn("cli.md", [...headings, ...flags.map(({ name }) => `| \`--${name}`)])).toEqual([]);
+  });
+
+  test("setting, with its flag and environment variable", () => {
+    const names = SETTINGS.flatMap((one) => [`\`${one.key}\``, `\`--${flagOf(one)}\``, `\`${variableOf(one)}\``]);
+    expect(missingIn("settings.md", names)).toEqual([]);
+  });
+
+  test("metric and alert", () => {
+    const alerts = [...read("monitoring/prometheus/raft-alerts.yaml").matchAll(/- alert: (\w+)/g)];
+    const wanted = [...CATALOGUE.map(({ name }) => `| \`${name}\``), ...alerts.map(([, name]) => `### ${name}\n`)];
+    expect(missingIn("metrics.md", wanted)).toEqual([]);
+  });
+
+  test("error code and route", () => {
+    const wanted = Object.entries(STATUS_OF).map(([code, status]) => `| ${status} | \`${code}\``);
+    const add = (method, path, _, described) => {
+      // The other methods of this path are those of the key "txn".
+      const isKey = path === "/kv/txn" && method !== "POST";
+      if (described !== undefined && !isKey) wanted.push(`### ${method} ${path.replace(/:(\w+)/, "{$1}")}\n`);
+    };
+    addRoutes(new Router({ add, described: [] }), { isMetricsPublic: false });
+    expect(missingIn("api.md", wanted)).toEqual([]);
+  });
+
+  test("Helm value", () => {
+    const page = read("docs/helm-values.md");
+    const missing = (values: object, parent: string): string[] =>
+      Object.entries(values).flatMap(([key, value]) => {
+        if (page.includes(`| \`${parent}${key}\` |`)) return [];
+        return value?.constructor === Object && Object.keys(value).length > 0
+          ? missing(value, `${parent}${key}.`)
+          : [parent + key];
+      });
+    expect(missing(parse(read("deploy/helm/konsul/values.yaml")), "")).toEqual([]);
+  });
+
+  test("package", () => {
+    const { dependencies, devDependencies } = JSON.parse(read("package.json"));
+    const names = Object.keys({ ...dependencies, ...devDependencies }).map((name) => `\`${name}\``);
+    expect(missingIn("dependencies.md", names)).toEqual([]);
+  });
+});
+
+describe("the examples of commands", () => {
+  test("are one for each command", () => {
+    expect(Object.keys(EXAMPLES).toSorted()).toEqual(COMMANDS.map(({ path }) => path.join(" ")).toSorted());
+  });
+
+  test("parse, and call their command", async () => {
+    for (const [name, { lines }] of Object.entries(EXAMPLES)) {
+      const called: string[] = [];
+      for (const [, call = ""] of lines.join("\n").matchAll(/(?:^|[( ])konsul ([^|>)\n]+)/gm)) {
+        await visit(call.match(/'[^']*'|\S+/g) ?? [], async ({ path, command }, rest) => {
+          expect(command, call).toBeDefined();
+          checkArguments(command, rest);
+          called.push(path.join(" "));
+        });
+      }
+      expect(called).toContain(name);
+    }
+  });
+});
+
+/** The headings of a page, without the comments in its code blocks. */
+function headingsOf(text: string): readonly string[] {
+  return [...text.replaceAll(/^ *```.*?^ *```/gms, "").matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) => title);
+}
 
 /** Names that a query asks for, without what Prometheus adds to histograms. */
 function metricsIn(text: string): readonly string[] {
@@ -49,13 +136,14 @@ describe("pages link only to what is there:", () => {
   const pages = ["README.md", ...readdirSync(join(TOP, "docs")).map((name) => `docs/${name}`)].filter((name) =>
     name.endsWith(".md"),
   );
-  const headings = (text: string): readonly string[] =>
-    [...text.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) =>
-      title
-        .toLowerCase()
-        .replaceAll(/[^\p{L}\p{N} _-]/gu, "")
-        .replaceAll(" ", "-"),
-    );
+  /** A repeated heading gets a number, as on GitHub. */
+  const headings = (text: string): readonly string[] => {
+    const all = headingsOf(text).map(anchorOf);
+    return all.map((one, at) => {
+      const count = all.slice(0, at).filter((before) => before === one).length;
+      return count === 0 ? one : `${one}-${count}`;
+    });
+  };
 
   test("files", () => {
     for (const page of pages) {
@@ -93,8 +181,8 @@ describe("commands in pages", () => {
   });
 });
 
-test("every room of src/ has a README", () => {
-  const rooms = readdirSync(join(TOP, "src"), { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  expect(rooms.length).toBeGreaterThan(10);
-  for (const { name } of rooms) expect([name, existsSync(join(TOP, "src", name, "README.md"))]).toEqual([name, true]);
+test("every module of src/ has a README", () => {
+  const modules = readdirSync(join(TOP, "src"), { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  expect(modules.length).toBeGreaterThan(10);
+  for (const { name } of modules) expect([name, existsSync(join(TOP, "src", name, "README.md"))]).toEqual([name, true]);
 });

@@ -1,0 +1,33 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { blocks, code, sentence } from "./markdown.ts";
+
+const RULES = join(import.meta.dir, "..", "..", "monitoring", "prometheus", "raft-alerts.yaml");
+
+interface Rule {
+  readonly alert: string;
+  readonly expr: string;
+  readonly for?: string;
+  readonly labels: { readonly severity: string };
+  readonly annotations: { readonly summary: string; readonly action: string };
+}
+
+/** All alerts, each under a heading that a notification can link to. */
+export function alertsReference(): string {
+  // oxlint-disable-next-line typescript/no-unsafe-assignment -- the tests of the rules check their form
+  const { groups }: { groups: readonly { rules: readonly Rule[] }[] } = parse(readFileSync(RULES, "utf8"));
+  return blocks(...groups.flatMap(({ rules }) => rules).map(sectionOf));
+}
+
+function sectionOf({ alert, expr, for: duration, labels, annotations }: Rule): string {
+  const meaning = annotations.summary
+    .replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, (_, label: string) => code(label.toUpperCase()))
+    .replaceAll(/\{\{ \$value[^}]*\}\}/g, code("VALUE"));
+  const lines = [
+    `- **Meaning** (${labels.severity}): ${sentence(meaning)}`,
+    `- **Condition**: ${code(expr)}${duration === undefined ? "" : ` for ${duration}`}`,
+    `- **Resolution**: ${sentence(annotations.action)}`,
+  ];
+  return blocks(`### ${alert}`, lines.join("\n"));
+}

@@ -1,0 +1,81 @@
+export interface Example {
+  readonly lines: readonly string[];
+  /** Why the runbook of docs/cli.md, which has one agent, cannot run it. It is still parsed by a test. */
+  readonly notRun?: string;
+}
+
+const CLUSTER = "needs several servers";
+const STOPPED = "needs the data directory of a stopped server";
+const SETUP = "part of the setup above";
+
+/** An example for each command. They run in the order of the commands, after the setup in docs/cli.md. */
+export const EXAMPLES: Readonly<Record<string, Example>> = {
+  agent: { lines: ["konsul agent --dev", "konsul agent --config /etc/konsul/konsul.yaml"], notRun: "runs until stopped" },
+  "kv get": { lines: ["konsul kv get app/port --consistent"] },
+  "kv put": { lines: ["konsul kv put app/port 8080", "konsul kv put app/banner 'Back at noon' --ttl 1h"] },
+  "kv delete": { lines: ["konsul kv delete app/banner"] },
+  "kv list": { lines: ["konsul kv list app/"] },
+  "kv history": { lines: ["konsul kv history app/port"] },
+  "kv revert": { lines: ["konsul kv revert app/port"] },
+  "kv diff": { lines: ["INDEX=$(konsul kv history app/port | awk 'END { print $3 }')", "konsul kv diff app/ --from $INDEX"] },
+  "kv copy": { lines: ["konsul kv copy app/ staging/"] },
+  "kv move": { lines: ["konsul kv move staging/ test/"] },
+  "kv watch": { lines: ["konsul kv watch --prefix app/"], notRun: "runs until stopped" },
+  "kv export": { lines: ["konsul kv export app/ > app.jsonl"] },
+  "kv import": { lines: ["konsul kv import app.jsonl"] },
+  watch: { lines: ["konsul watch --key app/port --once -- tee port.txt"] },
+  lock: { lines: ["konsul lock jobs/report --wait 1m -- echo 'writing the report'"] },
+  "service list": { lines: ["konsul service list"] },
+  "service get": { lines: ["konsul service get web --passing"] },
+  "service register": { lines: ["konsul service register db --address 192.0.2.5 --port 5432 --tag primary --ttl 30s"] },
+  "service deregister": { lines: ["konsul service deregister db"] },
+  "service heartbeat": { lines: ["konsul service heartbeat web"] },
+  "cluster autopilot get": { lines: ["konsul cluster autopilot get"] },
+  "cluster autopilot set": { lines: ["konsul cluster autopilot set dead_server_after=1h"] },
+  "cluster autopilot state": { lines: ["konsul cluster autopilot state"] },
+  health: { lines: ["konsul health --ready"] },
+  "cluster status": { lines: ["konsul cluster status"] },
+  "cluster leader": { lines: ["konsul cluster leader"] },
+  "cluster peers": { lines: ["konsul cluster peers"] },
+  "cluster config": { lines: ["konsul cluster config"] },
+  "cluster snapshot": { lines: ["konsul cluster snapshot"] },
+  "cluster health": { lines: ["konsul cluster health"] },
+  "cluster upgrade finalize": { lines: ["konsul cluster upgrade finalize"] },
+  "cluster upgrade": { lines: ["konsul cluster upgrade"] },
+  "cluster join": { lines: ["konsul cluster join --address 10.0.1.13:7000"], notRun: CLUSTER },
+  leave: { lines: ["konsul leave --http-addr http://10.0.1.13:8888"], notRun: CLUSTER },
+  "cluster leave": { lines: ["konsul cluster leave node-13"], notRun: CLUSTER },
+  "cluster transfer": { lines: ["konsul cluster transfer --to node-11"], notRun: CLUSTER },
+  "cluster promote": { lines: ["konsul cluster promote node-12"], notRun: CLUSTER },
+  "cluster demote": { lines: ["konsul cluster demote node-12"], notRun: CLUSTER },
+  "machine list": { lines: ["konsul machine list"] },
+  "machine remove": { lines: ["konsul machine remove app-04"], notRun: "needs a dead client agent" },
+  "snapshot save": { lines: ["konsul snapshot save backup.konsul"] },
+  "snapshot inspect": { lines: ["konsul snapshot inspect backup.konsul"] },
+  "snapshot restore": { lines: ["konsul snapshot restore backup.konsul --dry-run"] },
+  "debug log": { lines: ["konsul debug log /var/lib/konsul --from 1000"], notRun: STOPPED },
+  migrate: {
+    lines: ["konsul migrate --from http://consul.example:8500", "konsul migrate --from-etcd http://etcd.example:2379"],
+    notRun: "needs a running Consul or etcd",
+  },
+  debug: { lines: ["konsul debug --out bundle.zip --profile 0"] },
+  "recover inspect": { lines: ["konsul recover inspect /var/lib/konsul"], notRun: STOPPED },
+  recover: { lines: ["konsul recover --from /var/lib/konsul"], notRun: STOPPED },
+  "acl bootstrap": { lines: ["export KONSUL_TOKEN=$(konsul acl bootstrap)"], notRun: SETUP },
+  "acl token create": { lines: ["konsul acl token create --policy app --ttl 720h --description deploy > deploy.token"] },
+  "acl token list": { lines: ["konsul acl token list"] },
+  "acl token get": { lines: ["konsul acl token get --token-file deploy.token"] },
+  "acl token update": { lines: ["konsul acl token update anonymous --description 'requests without a token'"] },
+  "acl token delete": {
+    lines: ["ACCESSOR=$(konsul acl token list | awk '/deploy/ { print $1 }')", "konsul acl token delete $ACCESSOR"],
+  },
+  "acl policy set": { lines: ["konsul acl policy set web --rule kv:prefix:web/:read,list --rule service:exact:web:register"] },
+  "acl policy list": { lines: ["konsul acl policy list"] },
+  "acl policy get": { lines: ["konsul acl policy get web"] },
+  "acl policy delete": { lines: ["konsul acl policy delete web"] },
+  "tls ca create": { lines: ["konsul tls ca create"] },
+  "tls cert create": { lines: ["konsul tls cert create --node node-10 --host 10.0.1.10"] },
+  "config validate": { lines: ["echo 'log_level: debug' > konsul.yaml", "konsul config validate konsul.yaml"] },
+  completion: { lines: ["source <(konsul completion bash)"] },
+  version: { lines: ["konsul version"] },
+};

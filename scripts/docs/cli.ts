@@ -1,0 +1,66 @@
+import { AGENT_FLAGS, JSON_FLAG, type Command, type Flag } from "../../src/cli/command.ts";
+import { COMMANDS } from "../../src/cli/commands.ts";
+import { EXAMPLES } from "./cli-examples.ts";
+import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
+
+const COMMON_FLAGS = [JSON_FLAG, ...AGENT_FLAGS];
+
+/** The flags of every command that calls an agent. */
+export function commonFlagsReference(): string {
+  return table(["Flag", "Description"], COMMON_FLAGS.map(cellsOf));
+}
+
+/** An index of all commands, and a section for each. */
+export function commandsReference(): string {
+  const groups = Map.groupBy(COMMANDS, ({ path }) => path[0] ?? "");
+  const index = [...groups].map(([group, commands]) => [code(group), commands.map(linkTo).join(", ")]);
+  return blocks(table(["Group", "Commands"], index), ...COMMANDS.map(sectionOf));
+}
+
+function linkTo({ path }: Command): string {
+  return `[${path.slice(path.length > 1 ? 1 : 0).join(" ")}](#${anchorOf(`konsul ${path.join(" ")}`)})`;
+}
+
+function sectionOf({ path, summary, positions, flags, note }: Command): string {
+  const name = path.join(" ");
+  const words = positions.map(({ name: word, isOptional, isRepeatable }) => {
+    const all = isRepeatable === true ? `${word}…` : word;
+    return isOptional === true ? `[${all}]` : all;
+  });
+  const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
+  const own = flags.filter((flag) => flag.isSetting !== true && !(callsAgent && COMMON_FLAGS.includes(flag)));
+  const rows = [...positions.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
+  const facts = [
+    sentence(summary),
+    ...(words.length === 0 ? [] : [`Usage: ${code(["konsul", name, ...words].join(" "))}.`]),
+    ...(callsAgent ? ["Accepts the [common flags](#common-flags)."] : []),
+    ...(flags.some(({ isSetting }) => isSetting === true) ? ["Every [setting](settings.md) is also a flag."] : []),
+  ];
+  return blocks(
+    `### konsul ${name}`,
+    facts.join(" "),
+    rows.length === 0 ? undefined : table(["Argument", "Description"], rows),
+    note === undefined ? undefined : plain(note),
+    exampleOf(name, words),
+  );
+}
+
+function cellsOf({ name, value, help, isRepeatable }: Flag): readonly string[] {
+  const flag = value === undefined ? `--${name}` : `--${name} ${value}`;
+  return [code(flag), `${plain(help)}${isRepeatable === true ? " (repeatable)" : ""}`];
+}
+
+function exampleOf(name: string, words: readonly string[]): string {
+  const example = EXAMPLES[name];
+  if (example === undefined) {
+    const line = `"${name}": { lines: ["${["konsul", name, ...words].join(" ")}"] },`;
+    throw new Error(
+      `konsul ${name} has no example. Add this to EXAMPLES in scripts/docs/cli-examples.ts, with real arguments:\n` +
+        `  ${line}\n` +
+        'The runbook "cli" runs it against one agent, in the order of docs/cli.md. If it cannot run there, add\n' +
+        '  notRun: "the reason"',
+    );
+  }
+  const tag = example.notRun === undefined ? "run=cli" : `not-run="${example.notRun}"`;
+  return [`\`\`\`sh ${tag}`, ...example.lines, "```"].join("\n");
+}
