@@ -17,6 +17,12 @@ export function notesOf(settings: Settings, config: Config, registrations: reado
     notes.push(
       `DNS and requests without a token have the rights of the anonymous token, not those of ${tokens.join(", ")}`,
     );
+  const { tls } = config.raft;
+  const hasServerCertificates = tls.isEnabled && !tls.isPlainAccepted && tls.isNameChecked;
+  if (config.acl.isEnabled && config.raft.isEnabled && !config.isClient && !hasServerCertificates)
+    notes.push(
+      `${settings.has("encrypt") ? "Whoever has the encrypt key, as every client agent does," : "Without an encrypt key, whoever reaches ports.server"} can join as a server and read all data despite ACLs: set verify_incoming and verify_server_hostname in tls.internal_rpc`,
+    );
   if (config.checks.hasScripts && !config.acl.isEnabled)
     notes.push(
       "enable_script_checks without access control lets everyone who reaches the API run commands here: use enable_local_script_checks",

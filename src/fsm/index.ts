@@ -29,7 +29,7 @@ export {
   type CheckRow,
   isMaintenance,
 } from "./registry/check-row.ts";
-export type { ChangedKeys } from "./registry/copied-rows.ts";
+export { withoutSecrets, type ChangedKeys } from "./registry/copied-rows.ts";
 export type { CopiedRow } from "./state/copied-row.ts";
 export { asciiLower, pairsOf } from "./registry/fields.ts";
 export { isServerInstance, type InstanceRow } from "./registry/instance-row.ts";

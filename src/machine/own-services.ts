@@ -164,7 +164,11 @@ export class OwnServices extends Replica {
   }
 
   async #look(): Promise<void> {
-    if (!this.#isListed) return;
+    if (!this.#isListed) {
+      // The tokens of its services may allow this machine to take over the node of its name.
+      if (this.isPending && this.#tokens.size > 0) await this.#tell();
+      return;
+    }
     if (!this.#isWhole) await this.#takeOver();
     if (this.#isWhole) await this.#compare();
   }

@@ -1,4 +1,5 @@
 import { ByteWriter, EMPTY_BYTES, pause, repeat, type Clock, type Timer } from "../base/index.ts";
+import { asciiLower, type RegistryChange } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import { encodeMembership } from "../raft/index.ts";
 import { AwakeClock, type Replica } from "../replica/index.ts";
@@ -13,10 +14,11 @@ import {
   type MessageOf,
   type StreamMessage,
 } from "./messages.ts";
-import { NOT_WRITTEN, registryIndex, servicesOf, writeForMachine, type Judge } from "./node-writes.ts";
+import { NOT_WRITTEN, registryIndex, secretsIn, servicesOf, writeForMachine, type Judge } from "./node-writes.ts";
 import { isKnownToken, rightsFor } from "./rights.ts";
 import { RollCall, type RollCallOptions } from "./roll-call.ts";
 import type { Fetch, Session } from "./session.ts";
+import { mayTakeOver } from "./takeover.ts";
 
 /** A machine gives a sign of life every 3 s. */
 const SILENCE_MS_MAX = 9_000;
@@ -33,6 +35,9 @@ const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** The rest of a whole copy follows when the machine has read so much. */
 const COPY_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 const QUEUE_LOOK_MS = 20;
+/** The request that removes a machine may have come through its connection, and gets its response first. */
+const REMOVED_MS = 250;
+const SECRETS_MAX = 100;
 
 export interface HubOptions {
   readonly clock: Clock;
@@ -74,6 +79,7 @@ export class MachineHub {
       ...options,
       sessions: () => [...this.#sessions.values()].filter(({ hello }) => hello !== undefined),
       awakeNow: () => this.#awake.now(),
+      mayTakeOver: async (session) => this.#mayTakeOver(session),
     });
     this.#feed = new Feed({
       clock,
@@ -112,6 +118,7 @@ export class MachineHub {
       repeat(clock, TICK_MS, () => this.#awake.tick()),
       repeat(clock, LOOK_MS, () => this.#closeSilent()),
       replica.fsm.acl.onChange(() => this.#onRights()),
+      replica.fsm.registry.onChange((change) => this.#closeRemoved(change)),
       this.#feed.stop,
       this.#rollCall.stop,
     ];
@@ -160,6 +167,7 @@ export class MachineHub {
       catchUps: 0,
       heardAt: this.#awake.now(),
       awayMs: 0,
+      secrets: new Set(),
       trouble: undefined,
       refusal: undefined,
     };
@@ -178,7 +186,38 @@ export class MachineHub {
     }
     const judge = this.#judge;
     if (method !== "write" || judge === undefined) return EMPTY_BYTES;
+    if (fsm.registry.node(asker.name)?.kind !== "machine") await this.#claim(asker, secretsIn(body));
     return writeForMachine(this.#options.replica, { asker, body, judge });
+  }
+
+  /** The tokens of its services may allow the machine to take over its node. */
+  async #claim({ id, boot }: Introduction, secrets: readonly string[]): Promise<void> {
+    for (const session of this.#sessions.values()) {
+      if (session.id !== id || session.boot !== boot) continue;
+      const known = session.secrets.size;
+      for (const secret of secrets)
+        if (secret !== "" && session.secrets.size < SECRETS_MAX) session.secrets.add(secret);
+      if (session.secrets.size > known) await this.#rollCall.list(session);
+    }
+  }
+
+  async #mayTakeOver({ name, secrets }: Session): Promise<boolean | undefined> {
+    const { replica, cluster } = this.#options;
+    const judge = this.#judge;
+    if (!cluster.hasAccessControl) return true;
+    return judge && mayTakeOver(replica.fsm.registry, name, { secrets, judge }).catch(() => undefined);
+  }
+
+  /** A machine that was removed must connect again, and so prove a join token that is valid now. */
+  #closeRemoved({ nodes }: RegistryChange): void {
+    const { clock, replica } = this.#options;
+    const removed = new Set(nodes.filter((name) => replica.fsm.registry.node(name) === undefined));
+    if (removed.size === 0) return;
+    for (const [connection, session] of this.#sessions) {
+      if (!removed.has(asciiLower(session.name))) continue;
+      [session.hello, session.isLive] = [undefined, false];
+      clock.at(clock.now() + REMOVED_MS, () => connection.close());
+    }
   }
 
   async #rights(secretHash: Uint8Array): Promise<Uint8Array> {

@@ -10,6 +10,7 @@ import {
   type Command,
   type InstanceRow,
   type RegistryRegister,
+  withoutSecrets,
 } from "../fsm/index.ts";
 import type { Replica, WriteRefusal } from "../replica/index.ts";
 import type { Session } from "./session.ts";
@@ -88,6 +89,11 @@ export async function writeForMachine(
   return encode(writtenFormat, { isDone, index: registryIndex(fsm), services, denied, obstacle });
 }
 
+/** The ACL tokens with which a machine registers its services. @throws MalformedBytes */
+export function secretsIn(body: Uint8Array): readonly string[] {
+  return decode(nodeWritesFormat, body).map(({ token }) => token);
+}
+
 function obstacleOf(refusal: WriteRefusal): string {
   switch (refusal.kind) {
     case "disk-full":
@@ -127,7 +133,10 @@ export function indexOfService(
   return placed === undefined ? 0 : (services.get(placed.service, placed.instance)?.modifyIndex ?? 0);
 }
 
-/** The commands that make all that stands on the machine's node, for an agent that has lost its own memory. */
+/**
+ * The commands that register all that is on the machine's node, for an agent that has lost its own memory. The agent has
+ * proved a join token alone, so it gets no secrets of checks.
+ */
 export function servicesOf(fsm: Replica["fsm"], asker: Asker): Uint8Array {
   const node = nodeOf(fsm, asker);
   if (node === undefined) return EMPTY_BYTES;
@@ -135,7 +144,7 @@ export function servicesOf(fsm: Replica["fsm"], asker: Asker): Uint8Array {
   // Services that were there before the agent belong to it from now on: `konsul migrate` may have brought them.
   const own = instances.filter(isOfMachine);
   const ids = new Set(["", ...own.map(({ id }) => id)]);
-  const wanted = { instances: own, checks: checks.filter(({ serviceId }) => ids.has(serviceId)) };
+  const wanted = { instances: own, checks: checks.filter(({ serviceId }) => ids.has(serviceId)).map(withoutSecrets) };
   const commands = differences(node, wanted, { instances: [], checks: [] });
   return encode(
     commandsFormat,

@@ -16,6 +16,8 @@ export interface RollCallOptions {
   readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp">;
   /** The machines for which this server speaks. */
   readonly sessions: () => readonly Session[];
+  /** Whether the machine may have the node of its name, which no client agent keeps. Undefined: not known now. */
+  readonly mayTakeOver: (session: Session) => Promise<boolean | undefined>;
   /** Time in which this process was awake. */
   readonly awakeNow: () => number;
   /** Undefined: no leader answers that knows of machines. */
@@ -98,6 +100,13 @@ export class RollCall {
     }
     const [has, needs] = [replica.clusterVersion(), commandSince("registry-machine")];
     if (has < needs) return settle(session, tooEarly(has, needs));
+    // The command itself rejects the name of a server that is there.
+    const isOfServer = known?.kind === "server" && registry.checkOn(name, SERF_HEALTH)?.status === "passing";
+    if (known !== undefined && known.kind !== "machine" && !isOfServer) {
+      const isAllowed = await this.#options.mayTakeOver(session);
+      if (isAllowed === false) settle(session, notOwn(name, known.address));
+      if (isAllowed !== true) return;
+    }
     const outcome = await replica
       .write({ kind: "registry-machine", ...node }, { handsOver: true })
       .catch((cause: unknown) => settle(session, impossible(cause)));
@@ -240,6 +249,13 @@ function nameTaken(name: string, address: string): Trouble {
   return {
     kind: "machine_name_taken",
     text: `Another machine, at ${address}, has the name ${name}. Give one of them another raft.node_name.`,
+  };
+}
+
+function notOwn(name: string, address: string): Trouble {
+  return {
+    kind: "machine_name_taken",
+    text: `The catalog has a node ${name} at ${address}, and this agent has no ACL token that may register all of its services. Register a service at this agent with such a token, deregister that node, or set another raft.node_name.`,
   };
 }
 

@@ -26,6 +26,8 @@ export interface Session {
   heardAt: number;
   /** It said that it comes back within this time; 0: it said nothing. */
   awayMs: number;
+  /** The ACL tokens of the services that it has tried to register while its node was not listed. */
+  readonly secrets: Set<string>;
   /** What the machine says that it cannot do. */
   trouble: Trouble | undefined;
   /** Why its node is not in the registry; with empty texts: it is there; undefined: nobody knows yet. */

@@ -77,6 +77,11 @@ export class Connection {
     return this.#peer;
   }
 
+  /** The join token that the other side proved when it dialed this node. */
+  get provenToken(): string | undefined {
+    return "token" in this.#handshake ? this.#handshake.token : undefined;
+  }
+
   get isReady(): boolean {
     return this.#peer !== undefined && !this.#isClosed;
   }

@@ -70,6 +70,17 @@ export class Connections {
     return this.#options.tls()?.isPlainAccepted === true;
   }
 
+  /** Closes the connections of client agents whose join token is no longer accepted. */
+  closeRevokedAgents(): void {
+    let tokens: readonly string[] | undefined;
+    for (const connection of this.#all) {
+      const { peer, provenToken } = connection;
+      if (peer?.purpose !== "agent" || provenToken === undefined) continue;
+      tokens ??= this.#options.tokens("agent");
+      if (tokens.length > 0 && !tokens.includes(provenToken)) connection.close();
+    }
+  }
+
   closeAll(): void {
     for (const connection of this.#all) connection.close();
   }

@@ -67,17 +67,18 @@ function proof(token: string, side: Side, transcript: readonly Uint8Array[]): Ui
   return hmac.digest();
 }
 
-function isProven(
+/** The token that the other side has proved; undefined: none of these. Empty: no proof is needed. */
+function provenToken(
   tokens: readonly string[],
   side: Side,
   transcript: readonly Uint8Array[],
   given: Uint8Array,
-): boolean {
-  if (tokens.length === 0) return true;
+): string | undefined {
+  if (tokens.length === 0) return "";
   const proofs: Uint8Array[] = [];
   for (let at = 0; at + PROOF_BYTES <= given.length; at += PROOF_BYTES)
     proofs.push(given.subarray(at, at + PROOF_BYTES));
-  return tokens.some((token) => {
+  return tokens.find((token) => {
     const wanted = proof(token, side, transcript);
     return proofs.some((one) => timingSafeEqual(wanted, one));
   });
@@ -101,15 +102,16 @@ function prove(
   return { given: new Uint8Array(given), signature: sign(signedBytes(side, transcript)) };
 }
 
-/** Undefined: the peer proved a token that is accepted here, and the key that it names. */
+/** The accepted token that the peer has proved, together with the key that it names; or the rejection. */
 function examine(
   { tokens }: HandshakeOptions,
   { publicKey, purpose }: Introduction,
   said: Proofs & { readonly side: Side; readonly transcript: readonly Uint8Array[] },
-): HandshakeStep | undefined {
+): string | HandshakeStep {
   const { side, transcript, given, signature } = said;
-  if (!isProven(tokens(purpose), side, transcript, given)) return reject("token", tokenProblem(given, purpose));
-  if (isSignedBy(publicKey, signedBytes(side, transcript), signature)) return undefined;
+  const token = provenToken(tokens(purpose), side, transcript, given);
+  if (token === undefined) return reject("token", tokenProblem(given, purpose));
+  if (isSignedBy(publicKey, signedBytes(side, transcript), signature)) return token;
   return reject("identity", "it did not sign with the key that it names");
 }
 
@@ -216,9 +218,8 @@ export class DialerHandshake {
     // Its word would decide which tokens count.
     const peer = { ...introductionFormat.read(reader), purpose: self.purpose };
     const transcript = [this.#hello, body.subarray(0, body.length - reader.remaining)];
-    const refusal =
-      examine(this.#options, peer, { side: "acceptor", transcript, ...proofsFormat.read(reader) }) ??
-      judge(this.#options, { ...peer, to: "" }, self.purpose);
+    const token = examine(this.#options, peer, { side: "acceptor", transcript, ...proofsFormat.read(reader) });
+    const refusal = typeof token === "string" ? judge(this.#options, { ...peer, to: "" }, self.purpose) : token;
     if (refusal !== undefined) return refusal;
     if (self.to !== "" && self.to !== keyOf(peer)) {
       return reject("not-addressed", `${self.to} was asked for, but ${keyOf(peer)} answered`);
@@ -231,6 +232,8 @@ export class DialerHandshake {
 
 /** The side that was dialed. */
 export class AcceptorHandshake {
+  /** The join token that the dialer has proved; empty: none was needed. Undefined: it has not got so far. */
+  token: string | undefined;
   readonly #options: HandshakeOptions;
   #hello: Uint8Array | undefined;
   #said: Uint8Array = EMPTY_BYTES;
@@ -250,8 +253,9 @@ export class AcceptorHandshake {
         transcript: [this.#hello, this.#said],
         ...decode(proofsFormat, frame.body),
       } as const;
-      const refusal = examine(this.#options, this.#peer, said);
-      if (refusal !== undefined) return refusal;
+      const token = examine(this.#options, this.#peer, said);
+      if (typeof token !== "string") return token;
+      this.token = token;
       return { kind: "ready", peer: this.#peer, send: { frame: "ready", body: EMPTY_BYTES } };
     }
     return reject("malformed", `a ${frame.kind} frame came in the middle of the handshake`);

@@ -1,4 +1,4 @@
-import { ByteReader, parseMemberKey, type ByteWriter, type MemberKey } from "../base/index.ts";
+import { ByteReader, parseMemberKey, type ByteWriter, type MemberKey, repeat } from "../base/index.ts";
 import type { OutgoingSnapshot, TransportReceiver } from "../node/index.ts";
 import { type Member, type Message, type MessageHeader } from "../raft/index.ts";
 import { ask } from "./ask.ts";
@@ -18,6 +18,9 @@ import { SnapshotReceiver } from "./snapshot-stream.ts";
 import type { HostPort } from "./host-port.ts";
 import { listen, type PeerListener } from "./sockets.ts";
 import type { AgentEvents, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
+
+/** A client agent is disconnected so soon after its join token was removed. */
+const TOKEN_CHECK_MS = 1000;
 
 export function createTcpTransport(options: TcpTransportOptions): TcpTransport {
   return new Hub(options);
@@ -43,6 +46,7 @@ class Hub implements TcpTransport {
   #listener: PeerListener | undefined;
   #isStopped = false;
   #agents: AgentEvents | undefined;
+  #endTokenChecks: (() => void) | undefined;
 
   constructor(options: TcpTransportOptions) {
     this.#options = options;
@@ -103,6 +107,7 @@ class Hub implements TcpTransport {
 
   serveAgents(events: AgentEvents): void {
     this.#agents = events;
+    this.#endTokenChecks ??= repeat(this.#options.clock, TOKEN_CHECK_MS, () => this.#connections.closeRevokedAgents());
   }
 
   setMembers(members: readonly Member[]): void {
@@ -180,6 +185,7 @@ class Hub implements TcpTransport {
 
   stop(done: () => void): void {
     this.#isStopped = true;
+    this.#endTokenChecks?.();
     this.#listener?.stop(true);
     for (const dialer of this.#dialers.values()) dialer.stop();
     this.#snapshotSends.dropWaiting();

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, firstBytes, utf8 } from "../../base/index.ts";
 import type { CopiedRow } from "../state/copied-row.ts";
 import type { StateTable } from "../state/state-table.ts";
-import { checkRowFormat, type CheckDefinition } from "./check-row.ts";
+import { checkRowFormat, type CheckRow } from "./check-row.ts";
 import { GONE } from "./marks.ts";
 import type { RegistryTables } from "./registry-tables.ts";
 
@@ -45,16 +45,31 @@ function rowOf(table: Pick<StateTable<unknown>, "number" | "getPart">, name: str
   return { section: table.number, key, row: table.getPart(key, (row) => row.rest()) };
 }
 
-/** Headers, bodies and commands of checks may hold secrets, and every program of a machine can read its copy. */
-export function withoutSecrets(definition: CheckDefinition): CheckDefinition {
-  return { ...definition, headers: [], body: "", args: [] };
+/** The same fields in the definition of a catalog check, which is stored as its client spelled it. */
+const SECRET_FIELDS = /^(?:headers?|body|args|script_?args|script|token)$/i;
+
+/** Headers, bodies and commands of checks may hold secrets, and a join token is enough to get the cache. */
+export function withoutSecrets<Check extends Pick<CheckRow, "definition" | "extra">>(check: Check): Check {
+  const definition = { ...check.definition, headers: [], body: "", args: [] };
+  return { ...check, definition, extra: check.extra === "" ? "" : extraWithoutSecrets(check.extra) };
+}
+
+/** Never throws, and never grows: a client agent may have written any text. */
+function extraWithoutSecrets(extra: string): string {
+  try {
+    const shown = JSON.stringify(JSON.parse(extra), (name, value: unknown) =>
+      SECRET_FIELDS.test(name) ? undefined : value,
+    );
+    return Buffer.byteLength(shown) <= Buffer.byteLength(extra) ? shown : "";
+  } catch {
+    return "";
+  }
 }
 
 function copiedCheck({ section, key, row }: CopiedRow): CopiedRow {
   if (row === undefined) return { section, key, row };
-  const check = checkRowFormat.read(new ByteReader(row));
-  const definition = withoutSecrets(check.definition);
+  const check = withoutSecrets(checkRowFormat.read(new ByteReader(row)));
   const writer = new ByteWriter(row.length);
-  checkRowFormat.write(writer, { ...check, definition, output: firstBytes(check.output, OUTPUT_BYTES_MAX) });
+  checkRowFormat.write(writer, { ...check, output: firstBytes(check.output, OUTPUT_BYTES_MAX) });
   return { section, key, row: writer.finish() };
 }

@@ -80,8 +80,9 @@ function isSameInstance(a: InstanceRow, b: InstanceRow): boolean {
 }
 
 function isSameCheck(a: CheckRow, b: CheckRow, isCopy: boolean): boolean {
-  const definition = isCopy ? withoutSecrets(a.definition) : a.definition;
-  return format.isSame(checkFormat, a, b) && isSameDefinition(definition, b.definition);
+  // The cache of an earlier release's server has the secrets of catalog checks.
+  const [own, known] = isCopy ? [withoutSecrets(a), withoutSecrets(b)] : [a, b];
+  return format.isSame(checkFormat, own, known) && isSameDefinition(own.definition, known.definition);
 }
 
 function cut(output: string, isCopy: boolean): string {

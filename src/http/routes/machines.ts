@@ -31,7 +31,7 @@ export function machineRoutes(router: Router): void {
     })
     .delete("/machines/:name", remove, {
       needs: CLUSTER_ADMIN,
-      summary: "Removes a machine with all that runs there. If its agent runs, it comes back",
+      summary: "Removes a machine with its services, and disconnects its agent. With a valid join token it comes back",
       name: "name of the machine",
       answers: { 200: "removed", 404: "no such machine", ...WRITE_FAILURES },
     });
