@@ -9,6 +9,10 @@ const VALUE_CHARACTERS = 4000;
 interface Options<T> {
   /** Accepts the probe's value. Default: any truthy value. */
   readonly is?: (value: T) => unknown;
+  /** Accepts only this value, compared deeply. */
+  readonly equals?: unknown;
+  /** A fixed pause between probes. Default: it grows with the wait. */
+  readonly everyMs?: number;
   /** For a wait that takes minutes by design. */
   readonly withinMs?: number;
 }
@@ -27,13 +31,15 @@ export function reportLog(name: string, read: () => string): () => void {
  * throws an error with the last value and the agents' logs. An error of the probe ends the wait.
  *
  *     await until("the file exists", () => existsSync(file));
- *     const { body } = await until("the key is gone", () => call("GET /kv/a"), { is: ({ status }) => status === 404 });
+ *     await until("the key is gone", async () => (await call("GET /kv/a")).status, { equals: 404 });
  */
 export async function until<T>(
   what: string,
   probe: () => T | Promise<T>,
-  { is = Boolean, withinMs = DEADLINE_MS }: Options<T> = {},
+  options: Options<T> = {},
 ): Promise<NonNullable<T>> {
+  const isEqual = (value: T): boolean => Bun.deepEquals(value, options.equals);
+  const { is = "equals" in options ? isEqual : Boolean, everyMs, withinMs = DEADLINE_MS } = options;
   // Created here, so that its stack names the caller.
   const failure = new Error();
   const startedAt = performance.now();
@@ -48,7 +54,7 @@ export async function until<T>(
       if (is(probed.value)) return probed.value as NonNullable<T>;
       seen = probed;
       // A short wait ends promptly, and a long one costs little CPU time.
-      await Bun.sleep(Math.min(PAUSE_MS_MAX, 1 + (performance.now() - startedAt) / 10));
+      await Bun.sleep(everyMs ?? Math.min(PAUSE_MS_MAX, 1 + (performance.now() - startedAt) / 10));
     }
   } finally {
     clearTimeout(timer);
@@ -56,6 +62,12 @@ export async function until<T>(
   if (seen !== undefined) last = Bun.inspect(seen.value, { depth: 6 }).slice(0, VALUE_CHARACTERS);
   failure.message = [`Waited ${withinMs} ms in vain until ${what}`, `Last value: ${last}`, ...logTails()].join("\n");
   throw failure;
+}
+
+export async function untilLogged(agent: { readonly log: () => string }, text: string | RegExp): Promise<void> {
+  await until(`the log has ${String(text)}`, () =>
+    typeof text === "string" ? agent.log().includes(text) : text.test(agent.log()),
+  );
 }
 
 function logTails(): string[] {

@@ -142,6 +142,24 @@ const PLANTS: readonly Plant[] = [
     message: "export",
   },
   {
+    name: "wait without a deadline",
+    path: "src/node/open-wait.test.ts",
+    text: 'while (!(await Bun.file("a").exists())) await Bun.sleep(10);',
+    message: "wait with `until`",
+  },
+  {
+    name: "local until",
+    path: "src/node/local-until.test.ts",
+    text: "export const until = async (): Promise<void> => {};",
+    message: "import `until`",
+  },
+  {
+    name: "test harness in the product",
+    path: "src/node/harness.ts",
+    text: 'export { until } from "../../test/until.ts";',
+    message: "may not import 'outside'",
+  },
+  {
     name: "cycle",
     path: "src/node/cycle-a.ts",
     text: 'import { b } from "./cycle-b.ts";\nexport const a = (): number => b();',

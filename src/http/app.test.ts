@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { until } from "../../test/until.ts";
 import { createLogger, Metrics } from "../telemetry/index.ts";
 import type { Api } from "./api.ts";
 import { createApp } from "./app.ts";
@@ -117,9 +118,13 @@ test("a client that goes away in the middle of its body is no fault", async () =
   const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });
   const socket = await Bun.connect({ hostname: "127.0.0.1", port: server.port, socket: { data: () => undefined } });
   socket.write("PUT /v3/read HTTP/1.1\r\nHost: konsul\r\nContent-Length: 10\r\n\r\nhalf");
-  while (!(await metrics.scrape()).includes("konsul_http_requests_in_flight 1")) await Bun.sleep(2);
+  await until("the request is in flight", async () =>
+    (await metrics.scrape()).includes("konsul_http_requests_in_flight 1"),
+  );
   socket.terminate();
-  while (!(await metrics.scrape()).includes("konsul_http_requests_in_flight 0")) await Bun.sleep(2);
+  await until("the request has ended", async () =>
+    (await metrics.scrape()).includes("konsul_http_requests_in_flight 0"),
+  );
   expect(await metrics.scrape()).toContain('{method="PUT",route="/v3/read",status="400"} 1');
   expect(lines).toEqual([]);
   await server.stop(true);

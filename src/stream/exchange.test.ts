@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { until } from "../../test/until.ts";
 import { format } from "../base/index.ts";
 import { Answering } from "./answering.ts";
 import { Asking, type HandedRequest } from "./asking.ts";
@@ -49,10 +50,6 @@ const long = (count: number, given = { parts: 0 }) =>
     },
   });
 
-const until = async (holds: () => boolean) => {
-  while (!holds()) await new Promise((resolve) => void setImmediate(resolve));
-};
-
 describe("a request that a machine hands on", () => {
   test("arrives as the client sent it, and its answer comes back in one message", async () => {
     const { asking, log } = connect(async (request) => {
@@ -78,7 +75,7 @@ describe("a request that a machine hands on", () => {
     const outcome = await asking.ask(ask("/", { method: "PUT", rest: long(70) }));
     if (outcome.kind !== "answer") throw new Error(outcome.kind);
     expect(outcome.response.headers.get("length")).toBe("7000000");
-    await until(() => given.parts > 8);
+    await until("more parts are given", () => given.parts > 8);
     for (let turn = 0; turn < 100; turn += 1) await new Promise((resolve) => void setImmediate(resolve));
     expect(given.parts).toBeLessThan(20);
     const bytes = await outcome.response.bytes();
@@ -102,7 +99,7 @@ describe("a request that a machine hands on", () => {
     await new Promise((resolve) => void setImmediate(resolve));
     client.abort();
     expect((await asked).kind).toBe("lost");
-    await until(() => isAborted);
+    await until("the request is aborted", () => isAborted);
   });
 
   test("is lost with the connection, and an answer that had begun breaks off", async () => {

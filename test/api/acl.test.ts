@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 
@@ -88,7 +89,9 @@ describe("access control of one node", () => {
     const rules = [{ resource: "kv", prefix: "", capabilities: ["read", "write"] }];
     const short = await tokenWith(node, root, rules, { ttl: "1s" });
     expect((await call(node, short.secret ?? "", "PUT /kv/a", "1")).status).toBe(200);
-    while ((await call(node, short.secret ?? "", "GET /kv/a")).status === 200) await Bun.sleep(20);
+    await until("the token has expired", async () => (await call(node, short.secret ?? "", "GET /kv/a")).status, {
+      is: (latest) => latest !== 200,
+    });
     expect((await call(node, short.secret ?? "", "GET /kv/a")).body.error).toBe("unauthenticated");
     const long = await tokenWith(node, root, rules);
     expect((await call(node, long.secret ?? "", "GET /kv/a")).status).toBe(200);
@@ -158,7 +161,7 @@ describe("access control of one node", () => {
     const index = body.modify_index;
     expect([stream.status, waiting]).toEqual([200, 200]);
     const blocked = call(node, secret, `GET /kv/a?index=${index}&wait=30s`);
-    while (!/konsul_watchers [12]/.test(await metricsOf(node, root))) await Bun.sleep(10);
+    await until("the watch is open", async () => /konsul_watchers [12]/.test(await metricsOf(node, root)));
     expect((await call(node, root, `DELETE /acl/tokens/${accessor}`)).status).toBe(200);
     expect(await stream.text()).toContain("event: end\n");
     await call(node, root, "PUT /kv/a", "2");
@@ -173,7 +176,9 @@ describe("access control of one node", () => {
     await call(node, root, "PUT /kv/a", "1");
     const { body } = await call(node, secret, "GET /kv/a");
     const blocked = call(node, secret, `GET /kv/a?index=${body.modify_index}&wait=30s`);
-    while ((await call(node, secret, "GET /kv/a")).status === 200) await Bun.sleep(20);
+    await until("the token is rejected", async () => (await call(node, secret, "GET /kv/a")).status, {
+      is: (latest) => latest !== 200,
+    });
     await call(node, root, "PUT /kv/a", "2");
     expect((await blocked).status).toBe(401);
   });
@@ -235,7 +240,10 @@ test("three nodes: a new token works on every node at once, and all nodes deny t
       expect((await call(node, "", "PUT /kv/own/a", "1")).status).toBe(401);
     }
     expect((await call(leader, root, `DELETE /acl/tokens/${accessor}`)).status).toBe(200);
-    for (const node of nodes) while ((await call(node, secret, "GET /kv/own/a")).status === 200) await Bun.sleep(10);
+    for (const node of nodes)
+      await until("the token is rejected", async () => (await call(node, secret, "GET /kv/own/a")).status, {
+        is: (latest) => latest !== 200,
+      });
   }
   // A client without rights gets its refusal before the end of the body, so the node stores no part of it.
   for (const node of nodes) {
@@ -253,11 +261,9 @@ test("a token still reads without a leader, for as long as acl.max_stale says", 
   // This node knows the token from now on.
   expect((await read()).status).toBe(200);
   await Promise.all([leader.stop(), other.stop()]);
-  let answer = await read();
-  while (answer.headers.get("x-konsul-known-leader") === "true") {
-    await Bun.sleep(50);
-    answer = await read();
-  }
+  const answer = await until("no leader is known", read, {
+    is: ({ headers }) => headers.get("x-konsul-known-leader") !== "true",
+  });
   expect(answer.status).toBe(200);
 }, 300_000);
 
@@ -265,7 +271,9 @@ test("a list shows values only to who may read them, and only who may delete a k
   const agent = await startAgent({ "acl.enabled": true });
   const root = await bootstrap(agent);
   await call(agent, root, "PUT /kv/a", "hidden");
-  while ((await call(agent, root, "PUT /kv/b?ttl=1h", "hidden")).status !== 200) await Bun.sleep(50);
+  await until("a write succeeds", async () => (await call(agent, root, "PUT /kv/b?ttl=1h", "hidden")).status, {
+    equals: 200,
+  });
   const all = { resource: "kv", prefix: "" };
   const { secret: lister } = await tokenWith(agent, root, [{ ...all, capabilities: ["list", "write"] }]);
   const { secret: reader } = await tokenWith(agent, root, [{ ...all, capabilities: ["list", "read"] }]);

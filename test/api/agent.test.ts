@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -20,9 +21,10 @@ test("three agents in this process replicate, and elect another leader", async (
   }
   await leader.stop();
   const [next] = followers;
-  while ((await next.call("PUT /kv/a", "2")).status !== 200) await Bun.sleep(10);
-  let read = await next.call("GET /kv/a?consistent&raw");
-  while (read.status !== 200) read = await next.call("GET /kv/a?consistent&raw");
+  await until("a write succeeds", async () => (await next.call("PUT /kv/a", "2")).status, { equals: 200 });
+  const read = await until("a read succeeds", () => next.call("GET /kv/a?consistent&raw"), {
+    is: ({ status }) => status === 200,
+  });
   expect(read.text).toBe("2");
 });
 

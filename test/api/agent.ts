@@ -107,6 +107,11 @@ export async function startMachine(peers: readonly string[], settings: Settings 
   return startAgent({ client: true, "raft.join_addresses": peers, "raft.join_tokens": ["secret"], ...settings });
 }
 
+/** Repeats a request until its body is accepted, and returns that body. */
+export async function untilBody(agent: TestAgent, request: string, is: (body: any) => unknown) {
+  return until(`${request} has the expected body`, async () => (await agent.call(request)).body, { is });
+}
+
 /** The leader's keepers look at least this often. */
 const QUIET_MS = 300;
 

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -28,10 +29,11 @@ test.each([
     NODES.map(async (at) => startAgent({ ...folderOf(at), ...shared, "raft.bind_addr": peers[at], ...settingsOf(at) })),
   );
   for (const agent of together) {
-    while ((await agent.call("GET /cluster/status")).body.voters !== 3) await Bun.sleep(20);
-    let read = await agent.call("GET /kv/only-here?raw&consistent");
+    await until("three servers vote", async () => (await agent.call("GET /cluster/status")).body.voters, { equals: 3 });
     // Without a leader for the moment, clients repeat the request.
-    while (read.status === 503) read = await agent.call("GET /kv/only-here?raw&consistent");
+    const read = await until("a leader responds", () => agent.call("GET /kv/only-here?raw&consistent"), {
+      is: ({ status }) => status !== 503,
+    });
     expect(read.text).toBe("x");
   }
 });

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -9,11 +10,10 @@ async function checksOf(url) {
 }
 
 async function untilStatus(url, wanted) {
-  for (const deadline = Date.now() + 30_000; Date.now() < deadline; await Bun.sleep(50)) {
-    const found = (await checksOf(url)).find(({ status, output }) => status === wanted && output !== "not checked yet");
-    if (found !== undefined) return found;
-  }
-  throw new Error(`No check is ${wanted}: ${JSON.stringify(await checksOf(url))}`);
+  const isWanted = ({ status, output }) => status === wanted && output !== "not checked yet";
+  return (await until(`a check is ${wanted}`, () => checksOf(url), { is: (checks) => checks.some(isWanted) })).find(
+    isWanted,
+  )!;
 }
 
 async function register(url, body) {

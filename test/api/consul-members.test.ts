@@ -1,5 +1,6 @@
 // What operators do to the servers through Consul's API: any server takes it, with the rights of its client.
 import { afterAll, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -22,11 +23,11 @@ test("servers leave through any server, also the leader, and only with the right
   expect(await peersOf(last)).toHaveLength(3);
   const removed = await follower.call(removal, undefined, headers);
   expect([removed.status, removed.text]).toEqual([200, ""]);
-  while ((await peersOf(last)).length > 2) await Bun.sleep(10);
+  await until("the server has left", async () => (await peersOf(last)).length, { is: (count) => count <= 2 });
   expect((await follower.call("PUT /v1/agent/leave")).status).toBe(403);
   // Clients may also name their token in the query.
   expect((await follower.call(`PUT /v1/agent/leave?token=${token}`)).status).toBe(200);
-  while ((await peersOf(last)).length > 1) await Bun.sleep(10);
+  await until("the server has left", async () => (await peersOf(last)).length, { is: (latest) => latest <= 1 });
   const refused = await last.call(`DELETE /v1/operator/raft/peer?id=${await idOf(last)}`, undefined, headers);
   expect([refused.status, refused.text]).toEqual([500, expect.stringContaining("is the last voter")]);
 });

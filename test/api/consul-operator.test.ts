@@ -1,6 +1,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { newsOf, watchOf } from "../../src/consul-cli/watched.ts";
 import { readWords } from "../../src/consul-cli/words.ts";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -75,9 +76,10 @@ test("autopilot's settings are read and set on every server", async () => {
 });
 
 test("health and state of all servers come from the leader, through any server", async () => {
-  let health = await follower.call("GET /v1/operator/autopilot/health");
   // Without a leader for the moment, clients repeat the request.
-  while (health.status === 500) health = await follower.call("GET /v1/operator/autopilot/health");
+  const health = await until("a leader responds", () => follower.call("GET /v1/operator/autopilot/health"), {
+    is: ({ status }) => status !== 500,
+  });
   expect([200, 429]).toContain(health.status);
   expect(health.body.Servers).toHaveLength(3);
   expect(health.body.Servers[0]).toMatchObject({ SerfStatus: "alive", LastContact: expect.any(String), Voter: true });
@@ -122,10 +124,10 @@ test("a server shows the events that mean its node, as they came", async () => {
     ["", "to all"],
   ])
     expect((await leader.call(`PUT /v1/event/fire/restart?${query}`, payload)).status).toBe(200);
-  while ((await listed(other)).at(-1) !== "to all") await Bun.sleep(10);
+  await until("the event is listed", async () => (await listed(other)).at(-1), { equals: "to all" });
   await other.call("PUT /v1/agent/service/register", { Name: "late", Port: 81 });
   expect(await listed(other)).toEqual(["by node", "by service and tag", "to all"]);
-  while ((await listed(follower)).at(-1) !== "to all") await Bun.sleep(10);
+  await until("the event is listed", async () => (await listed(follower)).at(-1), { equals: "to all" });
   expect(await listed(follower)).toEqual(["to all"]);
   for (const query of ["node=(", "service=a&tag=(", "tag=a"])
     expect((await leader.call(`PUT /v1/event/fire/restart?${query}`, "")).status).toBe(500);
@@ -195,7 +197,7 @@ test("leadership moves on request, and every server shows where", async () => {
   expect(moved.body).toEqual({ Success: true });
   for (const node of [leader, follower, other]) {
     const now = async () => (await node.call("GET /v1/operator/raft/configuration")).body.Servers;
-    while ((await now()).find(({ Leader }) => Leader)?.ID !== ID) await Bun.sleep(5);
+    await until("the chosen server leads", async () => (await now()).find(({ Leader }) => Leader)?.ID, { equals: ID });
   }
   expect((await other.call("DELETE /v1/operator/raft/peer")).status).toBe(400);
   expect((await other.call("DELETE /v1/operator/raft/peer?id=nobody")).status).toBe(500);

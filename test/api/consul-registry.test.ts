@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { CONSUL_ROUTES } from "../../src/consul/routes.ts";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 let agent: Awaited<ReturnType<typeof startAgent>>;
@@ -23,7 +24,9 @@ const put = async (path: string, body?: unknown, at = agent) => ask(path, { meth
 beforeAll(async () => {
   agent = await startAgent({ "raft.node_name": "n1", "checks.allow": ["127.0.0.0/8"], datacenter: "dc7" });
   // The server puts its own node into the catalog.
-  while ((await ask("catalog/nodes")).body.length === 0) await Bun.sleep(20);
+  await until("the server is in the catalog", async () => (await ask("catalog/nodes")).body.length, {
+    is: (count) => count !== 0,
+  });
   nodeName = (await ask("agent/self")).body.Config.NodeName;
 });
 
@@ -141,7 +144,9 @@ describe("the agent", () => {
     using target = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("well") });
     const check = { HTTP: `http://127.0.0.1:${target.port}/`, Interval: "1s" };
     await put("agent/service/register", { Name: "shop", Checks: [check, { TTL: "1m", Status: "passing" }] });
-    while (!(await ask("health/checks/shop")).body.some(({ Output }) => Output.includes("200 OK"))) await Bun.sleep(50);
+    await until("the check has run", async () =>
+      (await ask("health/checks/shop")).body.some(({ Output }) => Output.includes("200 OK")),
+    );
     const ids = (await ask("health/checks/shop")).body.map(({ CheckID }) => CheckID);
     expect(ids).toEqual(["service:shop:1", "service:shop:2"]);
     await put("agent/service/maintenance/shop?enable=True&reason=repair");
@@ -239,15 +244,23 @@ test("the last server has nothing to leave, and stops", async () => {
 test("every server knows every service, and the death of a server takes none with it", async () => {
   const { nodes } = await startCluster();
   const [a, b, c] = nodes;
-  while ((await ask("catalog/nodes", { at: a })).body.length < 3) await Bun.sleep(20);
+  await until("all servers are in the catalog", async () => (await ask("catalog/nodes", { at: a })).body.length, {
+    is: (latest) => latest >= 3,
+  });
   const web = { Name: "web", ID: "w", Address: "127.10.0.5", Port: 80, Check: { TTL: "1h" } };
   expect((await put("agent/service/register", web, a)).status).toBe(200);
   expect((await put("agent/check/pass/service:w", undefined, b)).status).toBe(200);
   // Each server learns of the service a moment later.
-  while ((await ask("catalog/service/web?stale", { at: c })).body.length === 0) await Bun.sleep(10);
+  await until(
+    "the service is replicated",
+    async () => (await ask("catalog/service/web?stale", { at: c })).body.length,
+    { is: (latest) => latest !== 0 },
+  );
   expect((await ask("catalog/service/web", { at: c })).body).toHaveLength(1);
   await a.stop();
-  while ((await ask("status/leader", { at: b })).body === "") await Bun.sleep(20);
+  await until("no leader is known", async () => (await ask("status/leader", { at: b })).body, {
+    is: (seen) => seen !== "",
+  });
   expect((await put("agent/check/pass/service:w", undefined, c)).status).toBe(200);
   expect((await ask("health/service/web?passing", { at: b })).body).toHaveLength(1);
   expect((await put("agent/service/deregister/w", undefined, b)).status).toBe(200);
@@ -257,7 +270,9 @@ test("every server knows every service, and the death of a server takes none wit
 test("routes below agent/ show the asked server's node alone, and the catalog shows all", async () => {
   const { nodes } = await startCluster();
   const [a, b] = nodes;
-  while ((await ask("catalog/nodes", { at: a })).body.length < 3) await Bun.sleep(20);
+  await until("all servers are in the catalog", async () => (await ask("catalog/nodes", { at: a })).body.length, {
+    is: (latest) => latest >= 3,
+  });
   const service = (ID: string) => ({
     Name: "web",
     ID,
@@ -266,7 +281,11 @@ test("routes below agent/ show the asked server's node alone, and the catalog sh
   });
   await put("agent/service/register", service("here"), a);
   await put("agent/service/register", service("elsewhere"), b);
-  while ((await ask("catalog/service/web?stale", { at: a })).body.length < 2) await Bun.sleep(10);
+  await until(
+    "the service is replicated",
+    async () => (await ask("catalog/service/web?stale", { at: a })).body.length,
+    { is: (latest) => latest >= 2 },
+  );
 
   // Old clients report by GET, and a report is taken anywhere. The log has no end.
   const others = /^agent\/(check\/|monitor)/;

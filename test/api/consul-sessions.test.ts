@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startCluster, stopAgents, untilRegistered } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -79,7 +80,11 @@ test("the end of a session frees its lock, wakes the key's waiting readers, and 
   expect((await follower.call(`PUT /v1/kv/lock?acquire=${second}`, "b")).text).toBe("false");
   const delayed = await follower.call("PUT /v1/txn", [{ KV: { Verb: "lock", Key: "lock", Session: second } }]);
   expect(delayed.body.Errors).toEqual([{ OpIndex: 0, What: 'failed to lock key "lock" due to lock delay' }]);
-  while ((await follower.call(`PUT /v1/kv/lock?acquire=${second}`, "b")).text === "false") await Bun.sleep(20);
+  await until(
+    "the lock is acquired",
+    async () => (await follower.call(`PUT /v1/kv/lock?acquire=${second}`, "b")).text,
+    { is: (seen) => seen !== "false" },
+  );
   expect((await other.call("GET /v1/kv/lock")).body).toMatchObject([{ Session: second, LockIndex: 2 }]);
 });
 
@@ -91,10 +96,10 @@ test("a check of type session passes while its node has the session that it name
   const named = { Node: "outside", NodeChecks: ["held"] };
   expect((await follower.call("PUT /v1/session/create", named)).status).toBe(500);
   const { ID } = (await follower.call("PUT /v1/session/create", { ...named, Name: "monitor" })).body;
-  while ((await status()) !== "passing") await Bun.sleep(50);
+  await until("the check passes", status, { equals: "passing" });
   const { ID: second } = (await follower.call("PUT /v1/session/create", named)).body;
   await follower.call(`PUT /v1/session/destroy/${ID}`);
-  while ((await status()) !== "critical") await Bun.sleep(50);
+  await until("the check is critical", status, { equals: "critical" });
   expect((await other.call(`GET /v1/session/info/${second}`)).body).toEqual([]);
 });
 

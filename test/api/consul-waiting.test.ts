@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -79,6 +80,6 @@ test("a client address may have no more waiting reads than the settings say", as
   const waits = [1, 2].map(async () => limited.call(`GET /v1/kv/a?index=${index}&wait=60s`));
   const refused = await Promise.race(waits);
   expect(refused.status).toBe(429);
-  while ((await limited.call("PUT /v1/kv/a", "1")).text !== "true") await Bun.sleep(5);
+  await until("a write succeeds", async () => (await limited.call("PUT /v1/kv/a", "1")).text, { equals: "true" });
   expect((await Promise.all(waits)).map(({ status }) => status).toSorted((a, b) => a - b)).toEqual([200, 429]);
 });

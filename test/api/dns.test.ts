@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { encode } from "dns-packet";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -18,7 +19,9 @@ test("a node whose data cannot be trusted gives no answers over DNS either", asy
   expect(await resolver.resolve4("web.service.consul")).toEqual(["127.0.0.7"]);
 
   rmSync(join(folder, "raft", "raft.db"));
-  while ((await agent.call("GET /kv/a")).body.error !== "untrusted_node") await Bun.sleep(50);
+  await until("the node is untrusted", async () => (await agent.call("GET /kv/a")).body.error, {
+    equals: "untrusted_node",
+  });
   const failed = await resolver.resolve4("web.service.consul").catch((cause: unknown) => cause);
   expect(failed).toMatchObject({ code: expect.stringMatching(/SERVFAIL/) });
 });

@@ -9,6 +9,7 @@ import { startEtcdServer } from "../../src/etcd/index.ts";
 import * as M from "../../src/etcd/messages.ts";
 import { WAITING_FOR_CLUSTER } from "../../src/http/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, key, under } from "./etcd-client.ts";
 import { tlsSettings } from "./tls-settings.ts";
@@ -142,19 +143,19 @@ test("the agent of a machine that is no server answers, too: it hands each call 
   const events = [];
   const watch = client.stream("Watch/Watch", [M.WatchRequest, M.WatchResponse], (answer) => events.push(answer));
   watch.send({ create_request: key("a") });
-  while (events.length === 0) await Bun.sleep(5);
+  await until("the events arrive", () => events.length, { is: (latest) => latest !== 0 });
   expect(events[0]).toMatchObject({ created: true });
   const { ID } = await client.ask("Lease/LeaseGrant", [M.LeaseGrantRequest, M.LeaseGrantResponse], { TTL: 100 });
   const { header } = await client.ask("KV/Put", PUT, { ...key("a"), lease: ID });
   expect((await leader.call("GET /kv/a")).body.modify_index).toBe(header.revision);
-  while (events.length < 2) await Bun.sleep(5);
+  await until("the events arrive", () => events.length, { is: (latest) => latest >= 2 });
   expect(events[1].events[0].kv.mod_revision).toBe(header.revision);
   const renewals = [];
   const kept = client.stream("Lease/LeaseKeepAlive", [M.LeaseId, M.LeaseKeepAliveResponse], (one) =>
     renewals.push(one),
   );
   kept.send({ ID });
-  while (renewals.length === 0) await Bun.sleep(5);
+  await until("the lease is renewed", () => renewals.length, { is: (latest) => latest !== 0 });
   expect(renewals[0].TTL).toBe(100);
 });
 

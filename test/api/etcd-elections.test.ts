@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
 import * as M from "../../src/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 import { connect, under } from "./etcd-client.ts";
 
@@ -39,13 +40,13 @@ test("a lock goes from holder to holder in the order in which they asked, and pa
   expect(await take(1n)).toMatchObject({ key: first.key });
   const gone = connect(agent.etcd);
   take(2n, gone).catch(() => undefined);
-  while ((await count("l/")) < 2) await Bun.sleep(1);
+  await until("the next candidate is waiting", () => count("l/"), { is: (seen) => seen >= 2 });
   const [third, fourth] = [take(3n)];
-  while ((await count("l/")) < 3) await Bun.sleep(1);
+  await until("the next candidate is waiting", () => count("l/"), { is: (latest) => latest >= 3 });
   const last = take(4n);
-  while ((await count("l/")) < 4) await Bun.sleep(1);
+  await until("the next candidate is waiting", () => count("l/"), { is: (latest) => latest >= 4 });
   gone.close();
-  while ((await count("l/")) > 3) await Bun.sleep(1);
+  await until("the candidate is gone", () => count("l/"), { is: (latest) => latest <= 3 });
   expect([order, fourth]).toEqual([["l/1", "l/1"], undefined]);
   await client.ask("Lock/Unlock", UNLOCK, { key: first.key });
   await third;
@@ -64,18 +65,15 @@ test("an election has one leader, whose values everybody hears, and who leads no
   const observed = client.stream("Election/Observe", LEADER, ({ kv }) => values.push(Buffer.from(kv.value).toString()));
   observed.send({ name });
   observed.end();
-  const until = async (value: string) => {
-    while (values.at(-1) !== value) await Bun.sleep(1);
-  };
   const { leader } = await client.ask("Election/Campaign", CAMPAIGN, { name, lease: 1n, value: utf8("a") });
-  await until("a");
+  await until("the leader is observed", () => values.at(-1), { equals: "a" });
   const next = client.ask("Election/Campaign", CAMPAIGN, { name, lease: 2n, value: utf8("b") });
   expect(await client.ask("Election/Proclaim", PROCLAIM, { leader, value: utf8("a2") })).toMatchObject({ header: {} });
-  await until("a2");
+  await until("the leader is observed", () => values.at(-1), { equals: "a2" });
   expect((await client.ask("Election/Leader", LEADER, { name })).kv).toMatchObject({ key: leader.key, lease: 1n });
   await client.ask("Election/Resign", [M.ResignRequest, M.OnlyHeader], { leader });
   expect((await next).leader).toMatchObject({ key: utf8("e/2"), lease: 2n });
-  await until("b");
+  await until("the leader is observed", () => values.at(-1), { equals: "b" });
   expect(values).toEqual(["a", "a2", "b"]);
   expect(await client.ask("Election/Proclaim", PROCLAIM, { leader, value: utf8("a3") })).toEqual({
     code: 2,

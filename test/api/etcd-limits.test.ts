@@ -5,6 +5,7 @@ import { afterEach, expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
 import * as M from "../../src/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 import { connect, key, under } from "./etcd-client.ts";
 
@@ -113,7 +114,7 @@ test("clients that vanish in the middle of their watches do not disturb writes",
     const lines = await fetch(`${etcd}/v3/watch`, { method: "POST", body, signal: json.signal });
     expect(lines.status).toBe(200);
     const writes = Array.from({ length: 50 }, async () => client.ask("KV/Put", PUT, { ...key("a"), value: utf8("1") }));
-    while (events.length < 2) await Bun.sleep(1);
+    await until("the events arrive", () => events.length, { is: (latest) => latest >= 2 });
     json.abort();
     gone.close();
     expect((await Promise.all(writes)).every(({ header }) => header !== undefined)).toBe(true);

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { WatchRequest, WatchResponse } from "../../src/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, under } from "./etcd-client.ts";
 
@@ -40,10 +41,12 @@ describe("progress notices", () => {
     });
     watch.send({ create_request: { ...under("a/"), ...terms } });
     watch.send({ create_request: { ...under("a/1"), ...terms } });
-    while (answers.filter(({ created }) => created).length < 2) await Bun.sleep(1);
+    await until("both watches are created", () => answers.filter(({ created }) => created).length, {
+      is: (latest) => latest >= 2,
+    });
     for (let round = 0; round < 10; round += 1) await put(agent, 20, round * 20);
     const last = Number((await agent.call("GET /kv/a/199")).headers.get("x-konsul-index"));
-    while (progress < last) await Bun.sleep(1);
+    await until("the watch reports progress", () => progress, { is: (seen) => seen >= last });
     expect([overtaken, newest]).toEqual([0, last]);
     expect(events).toBeGreaterThan(200);
   });
@@ -56,20 +59,20 @@ test("a watch ends when a backup takes the place of the state: its client must r
   const answers = [];
   const watch = agent.client.stream("Watch/Watch", WATCH, (answer) => answers.push(answer));
   watch.send({ create_request: under("a/") });
-  while (answers.length < 1) await Bun.sleep(1);
+  await until("the next response arrives", () => answers.length, { is: (latest) => latest >= 1 });
   expect((await agent.call("PUT /snapshot", backup)).status).toBe(200);
-  while (answers.length < 2) await Bun.sleep(1);
+  await until("the next response arrives", () => answers.length, { is: (latest) => latest >= 2 });
   expect(answers[1]).toMatchObject({ canceled: true, watch_id: answers[0].watch_id });
   const { compact_revision } = answers[1];
   expect(compact_revision).toBeGreaterThan(answers[0].header.revision);
   // All keys have new revisions, so whoever was away meanwhile must read again, too. Behind that, watches begin anew.
   watch.send({ create_request: { ...under("a/"), start_revision: answers[0].header.revision + 1 } });
-  while (answers.length < 4) await Bun.sleep(1);
+  await until("the next response arrives", () => answers.length, { is: (latest) => latest >= 4 });
   expect(answers[3]).toMatchObject({ canceled: true, compact_revision });
   watch.send({ create_request: { ...under("a/"), start_revision: compact_revision } });
-  while (answers.length < 5) await Bun.sleep(1);
+  await until("the next response arrives", () => answers.length, { is: (latest) => latest >= 5 });
   await put(agent, 1);
-  while (answers.length < 6) await Bun.sleep(1);
+  await until("the next response arrives", () => answers.length, { is: (latest) => latest >= 6 });
   expect(answers[5].events).toHaveLength(1);
 });
 
@@ -93,11 +96,11 @@ test.each([
   let end;
   void watch.ended.then((outcome) => (end = outcome));
   watch.send({ create_request: { ...under("a/"), start_revision: 1, ...terms } });
-  while (revisions.length === 0) await Bun.sleep(1);
+  await until("the revisions arrive", () => revisions.length, { is: (latest) => latest !== 0 });
   // What happens while it reads nothing comes, too.
   await write(20);
   watch.resume();
-  while (revisions.length < count + 20 && end === undefined) await Bun.sleep(10);
+  await until("the revisions arrive", () => revisions.length >= count + 20 || end !== undefined);
   expect([end, revisions.length]).toEqual([undefined, count + 20]);
   expect(revisions).toEqual([...new Set(revisions)].toSorted((a, b) => a - b));
 });

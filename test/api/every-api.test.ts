@@ -5,6 +5,7 @@ import { loadConfig } from "../../src/config/index.ts";
 import { startHttpServer, WAITING_FOR_CLUSTER } from "../../src/http/index.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
+import { until } from "../until.ts";
 import { beginRequest } from "./begin-request.ts";
 import { call, startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
 
@@ -113,7 +114,7 @@ describe.each(EACH)("%s", (_, api) => {
       begin(`PUT ${api.backups}`, backup),
     ];
     const inFlight = async () => (await agent.call("GET /metrics", undefined, root)).text;
-    while (!/konsul_http_requests_in_flight 4/.test(await inFlight())) await Bun.sleep(10);
+    await until("the requests are in flight", async () => /konsul_http_requests_in_flight 4/.test(await inFlight()));
     expect((await agent.call(`DELETE /acl/tokens/${other.accessor_id}`, undefined, root)).status).toBe(200);
     const answers = await Promise.all(unfinished.map(async (finish) => finish()));
     expect(answers).toEqual(unfinished.map(() => api.unknown));
@@ -169,7 +170,10 @@ describe.each(EACH)("%s", (_, api) => {
     const headers = { traceparent: `00-${TRACE}-b7ad6b7169203331-01` };
     expect((await agent.call(`PUT ${api.key}`, "1", headers)).status).toBe(200);
     const named = (name: string) => receiver.spans.find((span) => span.name === name && span.traceId === TRACE);
-    while (named(`PUT ${api.route}`) === undefined || named("raft.apply") === undefined) await Bun.sleep(20);
+    await until(
+      "the spans are exported",
+      () => named(`PUT ${api.route}`) !== undefined && named("raft.apply") !== undefined,
+    );
     expect(named("raft.propose")?.parentSpanId).toBe(named(`PUT ${api.route}`)?.spanId ?? "none");
     expect(named(`PUT ${api.route}`)?.fields).toMatchObject({ "http.response.status_code": 200 });
     await receiver.stop();
@@ -228,7 +232,9 @@ describe.each(EACH)("%s", (_, api) => {
     const [gone] = followers;
     const id = (await gone.call("GET /cluster/attention")).body.server;
     expect((await leader.call(`DELETE /cluster/leave/${id}`)).status).toBe(200);
-    while ((await gone.call("GET /health/ready")).status === 200) await Bun.sleep(10);
+    await until("the node is not ready", async () => (await gone.call("GET /health/ready")).status, {
+      is: (latest) => latest !== 200,
+    });
     for (const method of ["GET", "PUT", "DELETE"]) {
       const refused = await gone.call(`${method} ${api.key}`);
       expect([method, refused.status, api.says(refused)]).toEqual([method, api.unable, true]);

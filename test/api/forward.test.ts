@@ -1,4 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startCluster, stopAgents } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 
@@ -94,7 +95,11 @@ describe("with follower_writes forward", () => {
     const leadersId = async () => (await leader.call("GET /cluster/status")).body.leader?.id;
     const before = await leadersId();
     // A busy machine may refuse or undo a transfer.
-    while ([before, undefined].includes(await leadersId())) await leader.call("POST /cluster/transfer");
+    await until("another server leads", async () => {
+      if (![before, undefined].includes(await leadersId())) return true;
+      await leader.call("POST /cluster/transfer");
+      return false;
+    });
     expect(await Promise.all(begun.map(async (finish) => finish()))).toEqual([200, 200, 200, 200]);
     expect((await leader.call("GET /kv/plain?raw&consistent")).text).toBe("a value of 20 bytes.");
   });

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -25,8 +26,11 @@ test("a client that asks too often gets 429 with when to come back; probes are a
 
 test("a limit stops no heartbeat, no result of a check and no renewal", async () => {
   const { call } = await startAgent({ "http.rate_limit": 1 });
-  while ((await call("PUT /register", { name: "web", address: "h", port: 1, ttl: "1h" })).status !== 200)
-    await Bun.sleep(100);
+  await until(
+    "a write succeeds",
+    async () => (await call("PUT /register", { name: "web", address: "h", port: 1, ttl: "1h" })).status,
+    { equals: 200 },
+  );
   const requests = [
     "PUT /heartbeat/web",
     "PUT /health/check/service:web",

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -19,11 +20,9 @@ test("a write that is repeated under its key has its effect once, on every node 
   expect((await send(leader.url, "PUT /kv/counter", "job-1", "other")).body.error).toBe("conflict");
   await leader.stop();
   const [near] = followers;
-  let again = await send(near.url, "PUT /kv/counter?cas=0", "job-1", "1");
-  while (again.status === 503) {
-    await Bun.sleep(20);
-    again = await send(near.url, "PUT /kv/counter?cas=0", "job-1", "1");
-  }
+  const again = await until("a leader responds", () => send(near.url, "PUT /kv/counter?cas=0", "job-1", "1"), {
+    is: ({ status }) => status !== 503,
+  });
   expect(again).toEqual(first);
   // A refusal is a first answer, too.
   expect((await send(near.url, "PUT /kv/counter?cas=0", "job-2", "1")).body.error).toBe("cas_conflict");

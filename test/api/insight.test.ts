@@ -1,5 +1,6 @@
 // The server's summaries for people: the state of the cluster in one sentence, open problems, and their beginnings.
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
 import { konsul } from "../cli/command.ts";
 
@@ -8,7 +9,9 @@ afterEach(stopAgents);
 /** A server does not know the times of events during its own start. */
 async function startWatching(settings = {}) {
   const agent = await startAgent(settings);
-  while ((await agent.call("GET /cluster/times")).body.times.length === 0) await Bun.sleep(10);
+  await until("the time of day is recorded", async () => (await agent.call("GET /cluster/times")).body.times.length, {
+    is: (count) => count !== 0,
+  });
   return agent;
 }
 
@@ -103,13 +106,15 @@ test("a service shows why it does not pass, since when, and the latest events of
   await agent.call("PUT /register", { name: "mail", address: "127.10.0.2", port: 25 });
   await agent.call("PUT /health/check/service:web:web-1", { status: "warning", output: "slow" });
   await agent.call("PUT /health/check/service:web:web-1", { status: "critical", output: "no disk\nline 2" });
-  let web;
-  do {
-    const { services } = (await agent.call("GET /services/?detail")).body;
-    expect(services[0]).toMatchObject({ name: "mail", status: "passing", since: null, output: "" });
-    web = services[1];
-    await Bun.sleep(50);
-  } while (web.since === null);
+  const web = await until(
+    "the outage has a start",
+    async () => {
+      const { services } = (await agent.call("GET /services/?detail")).body;
+      expect(services[0]).toMatchObject({ name: "mail", status: "passing", since: null, output: "" });
+      return services[1];
+    },
+    { is: ({ since }) => since !== null },
+  );
   expect(web).toMatchObject({ name: "web", passing: 1, status: "critical", output: "no disk" });
   expect(web.day.at(-1)).toEqual(["critical", Date.parse(web.since), null]);
   const read = async () => (await agent.call("GET /services/web?detail")).body;
@@ -203,11 +208,11 @@ test("the state of the cluster tells which kind of data has changed, and no othe
 test("an index has a time", async () => {
   const agent = await startAgent();
   const { body } = await agent.call("PUT /kv/a", "1");
-  let times;
-  do {
-    times = (await agent.call(`GET /cluster/times?after=${body.modify_index - 1}`)).body.times;
-    await Bun.sleep(50);
-  } while (times.length === 0);
+  const times = await until(
+    "the time of day is recorded",
+    async () => (await agent.call(`GET /cluster/times?after=${body.modify_index - 1}`)).body.times,
+    { is: ({ length }) => length > 0 },
+  );
   expect(times[0][0]).toBeGreaterThanOrEqual(body.modify_index);
   expect(Math.abs(Date.now() - times[0][1])).toBeLessThan(3_600_000);
 });

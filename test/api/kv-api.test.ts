@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { PATHS } from "../../src/http/testing/paths.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 
@@ -218,7 +219,7 @@ describe("PUT and GET /kv/{key}", () => {
       data: [] as string[],
     });
     socket.write("GET /health/live HTTP/1.1\r\nHost: kv\r\nConnection: close\r\n\r\n");
-    while (!socket.data.join("").includes("live")) await Bun.sleep(2);
+    await until("the response arrives", () => socket.data.join("").includes("live"));
     expect(socket.data.join("")).toStartWith("HTTP/1.1 200");
     socket.end();
   });
@@ -344,11 +345,13 @@ describe("blocking reads", () => {
       fetch(`${agent.url}/kv/min?index=${index}&wait=1m`, { signal: abort.signal }).catch(() => undefined),
     );
     // A read that comes before all of them are there could take a place, and the rest would never be too many.
-    while (!(await call("GET", "/metrics")).text.includes("\nkonsul_watchers 20\n")) await Bun.sleep(2);
+    await until("all reads are waiting", async () =>
+      (await call("GET", "/metrics")).text.includes("\nkonsul_watchers 20\n"),
+    );
     expect((await call("GET", latest)).body["error"]).toBe("overloaded");
     abort.abort();
     await Promise.all(waiting);
-    while ((await call("GET", latest)).status !== 200) await Bun.sleep(2);
+    await until("a read succeeds", async () => (await call("GET", latest)).status, { equals: 200 });
   });
 });
 

@@ -1,5 +1,6 @@
 // What people read of the last day comes from the history: the same on every server, and after a restart.
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -65,7 +66,9 @@ test("every server knows the elections of before its start", async () => {
   expect(found.at(-1)).toEqual(first);
   await leader.stop();
   const again = await leader.again();
-  while ((await electionsOf(again)).length < found.length) await Bun.sleep(20);
+  await until("the elections are listed", async () => (await electionsOf(again)).length, {
+    is: (count) => count >= found.length,
+  });
   expect((await electionsOf(again)).slice(-found.length)).toEqual(found);
   const { servers } = (await other.call("GET /cluster/servers")).body;
   const day = servers.find(({ id }) => id === name(leader)).day.map(([kind]) => kind);

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { HELD_KEYS_MAX } from "../../src/fsm/index.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -47,7 +48,9 @@ describe("locks of one node", () => {
     const delayed = await call(node, "PUT", `/kv/k?acquire=${b}`, "b");
     expect(delayed.body).toMatchObject({ error: "lock_held", session: null });
     expect(delayed.body.retry_after_ms).toBeGreaterThan(0);
-    while ((await call(node, "PUT", `/kv/k?acquire=${b}`, "b")).status !== 200) await Bun.sleep(50);
+    await until("the lock is acquired", async () => (await call(node, "PUT", `/kv/k?acquire=${b}`, "b")).status, {
+      equals: 200,
+    });
   });
 
   test("answer bad input with the field that is wrong", async () => {
@@ -88,10 +91,11 @@ describe("locks of one node", () => {
     const node = await startAgent();
     const [kept, left] = [await open(node, { ttl: "1s" }), await open(node, { ttl: "1s", behavior: "delete" })];
     await call(node, "PUT", `/kv/k?acquire=${left}`, "x");
-    while ((await call(node, "GET", `/sessions/${left}`)).status === 200) {
+    await until("the session has expired", async () => {
+      if ((await call(node, "GET", `/sessions/${left}`)).status !== 200) return true;
       expect((await call(node, "PUT", `/sessions/${kept}/renew`)).status).toBe(200);
-      await Bun.sleep(50);
-    }
+      return false;
+    });
     expect((await call(node, "GET", "/kv/k")).status).toBe(404);
     expect((await call(node, "GET", `/sessions/${kept}`)).status).toBe(200);
   });

@@ -1,6 +1,7 @@
 // What a cluster tells people while it loses one server after the other. The tests share it, in this order.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { inspectBackup } from "../../src/http/index.ts";
+import { until } from "../until.ts";
 import { SOON_MISSED, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 let cluster: Awaited<ReturnType<typeof startCluster>>;
@@ -13,11 +14,11 @@ afterAll(stopAgents);
 
 test("every server tells the free disk space of all of them", async () => {
   for (const node of cluster.nodes) {
-    let free;
-    do {
-      free = (await node.call("GET /cluster/servers")).body.servers.map((one) => one.disk_free_bytes);
-      await Bun.sleep(50);
-    } while (free.includes(null));
+    const free = await until(
+      "all servers report their free space",
+      async () => (await node.call("GET /cluster/servers")).body.servers.map((one) => one.disk_free_bytes),
+      { is: (bytes) => !bytes.includes(null) },
+    );
     expect(free.map((bytes) => bytes > 0)).toEqual([true, true, true]);
   }
 });
@@ -28,11 +29,9 @@ test("a server that is gone is named by every other one, with the time", async (
   const name = `node-${nodes.indexOf(gone)}`;
   await gone.stop();
   const isNamed = ({ items }) => items.some(({ title }) => title === `${name} does not answer`);
-  let seen;
-  do {
-    seen = (await other.call("GET /cluster/attention")).body;
-    await Bun.sleep(50);
-  } while (seen.partial === true || !isNamed(seen) || seen.items[0].since === null);
+  const seen = await until("the lost server is named", async () => (await other.call("GET /cluster/attention")).body, {
+    is: (body) => body.partial !== true && isNamed(body) && body.items[0].since !== null,
+  });
   expect(seen).toMatchObject({
     server: `node-${nodes.indexOf(other)}`,
     verdict: { level: "critical", short: "One more loss stops it" },
@@ -57,7 +56,7 @@ test("without a leader, a server has its own state for a backup, where that was 
   await leader.call("PUT /kv/a", "1");
   await asked.call("GET /kv/a?consistent");
   await leader.stop();
-  while ((await asked.call("GET /snapshot")).status !== 503) await Bun.sleep(50);
+  await until("the backup is refused", async () => (await asked.call("GET /snapshot")).status, { equals: 503 });
   const backup = await fetch(`${asked.url}/snapshot?stale`);
   expect(await inspectBackup(backup.body)).toMatchObject({ keys: 1, services: 0 });
   expect((await fetch(`${asked.url}/v1/snapshot?stale`)).status).toBe(200);

@@ -2,20 +2,14 @@
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
-import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { until } from "../until.ts";
+import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilBody } from "./agent.ts";
 
 afterEach(stopAgents);
 
 const WEB = { Name: "web", ID: "web-1", Port: 80, Tags: ["a"] };
 
 /** Asks again until the answer is as wanted. */
-async function until(agent, request, isWanted) {
-  for (;;) {
-    const answer = await agent.call(request);
-    if (isWanted(answer.body)) return answer.body;
-    await Bun.sleep(20);
-  }
-}
 
 test("a service is known everywhere when its registration is answered, and stands on its machine", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
@@ -37,7 +31,7 @@ test("a service without an address has that of the agent that is asked, which ne
   for (const [at, agent] of [...followers, machine].entries()) {
     const registered = await konsul(["service", "register", `db${at}`, "--port", "5432"], { url: agent.url });
     expect([at, registered]).toEqual([at, expect.objectContaining({ code: 0 })]);
-    const [found] = await until(agent, `GET /v1/health/service/db${at}`, (body) => body.length === 1);
+    const [found] = await untilBody(agent, `GET /v1/health/service/db${at}`, (body) => body.length === 1);
     expect([at, found.Service.Address || found.Node.Address]).toEqual([at, "127.0.0.1"]);
   }
 });
@@ -57,11 +51,11 @@ test("checks run on the machine itself, and heartbeats stay there", async () => 
   expect((await machine.call("PUT /v1/agent/service/register", { ...WEB, Checks })).text).toBe("");
   expect((await machine.call("PUT /v1/agent/check/pass/alive?note=here")).status).toBe(200);
   const health = "GET /v1/health/service/web";
-  await until(nodes[0], `${health}?passing`, (body) => body.length === 1);
+  await untilBody(nodes[0], `${health}?passing`, (body) => body.length === 1);
   const [{ Output }] = healthOf("web")((await nodes[0].call(health)).body).filter(({ CheckID }) => CheckID === "alive");
   expect(Output).toBe("here");
   status = 500;
-  await until(nodes[0], health, isStatus("critical"));
+  await untilBody(nodes[0], health, isStatus("critical"));
   expect((await machine.call("GET /v1/agent/health/service/id/web-1")).status).toBe(503);
   await server.stop(true);
 });
@@ -76,8 +70,10 @@ test("what the servers forgot or lost is right again by itself, and so is what t
   expect((await machine.call("PUT /v1/agent/service/deregister/old")).status).toBe(200);
   expect((await machine.call("PUT /v1/agent/service/register", { Name: "new" })).status).toBe(200);
   expect((await machine.call("PUT /snapshot", backup)).status).toBe(200);
-  while ((await names()).join() !== "consul,new,web") await Bun.sleep(50);
-  await until(nodes[0], "GET /v1/health/service/new?passing", (body) => body.length === 1);
+  await until("the catalog has the expected services", async () => (await names()).join(), {
+    equals: "consul,new,web",
+  });
+  await untilBody(nodes[0], "GET /v1/health/service/new?passing", (body) => body.length === 1);
 });
 
 test("an agent that starts again goes on with its services, with or without a data folder", async () => {
@@ -93,7 +89,7 @@ test("an agent that starts again goes on with its services, with or without a da
     await first.stop();
     expect((await nodes[0].call("GET /v1/health/service/web?passing")).body).toHaveLength(1);
     const second = await startMachine(peers, settings);
-    await until(second, "GET /v1/agent/services", (found) => "web-1" in found);
+    await untilBody(second, "GET /v1/agent/services", (found) => "web-1" in found);
     expect((await second.call("PUT /v1/agent/check/warn/service:web-1?note=slow")).status).toBe(200);
     expect(isStatus("warning")((await nodes[0].call("GET /v1/health/service/web?consistent")).body)).toBe(true);
     expect((await second.call("PUT /v1/agent/service/deregister/web-1")).status).toBe(200);
@@ -105,7 +101,7 @@ test("a registration without any server counts here, and everywhere once there i
   const settings = { "dns.port": 0, data_dir: temporaryFolder() };
   const { peers, nodes } = await startCluster(settings, 1);
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
-  await until(nodes[0], "GET /machines", ({ machines }) => machines.length === 1);
+  await untilBody(nodes[0], "GET /machines", ({ machines }) => machines.length === 1);
   await nodes[0].stop();
   const answer = await machine.call("PUT /v1/agent/service/register", WEB);
   expect([answer.status, answer.headers.get("x-konsul-pending")]).toEqual([200, "true"]);
@@ -125,7 +121,7 @@ test("a registration without any server counts here, and everywhere once there i
     expect.stringContaining("Waiting, as the agent says: No server can be reached"),
   ]);
   const again = await startCluster({ ...settings, "raft.bind_addr": peers[0] }, 1);
-  await until(again.nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);
+  await untilBody(again.nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);
 });
 
 test("who may not register a service may not do so at a machine, whatever the machine thinks", async () => {
@@ -181,21 +177,21 @@ test("files declare services, in Konsul's form and in Consul's, and take back wh
   const settings = { "raft.node_name": "m1", "machine.services": [folder] };
   const machine = await startMachine(peers, settings);
   const names = async () => Object.keys((await nodes[0].call("GET /v1/catalog/services?consistent")).body).join();
-  while ((await names()) !== "cache,consul,db,old,web") await Bun.sleep(50);
+  await until("the catalog has the expected services", names, { equals: "cache,consul,db,old,web" });
   expect((await machine.call("PUT /heartbeat/web")).status).toBe(200);
   const [{ Service }] = (await nodes[0].call("GET /v1/health/service/db?consistent")).body;
   expect([Service.Address, Service.Port]).toEqual(["10.0.0.9", 1]);
   // A mistake changes nothing, and is told.
   await put("more.yml", "services: [{ name: db, port: many }]");
-  const { items } = await until(nodes[0], "GET /cluster/attention", (body) => body.items.length > 0);
+  const { items } = await untilBody(nodes[0], "GET /cluster/attention", (body) => body.items.length > 0);
   expect(items[0].text).toContain('more.yml: service "db"');
   expect(await names()).toBe("cache,consul,db,old,web");
   await put("more.yml", "services:\n  - { name: db, port: 1, address: 10.0.0.9 }\n");
-  while ((await names()) !== "cache,consul,db,web") await Bun.sleep(50);
+  await until("the catalog has the expected services", names, { equals: "cache,consul,db,web" });
   await machine.stop();
   await put("ours.hcl", "");
   await startMachine(peers, settings);
-  while ((await names()) !== "consul,db,web") await Bun.sleep(50);
+  await until("the catalog has the expected services", names, { equals: "consul,db,web" });
 });
 
 test("a machine that moves from Consul keeps the services that were copied, until it says otherwise", async () => {
@@ -206,7 +202,7 @@ test("a machine that moves from Consul keeps the services that were copied, unti
         .status,
     ).toBe(200);
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
-  await until(machine, "GET /v1/agent/services", (body) => "api" in body);
+  await untilBody(machine, "GET /v1/agent/services", (body) => "api" in body);
   expect((await machine.call("PUT /v1/agent/service/deregister/file")).status).toBe(200);
   const found = (await nodes[0].call("GET /v1/health/service/web?consistent")).body;
   expect(found.map(({ Node, Service }) => [Node.Address, Service.ID])).toEqual([["127.0.0.1", "api"]]);
@@ -242,27 +238,27 @@ test("a server that comes later hears what a machine cannot do", async () => {
   await startMachine(peers, { "raft.node_name": "m1", "machine.services": [join(file, "..")] });
   await Bun.write(file, "name: web\nport: many\n");
   const isTold = ({ items }) => items?.some(({ text }) => text.includes("web.yaml"));
-  await until(nodes[0], "GET /cluster/attention", isTold);
+  await untilBody(nodes[0], "GET /cluster/attention", isTold);
   await nodes[0].stop();
   const again = await startCluster({ ...settings, "raft.bind_addr": peers[0] }, 1);
-  expect(isTold(await until(again.nodes[0], "GET /cluster/attention", isTold))).toBe(true);
+  expect(isTold(await untilBody(again.nodes[0], "GET /cluster/attention", isTold))).toBe(true);
 });
 
 test("a service that the full cluster cannot take is told, and written when there is room", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0, "limits.max_state_bytes": "1MiB" }, 1);
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
-  await until(nodes[0], "GET /machines", ({ machines }) => machines.length === 1);
+  await untilBody(nodes[0], "GET /machines", ({ machines }) => machines.length === 1);
   for (let at = 0, status = 200; status === 200; at += 1)
     ({ status } = await nodes[0].call(`PUT /kv/${at}`, "x".repeat(100_000)));
   const answer = await machine.call("PUT /v1/agent/service/register", WEB);
   expect([answer.status, answer.headers.get("x-konsul-pending")]).toEqual([200, "true"]);
-  const { items } = await until(nodes[0], "GET /cluster/attention", (body) =>
+  const { items } = await untilBody(nodes[0], "GET /cluster/attention", (body) =>
     body.items.some(({ kind }) => kind === "machine_not_synced"),
   );
   expect(items.find(({ kind }) => kind === "machine_not_synced").text).toContain("limits.max_state_bytes");
   expect((await nodes[0].call("DELETE /kv/?recurse")).status).toBe(200);
-  await until(nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);
-  await until(nodes[0], "GET /cluster/attention", (body) =>
+  await untilBody(nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);
+  await untilBody(nodes[0], "GET /cluster/attention", (body) =>
     body.items.every(({ kind }) => kind !== "machine_not_synced"),
   );
 });
@@ -272,9 +268,10 @@ test("a maintenance counts wherever an operator begins or ends it", async () => 
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   expect((await machine.call("PUT /v1/agent/service/register", WEB)).status).toBe(200);
   const [server] = nodes;
-  const isOutAtMachine = async (id, isOut) => until(machine, "GET /v1/agent/checks", (body) => id in body === isOut);
+  const isOutAtMachine = async (id, isOut) =>
+    untilBody(machine, "GET /v1/agent/checks", (body) => id in body === isOut);
   const isOutAtServer = async (isOut) =>
-    until(
+    untilBody(
       server,
       "GET /services/web?detail&consistent",
       ({ instances }) => (instances[0].status === "maintenance") === isOut,

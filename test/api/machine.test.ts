@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -74,7 +75,9 @@ describe("a machine's own agent", () => {
       expect((await machine.call(`PUT /kv/${at}?cas=0`, "1")).status).toBe(200);
       if (at === 1) break;
       await node.stop();
-      while ((await machine.call("GET /cluster/leader")).status !== 200) await Bun.sleep(10);
+      await until("the client agent knows the leader", async () => (await machine.call("GET /cluster/leader")).status, {
+        equals: 200,
+      });
     }
     expect((await machine.call("GET /kv/0")).status).toBe(200);
   });
@@ -88,7 +91,9 @@ describe("a machine's own agent", () => {
     expect((await nodes[1].call("PUT /v1/agent/service/register", service)).status).toBe(200);
     const { headers } = await nodes[1].call("GET /v1/health/service/web");
     const waiting = ask(`/v1/health/service/web?index=${headers.get("x-consul-index")}&wait=50s`);
-    while ((await ask("/v1/health/service/web?passing")).body.length === 0) await Bun.sleep(10);
+    await until("the instance passes", async () => (await ask("/v1/health/service/web?passing")).body.length, {
+      is: (count) => count !== 0,
+    });
     for (const path of [
       "/v1/health/service/web",
       "/v1/catalog/services",
@@ -109,7 +114,11 @@ describe("a machine's own agent", () => {
       isKnown.headers.get("x-consul-effective-consistency"),
     ]).toEqual(["true", "stale"]);
     await Promise.all(nodes.map(async (node) => node.stop()));
-    while ((await ask("/v1/health/service/web")).headers.get("x-consul-knownleader") === "true") await Bun.sleep(10);
+    await until(
+      "no leader is known",
+      async () => (await ask("/v1/health/service/web")).headers.get("x-consul-knownleader"),
+      { is: (latest) => latest !== "true" },
+    );
     const alone = await ask("/v1/health/service/web");
     expect(alone.body[0].Service.Port).toBe(80);
     expect(Number(alone.headers.get("x-consul-lastcontact"))).toBeGreaterThan(0);
@@ -136,11 +145,10 @@ describe("a machine's own agent", () => {
     await write("PUT /acl/policies/dns", { rules: [{ resource: "service", prefix: "", capabilities: ["read"] }] });
     await write("PUT /acl/tokens/anonymous", { policies: ["dns"] });
     // Then the server has told all machines of the change, and tells nobody again.
-    while (!Array.isArray(await early())) await Bun.sleep(10);
+    await until("DNS responds", async () => Array.isArray(await early()));
     const late = await resolverAt("late");
     // A resolver keeps the answer that there is no such name. After a failure it asks again.
-    let answer = await late();
-    while (/SERVFAIL|CONNREFUSED/.test(answer)) answer = await late();
+    const answer = await until("DNS responds", late, { is: (found) => !/SERVFAIL|CONNREFUSED/.test(found) });
     expect(answer).toEqual(["127.0.0.7"]);
   });
 
@@ -153,7 +161,7 @@ describe("a machine's own agent", () => {
     const resolver = new Resolver();
     resolver.setServers([`127.0.0.1:${port}`]);
     const answer = async () => String(await resolver.resolve4("web.service.consul").catch(({ code }) => code));
-    while ((await answer()) !== "127.0.0.7") await Bun.sleep(10);
+    await until("DNS has the address", answer, { equals: "127.0.0.7" });
     let [server] = nodes;
     for (const [policy, wanted] of [
       ["deny", "ENOTFOUND"],
@@ -170,7 +178,7 @@ describe("a machine's own agent", () => {
         data_dir: join(settings.data_dir, "0"),
         "raft.bootstrap": true,
       });
-      while ((await answer()) !== wanted) await Bun.sleep(10);
+      await until("DNS has the address", answer, { equals: wanted });
     }
     expect(await answer()).toBe("ENOTFOUND");
   });
@@ -201,12 +209,14 @@ describe("a machine's own agent", () => {
       await nodes[0].call("PUT /v1/catalog/register", { Node: "n", Address: "a", Service: { Service } }, by(token));
     const all = await make('service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }');
     const web = await make('service "web" { policy = "read" } node_prefix "" { policy = "read" }');
-    while ((await see(all.SecretID)).body.db === undefined) await Bun.sleep(10);
+    await until("the token sees the service", async () => (await see(all.SecretID)).body.db, {
+      is: (latest) => latest !== undefined,
+    });
     expect(Object.keys((await see(web.SecretID)).body)).toEqual(["web"]);
     expect((await see("")).body).toEqual({});
     expect((await see("unknown")).status).toBe(403);
     await nodes[0].call(`DELETE /v1/acl/token/${all.AccessorID}`, undefined, by(token));
-    while ((await see(all.SecretID)).status !== 403) await Bun.sleep(10);
+    await until("the token is rejected", async () => (await see(all.SecretID)).status, { equals: 403 });
     await Promise.all(nodes.map(async (node) => node.stop()));
     expect(Object.keys((await see(web.SecretID)).body)).toEqual(["web"]);
     expect((await see("unknown")).status).toBe(500);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { CATALOGUE, type MetricEntry } from "../../src/telemetry/index.ts";
+import { until } from "../until.ts";
 import { startAgent, startCluster, startMachine, stopAgents, type TestAgent } from "./agent.ts";
 
 let cluster: Awaited<ReturnType<typeof startCluster>>;
@@ -24,15 +25,18 @@ function valueOf(text, series): number | undefined {
 
 /** Waits until the leader reports three healthy voters and the others report no peers. Returns the leader. */
 async function untilOnlyLeaderKnows(nodes) {
-  for (;;) {
-    const all = await Promise.all(nodes.map(scrape));
-    const leads = all.map((text) => valueOf(text, "konsul_raft_state") === 1);
-    const healthy = all.map((text) => valueOf(text, "konsul_raft_healthy_voters"));
-    const peers = all.map((text) => text.includes("konsul_raft_peer_up{"));
-    const isRight = leads.every((isLeading, at) => healthy[at] === (isLeading ? 3 : 0) && peers[at] === isLeading);
-    if (isRight && leads.includes(true)) return leads.indexOf(true);
-    await Bun.sleep(50);
-  }
+  return until(
+    "only the leader reports on the peers",
+    async () => {
+      const all = await Promise.all(nodes.map(scrape));
+      const leads = all.map((text) => valueOf(text, "konsul_raft_state") === 1);
+      const healthy = all.map((text) => valueOf(text, "konsul_raft_healthy_voters"));
+      const peers = all.map((text) => text.includes("konsul_raft_peer_up{"));
+      const isRight = leads.every((isLeading, at) => healthy[at] === (isLeading ? 3 : 0) && peers[at] === isLeading);
+      return isRight ? leads.indexOf(true) : -1;
+    },
+    { is: (leader) => leader >= 0 },
+  );
 }
 
 /**
@@ -91,28 +95,23 @@ describe("/metrics", () => {
   test("servers count their machines, and a machine tells how old its copy is", async () => {
     const { peers, nodes } = cluster;
     const machine = await startMachine(peers, { "raft.node_name": "m1" });
-    const until = async (agents, isRight) => {
-      for (;;) {
-        const texts = await Promise.all(agents.map(scrape));
-        if (isRight(texts)) return texts;
-        await Bun.sleep(20);
-      }
-    };
+    const untilScraped = (agents, is) =>
+      until("the metrics have the expected value", () => Promise.all(agents.map(scrape)), { is });
     const sumOf = (texts, series) => texts.reduce((sum, text) => sum + (valueOf(text, series) ?? 0), 0);
-    const servers = await until(nodes, (texts) => sumOf(texts, 'konsul_machines{state="here"}') === 1);
+    const servers = await untilScraped(nodes, (texts) => sumOf(texts, 'konsul_machines{state="here"}') === 1);
     expect(sumOf(servers, 'konsul_machines{state="critical"}')).toBe(0);
     // Only the leader knows them.
     expect(servers.filter((text) => text.includes("konsul_machines{"))).toHaveLength(1);
     expect(sumOf(servers, "konsul_agent_connections")).toBeGreaterThan(0);
     expect(sumOf(servers, "konsul_agent_stream_bytes_total")).toBeGreaterThan(0);
     // Three servers with their service, the machine, and the health of each.
-    const [text] = await until([machine], ([one]) => valueOf(one, "konsul_copy_rows") === 11);
+    const [text] = await untilScraped([machine], ([one]) => valueOf(one, "konsul_copy_rows") === 11);
     expect(valueOf(text, "konsul_copy_age_seconds")).toBeLessThan(1e9);
     expect(valueOf(text, "konsul_server_changes_total")).toBe(0);
     // No test after this one has the cluster.
     await Promise.all(nodes.map(async (node) => node.stop()));
-    const [alone] = await until([machine], ([one]) => valueOf(one, "konsul_server_changes_total") > 0);
+    const [alone] = await untilScraped([machine], ([one]) => valueOf(one, "konsul_server_changes_total") > 0);
     const age = valueOf(alone, "konsul_copy_age_seconds");
-    await until([machine], ([one]) => valueOf(one, "konsul_copy_age_seconds") > age);
+    await untilScraped([machine], ([one]) => valueOf(one, "konsul_copy_age_seconds") > age);
   });
 });

@@ -1,6 +1,7 @@
 // Services that fail for one reason, and what was changed right before.
 import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -31,9 +32,8 @@ test("services that wait for one address are one incident, with the change right
   await report("checkout", "checkout-2", "critical", refused);
   await report("orders", "orders-1", "critical", refused);
   await report("web", "web-2", "critical", `GET /health: 503\n${refused}`);
-  let seen = await ask();
   // The leader writes down the time of day within a second.
-  while (seen.incidents[0].since === null) seen = await ask();
+  const seen = await until("the incident has a start", ask, { is: ({ incidents }) => incidents[0].since !== null });
   const { verdict, incidents, items } = seen;
   expect(verdict).toMatchObject({
     level: "critical",

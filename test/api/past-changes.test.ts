@@ -1,5 +1,6 @@
 // What changed between two moments, of all kinds, for the page.
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -41,10 +42,10 @@ test("every change is told in words, newest first, and a page goes on from the o
   ]);
   expect(all.is_complete).toBe(true);
   const pages = [];
-  for (let until = ""; until !== undefined;) {
-    const page = await ask(`/changes?since=${since}&kind=all&limit=2${until}`);
+  for (let cursor = ""; cursor !== undefined;) {
+    const page = await ask(`/changes?since=${since}&kind=all&limit=2${cursor}`);
     pages.push(...page.changes);
-    until = page.next === undefined ? undefined : `&until=${page.next}`;
+    cursor = page.next === undefined ? undefined : `&until=${page.next}`;
   }
   expect(pages).toEqual(all.changes);
   const only = async (query) => (await ask(`/changes?since=${since}&${query}`)).changes.length;
@@ -72,16 +73,16 @@ test("what differs is told once, with who changed it last, and what came back is
   await agent.call("DELETE /deregister/web?id=2");
   await agent.call("PUT /register", { name: "web", id: "1", address: "10.0.0.1", port: 80, meta: { release: "2" } });
   await agent.call("PUT /register", { name: "mail", address: "10.0.0.4", port: 25 });
-  const until = await index();
+  const end = await index();
   await agent.call("PUT /kv/a/other", "4");
   await agent.call("DELETE /deregister/mail");
-  const { differences } = await ask(`/changes?since=${since}&until=${until}&differences&brief&prefix=a/`);
+  const { differences } = await ask(`/changes?since=${since}&until=${end}&differences&brief&prefix=a/`);
   expect(differences).toMatchObject([
     { key: "a/large", was: "", now: "new", lines: 1 },
     { key: "a/other", was: "1", now: "3", lines: 1, time: expect.any(String), by: null },
   ]);
   expect(differences).toHaveLength(2);
-  const others = await ask(`/changes?since=${since}&until=${until}&differences&kind=services`);
+  const others = await ask(`/changes?since=${since}&until=${end}&differences&kind=services`);
   expect(others.differences.map(({ name, was, now }) => [name, was, now])).toEqual([
     ["mail", "did not exist", "1 instance"],
     ["web", "release 1", "release 2"],
@@ -136,8 +137,9 @@ test("versions are told by their first line that changed", async () => {
 test("every server knows of a backup, also after a restart", async () => {
   const { agent, ask } = await start();
   for (const _ of [1, 2]) await (await fetch(`${agent.url}/snapshot`)).arrayBuffer();
-  let backups = [];
-  while (backups.length < 2) ({ backups } = await ask("/cluster/backups"));
+  const { backups } = await until("both backups are listed", () => ask("/cluster/backups"), {
+    is: (body) => body.backups.length >= 2,
+  });
   expect(backups).toMatchObject([{ token: "anybody" }, { token: "anybody" }]);
   expect((await ask("/cluster/servers")).facts.last_backup).toBe(backups[0].time);
   expect((await ask("/changes?since=0&kind=cluster")).changes.map(({ kind }) => kind)).toEqual(["backup", "backup"]);

@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createKonsulFsm } from "../../src/fsm/index.ts";
 import { readBackup } from "../../src/http/backup/read-backup.ts";
+import { until } from "../until.ts";
 import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -11,8 +12,9 @@ const WEB = { name: "web", address: "127.0.0.1", port: 80 };
 async function stateOf(node) {
   const fsm = createKonsulFsm();
   // Without a leader there is no backup.
-  let answer = await fetch(`${node.url}/snapshot`);
-  while (answer.status !== 200) answer = await fetch(`${node.url}/snapshot`);
+  const answer = await until("a backup succeeds", () => fetch(`${node.url}/snapshot`), {
+    is: ({ status }) => status === 200,
+  });
   const { body } = answer;
   let header;
   fsm.restoreStart();
@@ -24,17 +26,13 @@ async function stateOf(node) {
   return fsm;
 }
 
-async function until(look: () => Promise<boolean>) {
-  while (!(await look())) await Bun.sleep(50);
-}
-
 describe("the registry", () => {
   test("has the servers as nodes, each under a name of its own, and forgets one that left", async () => {
     const settings = { ...SOON_MISSED, "raft.node_name": "rack", node_meta: ["os=linux"] };
     const { nodes, leader, followers } = await startCluster(settings);
     const [second] = followers;
     const servers = async () => (await leader.call("GET /v1/health/service/consul?stale")).body;
-    await until(async () => (await servers()).length === 3);
+    await until("three servers are listed", async () => (await servers()).length === 3);
     const found = (await stateOf(leader)).registry.instancesOf("consul");
     expect(new Set(found.map(({ node }) => node.name)).size).toBe(3);
     expect(found.map(({ node }) => node.name)).toContain("rack");
@@ -42,9 +40,11 @@ describe("the registry", () => {
     expect(found[0]?.node.meta).toContainEqual(["os", "linux"]);
     expect((await leader.call("GET /services/")).body.services).toEqual([]);
     await second.stop();
-    await until(async () => (await servers()).some(({ Checks }) => Checks[0].Status === "critical"));
+    await until("a server is critical", async () =>
+      (await servers()).some(({ Checks }) => Checks[0].Status === "critical"),
+    );
     expect((await leader.call(`DELETE /cluster/leave/node-${nodes.indexOf(second)}`)).status).toBe(200);
-    await until(async () => (await servers()).length === 2);
+    await until("the server is removed", async () => (await servers()).length === 2);
   });
 
   test("wakes no reader when the same instance registers again", async () => {
@@ -90,11 +90,11 @@ test("a server that cannot run the registered checks says so, and unchecked inst
   // An answer that comes late on a busy machine must not turn the check critical: it would stay so.
   const check = { http: service.url.href, interval: "500ms", failure_threshold: 100 };
   expect((await able.call("PUT /register", { ...WEB, checks: [check] })).status).toBe(200);
-  await until(async () => (await statusOf(able)) === "passing");
+  await until("the check passes", async () => (await statusOf(able)) === "passing");
   expect((await able.call("GET /health")).body.checks.service_checks.status).toBe("pass");
   await able.stop();
   const unable = await startAgent(settings);
-  await until(async () => (await statusOf(unable)) === "warning");
+  await until("the check warns", async () => (await statusOf(unable)) === "warning");
   const { body } = await unable.call("GET /health");
   expect([body.status, body.checks.service_checks]).toEqual([
     "degraded",

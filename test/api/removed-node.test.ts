@@ -1,6 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { openAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -77,7 +78,7 @@ test("a node that was removed while it was away hears of it from members that fo
 
   const late = await gone.again();
   const removed = { status: 503, body: { message: expect.stringContaining("removed from the cluster") } };
-  while ((await late.call("GET /kv/a")).status !== 503) await Bun.sleep(20);
+  await until("reads are refused", async () => (await late.call("GET /kv/a")).status, { equals: 503 });
   expect(await late.call("GET /kv/a")).toMatchObject(removed);
   await Promise.all([late, ...back].map(async (agent) => agent.stop()));
   expect(await (await gone.again()).call("GET /kv/a")).toMatchObject(removed);
@@ -90,7 +91,7 @@ test("a node that dies while its failed disk is being replaced comes back, altho
   const [gone] = followers;
   const { server: id } = (await gone.call("GET /cluster/attention")).body;
   // A busy machine may hold an election meanwhile.
-  while ((await leader.call("PUT /kv/a", "1")).status !== 200) await Bun.sleep(20);
+  await until("a write succeeds", async () => (await leader.call("PUT /kv/a", "1")).status, { equals: 200 });
   await gone.stop();
   // The others admit its next incarnation, of which nothing is left.
   const at = Number(id.split("-")[1]);
@@ -103,12 +104,12 @@ test("a node that dies while its failed disk is being replaced comes back, altho
     data_dir: lost,
     ...short,
   });
-  while ((await next.call("GET /kv/a?consistent")).status !== 200) await Bun.sleep(20);
+  await until("a read succeeds", async () => (await next.call("GET /kv/a?consistent")).status, { equals: 200 });
   await next.stop();
   rmSync(lost, { recursive: true });
   writeFileSync(join(folder, String(at), "raft", "returns"), "");
 
   const back = await gone.again();
-  while ((await back.call("GET /kv/a?consistent")).status !== 200) await Bun.sleep(20);
+  await until("a read succeeds", async () => (await back.call("GET /kv/a?consistent")).status, { equals: 200 });
   expect(back.log()).toContain("given its place to a new folder");
 });

@@ -1,5 +1,6 @@
 // Consul's rules give a token the same rights in both APIs.
 import { afterAll, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -115,7 +116,9 @@ test("a right that was just given counts on every node, in both APIs", async () 
   for (const node of nodes) {
     for (const path of ["/kv/app/a", "/v1/kv/app/a"]) {
       expect((await give("")).status).toBe(200);
-      while ((await node.call(`GET ${path}`, undefined, headers)).status !== 403) await Bun.sleep(10);
+      await until("the token is rejected", async () => (await node.call(`GET ${path}`, undefined, headers)).status, {
+        equals: 403,
+      });
       expect((await give('key_prefix "app/" { policy = "read" }')).status).toBe(200);
       expect([path, (await node.call(`GET ${path}`, undefined, headers)).status]).toEqual([path, 200]);
     }

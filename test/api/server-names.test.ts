@@ -1,5 +1,6 @@
 // What becomes of a server's services when the server dies, leaves, or comes back under another name.
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder, untilRegistered } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -16,7 +17,7 @@ test("a server with a new name keeps its node, services and sessions, and no gho
   await first.stop();
   const second = await startAgent({ ...settings, "raft.node_name": "81bd07" });
   const nodes = async () => (await second.call("GET /v1/catalog/nodes")).body.map(({ Node }) => Node);
-  while ((await nodes())[0] === "3f2a9c") await Bun.sleep(10);
+  await until("the server is renamed", async () => (await nodes())[0], { is: (seen) => seen !== "3f2a9c" });
   expect(await nodes()).toEqual(["81bd07"]);
   expect(await passing(second)).toEqual([["81bd07", 80]]);
   expect((await second.call(`GET /v1/session/info/${ID}`)).body).toMatchObject([{ Node: "81bd07" }]);
@@ -43,10 +44,12 @@ test("a service without a check passes only while its server is there, and leave
   const names = [gone, other].map((node) => `node-${nodes.indexOf(node)}`);
   expect((await passing(leader)).length).toBe(2);
   await gone.stop();
-  while ((await passing(leader)).length === 2) await Bun.sleep(20);
+  await until("the instance is dropped", async () => (await passing(leader)).length, { is: (count) => count !== 2 });
   const { body } = await leader.call("GET /services/web");
   expect(body.instances.filter(({ status }) => status === "passing")).toHaveLength(1);
   await leader.call(`DELETE /cluster/leave/${names[0]}`);
-  while ((await leader.call("GET /v1/catalog/service/web")).body.length === 2) await Bun.sleep(20);
+  await until("the instance is dropped", async () => (await leader.call("GET /v1/catalog/service/web")).body.length, {
+    is: (latest) => latest !== 2,
+  });
   expect((await leader.call("GET /v1/catalog/nodes")).body).toHaveLength(2);
 });

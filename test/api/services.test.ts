@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -76,12 +77,16 @@ describe("the registry of one node", () => {
     const node = await startAgent();
     for (const id of ["1", "2"]) await call(node, "PUT", "/register", { ...WEB, id, ttl: "3s" });
     const indexes = new Set<number | undefined>();
-    for (let other: string | undefined; other !== "critical"; await Bun.sleep(50)) {
-      await call(node, "PUT", "/health/check/service:web:1", { status: "warning" });
-      const { instances } = (await call(node, "GET", "/services/web")).body;
-      indexes.add(instances?.[0]?.modify_index);
-      other = instances?.[1]?.status;
-    }
+    await until(
+      "the other instance is critical",
+      async () => {
+        await call(node, "PUT", "/health/check/service:web:1", { status: "warning" });
+        const { instances } = (await call(node, "GET", "/services/web")).body;
+        indexes.add(instances?.[0]?.modify_index);
+        return instances?.[1]?.status;
+      },
+      { equals: "critical" },
+    );
     expect(indexes.size).toBe(1);
   });
 
@@ -96,7 +101,9 @@ describe("the registry of one node", () => {
     };
     const other = watchOther();
     const waiting = call(node, "GET", `/services/web?index=${index}&wait=60s`);
-    while (!(await (await fetch(`${node.url}/metrics`)).text()).includes("konsul_watchers 2")) await Bun.sleep(10);
+    await until("the watch is open", async () =>
+      (await (await fetch(`${node.url}/metrics`)).text()).includes("konsul_watchers 2"),
+    );
     await call(node, "PUT", "/health/check/service:web", { status: "warning" });
     expect((await waiting).body.instances?.[0]?.status).toBe("warning");
     expect(isAwake).toBe(false);
@@ -108,16 +115,18 @@ test("three nodes: registered on one, seen on another, renewed on a third after 
   const { leader, followers } = await startCluster();
   const [second, third] = followers;
   expect((await call(second, "PUT", "/register", { ...WEB, ttl: "2s", deregister_after: "4s" })).status).toBe(200);
-  while ((await statusOf(third, "/services/web")) !== "passing") await Bun.sleep(10);
+  await until("the check passes", () => statusOf(third, "/services/web"), { equals: "passing" });
   await leader.stop();
-  for (;;) {
+  await until("a heartbeat succeeds", async () => {
     // The redirect may still lead to the dead node.
     const answer = await call(third, "PUT", "/heartbeat/web").catch(() => undefined);
-    if (answer?.status === 200) break;
+    if (answer?.status === 200) return true;
     expect([undefined, 503, 504]).toContain(answer?.status);
-    await Bun.sleep(20);
-  }
+    return false;
+  });
   expect(await statusOf(third, "/services/web?consistent")).toBe("passing");
-  while ((await statusOf(second, "/services/web")) !== "critical") await Bun.sleep(20);
-  while ((await call(third, "GET", "/services/web")).status !== 404) await Bun.sleep(20);
+  await until("the check is critical", () => statusOf(second, "/services/web"), { equals: "critical" });
+  await until("the service is deregistered", async () => (await call(third, "GET", "/services/web")).status, {
+    equals: 404,
+  });
 });

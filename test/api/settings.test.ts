@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { call, startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -15,7 +16,11 @@ test("the agent listens on every address of host, and on Consul's port", async (
 test("the first token has the secret from the settings, and no request can make another one", async () => {
   const agent = await startAgent({ "acl.enabled": true, "acl.initial_management_token": "my own secret?" });
   const authorization = { "x-konsul-token": "my own secret?" };
-  while ((await agent.call("GET /acl/tokens", undefined, authorization)).status !== 200) await Bun.sleep(20);
+  await until(
+    "the token is accepted",
+    async () => (await agent.call("GET /acl/tokens", undefined, authorization)).status,
+    { equals: 200 },
+  );
   expect((await agent.call("POST /acl/bootstrap")).status).toBe(409);
   expect((await agent.call("GET /acl/tokens", undefined, { "x-konsul-token": "another" })).status).toBe(401);
 });
@@ -25,7 +30,7 @@ test("a client address has as many waiting reads as the settings allow, in both 
   const { body } = await agent.call("PUT /kv/a", "1");
   const index = body.modify_index;
   const first = agent.call(`GET /kv/a?index=${index}&wait=1m`);
-  while (!(await agent.call("GET /metrics")).text.includes("konsul_watchers 1")) await Bun.sleep(5);
+  await until("the watch is open", async () => (await agent.call("GET /metrics")).text.includes("konsul_watchers 1"));
   for (const path of ["/kv/a", "/v1/kv/a"])
     expect([path, (await agent.call(`GET ${path}?index=${index}&wait=1m`)).status]).toEqual([path, 429]);
   expect((await agent.call("GET /kv/a")).status).toBe(200);
@@ -41,5 +46,7 @@ test("a client address has as many waiting reads as the settings allow, in both 
   expect(new TextDecoder().decode((await stream?.read())?.value)).toStartWith("event: put");
   watcher.abort();
   // The place is free again as soon as the agent notices.
-  while ((await agent.call(`GET /kv/a?index=${index}`)).status === 429) await Bun.sleep(5);
+  await until("the limit admits a read", async () => (await agent.call(`GET /kv/a?index=${index}`)).status, {
+    is: (status) => status !== 429,
+  });
 });

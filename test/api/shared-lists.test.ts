@@ -2,6 +2,7 @@
 // small steps. Counts rows that are read, for each route of both APIs.
 import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
 
 const ROWS = 600;
@@ -99,7 +100,9 @@ beforeAll(async () => {
     await call("POST /acl/tokens", { policies: [`p${at}`] });
   });
   // The agent looks at a service by itself when it begins to fail.
-  while ((await call("GET /services/?detail")).body.services[0].day.length === 0) await Bun.sleep(50);
+  await until("the day has an entry", async () => (await call("GET /services/?detail")).body.services[0].day.length, {
+    is: (latest) => latest !== 0,
+  });
   afterTurn();
 });
 
@@ -134,7 +137,9 @@ async function rowsFor(path, url, { readers, mayWait }) {
     return result();
   }
   const answers = Promise.all(Array.from({ length: readers }, async () => ask(`index=${index}&wait=60s`)));
-  while (!(await call("GET /metrics")).text.includes(`\nkonsul_watchers ${readers}\n`)) await Bun.sleep(1);
+  await until("all reads are waiting", async () =>
+    (await call("GET /metrics")).text.includes(`\nkonsul_watchers ${readers}\n`),
+  );
   countAnew();
   await change(path);
   await answers;

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -23,7 +24,7 @@ class Reader {
   }
 
   async until(count) {
-    while (this.events.length < count) await Bun.sleep(2);
+    await until("the events arrive", () => this.events.length, { is: (latest) => latest >= count });
     return this.events;
   }
 
@@ -67,7 +68,7 @@ describe("GET /watch", () => {
   test("gives every change under the prefix in order, and nothing else", async () => {
     const node = await startAgent();
     const reader = new Reader(`${node.url}/watch?prefix=a/`);
-    while ((await watchers(node)) !== "1") await Bun.sleep(5);
+    await until("the watch is open", () => watchers(node), { equals: "1" });
     for (let at = 0; at < 100; at += 1) await put(node, `${at % 2 === 0 ? "a" : "b"}/${at}`, String(at));
     await fetch(`${node.url}/kv/a/?recurse`, { method: "DELETE" });
     const events = await reader.until(100);
@@ -79,13 +80,13 @@ describe("GET /watch", () => {
     const keys = Array.from({ length: 50 }, (_, at) => `a/${2 * at}`).toSorted();
     expect(deleted).toEqual(keys.map((key) => ["delete", key]));
     reader.stop();
-    while ((await watchers(node)) !== "0") await Bun.sleep(5);
+    await until("the watch is closed", () => watchers(node), { equals: "0" });
   });
 
   test("goes on behind the last event, in the middle of an entry too", async () => {
     const node = await startAgent();
     const first = new Reader(`${node.url}/watch`);
-    while ((await watchers(node)) !== "1") await Bun.sleep(5);
+    await until("the watch is open", () => watchers(node), { equals: "1" });
     const operations = ["x", "y", "z"].map((key) => ({ op: "set", key, value: key }));
     await fetch(`${node.url}/kv/txn`, {
       method: "POST",
@@ -129,13 +130,14 @@ describe("GET /watch", () => {
   test("whose keys rest is never told reset, however much changes elsewhere", async () => {
     const node = await startAgent({ "limits.watch_window": 1000, "limits.max_wait": "1s" });
     const [woken, silent] = [new Reader(`${node.url}/watch?prefix=woken/`), new Reader(`${node.url}/watch?key=silent`)];
-    while ((await watchers(node)) !== "2") await Bun.sleep(5);
+    await until("the watch is open", () => watchers(node), { equals: "2" });
     for (let at = 0; at < 1200; at += 100) {
       await Promise.all(Array.from({ length: 100 }, async (_, more) => put(node, `k${at + more}`, "v")));
     }
     await put(node, "woken/1", "one");
     expect((await woken.until(1))[0]).toMatchObject({ name: "put", data: { key: "woken/1" } });
-    for (const { silences } = silent; silent.silences < silences + 2;) await Bun.sleep(5);
+    const { silences } = silent;
+    await until("the stream has been silent twice", () => silent.silences >= silences + 2);
     await put(node, "silent", "two");
     expect((await silent.until(1))[0]).toMatchObject({ name: "put", data: { key: "silent" } });
     woken.stop();
@@ -151,7 +153,7 @@ describe("GET /watch", () => {
       expect([path, answer.status]).toEqual([path, 200]);
     };
     const reader = new Reader(`${node.url}/watch?key=silent`, undefined, headers);
-    while (reader.openings < 1) await Bun.sleep(5);
+    await until("the stream is open", () => reader.openings, { is: (seen) => seen >= 1 });
     await Promise.all(Array.from({ length: 150 }, async (_, at) => write(`/kv/k${at}`, "v")));
     await write("/acl/policies/p", JSON.stringify({ rules: [] }));
     await write("/kv/silent", "one");

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { startCluster, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -12,7 +13,7 @@ test("a server whose clock is years ahead, or behind, takes the time of the othe
     const [wrong] = nodes;
     const timeOf = async (node) => Date.parse((await node.call("GET /health/live")).body.time);
     const isRight = (ms) => Math.abs(ms - Date.now()) < YEAR_MS;
-    while (!isRight(await timeOf(wrong))) await Bun.sleep(20);
+    await until("the time is right", async () => isRight(await timeOf(wrong)));
     // Made here, it lives for a day everywhere. Made elsewhere, it is no older here.
     for (const maker of nodes) {
       const made = await maker.call("POST /acl/tokens", { policies: ["global-management"], ttl: "24h" }, headers);

@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 
 const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
 const folder = mkdtempSync(join(tmpdir(), "konsul-consul-agent-"));
@@ -18,13 +19,6 @@ afterAll(async () => {
 });
 
 /** Waits for a value that is not false or undefined. */
-async function until<T>(look: () => Promise<T> | T) {
-  for (;;) {
-    const found = await look();
-    if (found !== undefined && found !== false) return found;
-    await Bun.sleep(20);
-  }
-}
 
 /** Starts an agent with these settings in JSON, and waits until it answers; with `isLed`, until it has a leader. */
 async function start(settings: object, flags: readonly string[] = ["-dev"], isLed = true) {
@@ -42,7 +36,7 @@ async function start(settings: object, flags: readonly string[] = ["-dev"], isLe
   running.add(child);
   const call = async (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${http}/v1/${path}`, init);
   const leader = async () => (await call("status/leader").catch(() => undefined))?.text();
-  await until(async () => (await leader())?.startsWith(isLed ? '"1' : '"'));
+  await until("the agent responds", async () => (await leader())?.startsWith(isLed ? '"1' : '"'));
   const end = async () => {
     child.kill("SIGTERM");
     const [code, log] = [await child.exited, await new Response(child.stderr).text()];
@@ -94,13 +88,16 @@ test("watches run their handlers after a change, and those of the last reload on
   const agent = await start({ watches });
   await agent.call("kv/a", { method: "PUT", body: "one" });
   const one = JSON.stringify(btoa("one"));
-  await until(() => textOf("args").includes(one) && textOf("shell").includes(one) && posted.join("").includes(one));
+  await until(
+    "all handlers have run",
+    () => textOf("args").includes(one) && textOf("shell").includes(one) && posted.join("").includes(one),
+  );
   expect(posted.at(-1)).toStartWith("PUT 1 {");
   agent.write({ watches: [{ type: "key", key: "a", args: ["sh", "-c", "cat >> reloaded"] }] });
   agent.child.kill("SIGHUP");
-  await until(() => textOf("reloaded").includes(one));
+  await until("the new watch has run", () => textOf("reloaded").includes(one));
   await agent.call("kv/a", { method: "PUT", body: "two" });
-  await until(() => textOf("reloaded").includes(btoa("two")));
+  await until("the new watch has run again", () => textOf("reloaded").includes(btoa("two")));
   expect(textOf("args") + textOf("shell") + posted.join("")).not.toContain(btoa("two"));
   await receiver.stop();
   await agent.end();
@@ -114,9 +111,11 @@ test("a server that is told of no other waits, until agent/join names a member",
   expect(await (await write()).text()).toBe("No cluster leader");
   const joinAt = async (port: number) => second.call(`agent/join/127.0.0.1:${port}`, { method: "PUT" });
   // It first looks into its data folder.
-  await until(async () => (await (await joinAt(second.server + 1)).text()).startsWith("No node answers at 127.0.0.1:"));
+  await until("the join is refused", async () =>
+    (await (await joinAt(second.server + 1)).text()).startsWith("No node answers at 127.0.0.1:"),
+  );
   expect((await joinAt(first.server)).status).toBe(200);
-  await until(async () => (await write()).status === 200);
+  await until("a write succeeds", async () => (await write()).status === 200);
   await Promise.all([first.end(), second.end()]);
 });
 
@@ -124,7 +123,7 @@ test("agent/reload ends when the services of the files are there, or says why no
   const agent = await start({ service: { name: "old" } });
   const reload = async () => agent.call("agent/reload", { method: "PUT" });
   const services = async () => Object.keys(await (await agent.call("agent/services")).json());
-  await until(async () => (await services()).includes("old"));
+  await until("the service is registered", async () => (await services()).includes("old"));
   agent.write({ service: { name: "new" }, check: { name: "c", ttl: "1s" } });
   expect((await reload()).status).toBe(200);
   expect(await services()).toEqual(["new"]);
@@ -141,13 +140,19 @@ test("without server = true it is the agent of a machine, with the services of i
   const client = await start({ ...own, data_dir: "client", service: web }, []);
   const nodesOf = async (name: string) =>
     (await (await server.call(`health/service/${name}?passing`)).json()).map(({ Node }) => Node.Node).join();
-  await until(async () => (await nodesOf("web")) === "m1");
+  await until("the service is in the catalog", async () => (await nodesOf("web")) === "m1");
   const { Config, Member } = await (await client.call("agent/self")).json();
   expect([Config.NodeName, Config.Server, Member.Tags.role]).toEqual(["m1", false, "node"]);
   client.write({ ...own, data_dir: "client", service: { ...web, name: "db" } });
   expect((await client.call("agent/reload", { method: "PUT" })).status).toBe(200);
-  await until(async () => (await nodesOf("db")) === "m1" && (await nodesOf("web")) === "");
+  await until(
+    "the catalog follows the reload",
+    async () => (await nodesOf("db")) === "m1" && (await nodesOf("web")) === "",
+  );
   expect((await client.end()).code).toBe(0);
-  await until(async () => (await (await server.call("catalog/nodes")).json()).length === 1);
+  await until(
+    "the client agent has left",
+    async () => (await (await server.call("catalog/nodes")).json()).length === 1,
+  );
   await server.end();
 });

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../e2e/free-ports.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
+import { until } from "../until.ts";
 
 const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
 const folder = mkdtempSync(join(tmpdir(), "konsul-consul-"));
@@ -34,7 +35,9 @@ async function ended(child: ReturnType<typeof start>) {
 beforeAll(async () => {
   const agent = await startAgent({ "raft.node_name": "n1" });
   url = agent.url;
-  while ((await agent.call("GET /v1/catalog/nodes")).body.length === 0) await Bun.sleep(20);
+  await until("the server is in the catalog", async () => (await agent.call("GET /v1/catalog/nodes")).body.length, {
+    is: (count) => count !== 0,
+  });
 });
 
 afterAll(async () => {
@@ -116,7 +119,7 @@ async function hold(key: string, at = url) {
   const file = join(folder, `${key}.pid`);
   const script = `trap "" TERM; echo $$ > ${file}.part; mv ${file}.part ${file}; while :; do sleep 0.1; done`;
   const held = start(["lock", key, script], at);
-  while (!existsSync(file)) await Bun.sleep(20);
+  await until("the command has created its file", () => existsSync(file));
   const worker = Number(readFileSync(file, "utf8"));
   return {
     held,
@@ -132,7 +135,7 @@ test("a command does not outlive its lock: not a signal, nor kill -9, nor the ag
     const { held, isAtWork } = await hold(signal);
     held.kill(signal);
     await held.exited;
-    while (isAtWork()) await Bun.sleep(10);
+    await until("the command has ended", () => !isAtWork());
   }
   const taken = await hold("taken");
   await fetch(`${url}/v1/kv/taken/.lock`, { method: "DELETE" });
@@ -154,12 +157,14 @@ test("a lock that is not free in time is told", async () => {
 test("a watch that is told to stop takes its handler along, and that is no failure", async () => {
   const file = join(folder, "handler.pid");
   const watch = start(["watch", "-type=nodes", "-shell=false", "sh", "-c", `echo $$ > ${file}; exec sleep 60`]);
-  while (!existsSync(file) || readFileSync(file, "utf8") === "") await Bun.sleep(20);
+  await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
   const handler = Number(readFileSync(file, "utf8"));
   watch.kill("SIGTERM");
   expect(await watch.exited).toBe(0);
-  while (existsSync(`/proc/${handler}/cmdline`) && readFileSync(`/proc/${handler}/cmdline`, "utf8") !== "")
-    await Bun.sleep(10);
+  await until(
+    "the handler has ended",
+    () => !existsSync(`/proc/${handler}/cmdline`) || readFileSync(`/proc/${handler}/cmdline`, "utf8") === "",
+  );
 });
 
 test("words that Consul does not know are refused by their name", async () => {
@@ -185,12 +190,14 @@ test("an agent starts from Consul's settings and registers the services in them"
   const at = `http://[::1]:${http}`;
   const agent = start(["agent", "-config-file", "agent.hcl"], at);
   try {
-    let services: Record<string, { Port: number }> = {};
-    while (services["db"] === undefined && agent.exitCode === null) {
-      const answer = await fetch(`${at}/v1/agent/services`).catch(() => undefined);
-      if (answer?.ok === true) services = await answer.json();
-      await Bun.sleep(50);
-    }
+    const services = await until(
+      "the service is registered",
+      async (): Promise<Record<string, { Port: number }>> => {
+        const answer = await fetch(`${at}/v1/agent/services`).catch(() => undefined);
+        return answer?.ok === true ? answer.json() : {};
+      },
+      { is: (found) => "db" in found || agent.exitCode !== null },
+    );
     expect(services["db"]).toMatchObject({ Port: 5432 });
     const { Config } = await (await fetch(`${at}/v1/agent/self`)).json();
     expect(Config).toMatchObject({ NodeName: "from-file", Datacenter: "east" });
@@ -216,15 +223,21 @@ test("an agent registers the services of its files with their tokens, also if th
       () => undefined,
     );
   try {
-    while ((await ask("PUT", "acl/bootstrap", { BootstrapSecret: root }))?.ok !== true) await Bun.sleep(50);
+    await until(
+      "access control is bootstrapped",
+      async () => (await ask("PUT", "acl/bootstrap", { BootstrapSecret: root }))?.ok,
+      { equals: true },
+    );
     await ask("PUT", "acl/policy", { Name: "db", Rules: 'service "db" { policy = "write" }' });
     expect((await ask("PUT", "acl/token", { SecretID: own, Policies: [{ Name: "db" }] }))?.status).toBe(200);
-    let services = {};
-    while (!("db" in services)) {
-      agent.kill("SIGHUP");
-      await Bun.sleep(100);
-      services = await (await ask("GET", "agent/services"))?.json();
-    }
+    await until(
+      "a reload registers the service",
+      async () => {
+        agent.kill("SIGHUP");
+        return (await ask("GET", "agent/services"))?.json();
+      },
+      { is: (services) => "db" in services, everyMs: 100 },
+    );
   } finally {
     agent.kill("SIGINT");
   }

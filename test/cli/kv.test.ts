@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
+import { until } from "../until.ts";
 import { konsul } from "./command.ts";
 
 let agent: TestAgent;
@@ -90,7 +91,11 @@ test("kv import goes on after a change of leader, and misses no key", async () =
   const count = 1500;
   const input = Array.from({ length: count }, (_, at) => `{"key":"led/${at}","value":"${at}"}\n`).join("");
   const running = konsul(["kv", "import", "-"], { url: nodes.map(({ url }) => url).join(), input });
-  while ((await leader.call("GET /kv/?prefix=led/&keys&limit=1")).body.keys.length === 0) await Bun.sleep(5);
+  await until(
+    "the first key is stored",
+    async () => (await leader.call("GET /kv/?prefix=led/&keys&limit=1")).body.keys.length,
+    { is: (latest) => latest !== 0, everyMs: 1 },
+  );
   await leader.stop();
   expect(await running).toMatchObject({ code: 0, problems: `Imported ${count} keys\n` });
   const [left] = nodes.filter((node) => node !== leader);

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
+import { until } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
 
 let agent: TestAgent;
@@ -33,7 +34,7 @@ async function begin(key: string, flags: readonly string[], script: string) {
     ],
     { url: agent.url },
   );
-  while (!existsSync(file)) await Bun.sleep(20);
+  await until("the command has created its file", () => existsSync(file));
   return { lock, worker: Number(readFileSync(file, "utf8")) };
 }
 
@@ -51,7 +52,7 @@ test("a command that does not obey is killed before a short lock delay is over",
 test("a command is killed when konsul lock is, and every signal reaches it", async () => {
   const killed = await begin("killed", [], "trap '' TERM");
   killed.lock.kill("SIGKILL");
-  while (isAtWork(killed.worker)) await Bun.sleep(10);
+  await until("the command has ended", () => !isAtWork(killed.worker));
   for (const signal of ["SIGUSR1", "SIGUSR2", "SIGQUIT", "SIGALRM"] as const) {
     const { lock, worker } = await begin(signal, [], "true");
     lock.kill(signal);
@@ -67,7 +68,7 @@ test("a command keeps its lock when its agent ends, and another one is named", a
   const script = `touch ${file}; while [ -e ${file} ]; do sleep 0.1; done; echo done`;
   const url = `${near.url},${far.url}`;
   const running = konsul(["lock", "kept", "--ttl", "6s", "--", "sh", "-c", script], { url });
-  while (!existsSync(file)) await Bun.sleep(20);
+  await until("the command has created its file", () => existsSync(file));
   await near.stop();
   // Longer than the session would live without renewals.
   await Bun.sleep(8000);

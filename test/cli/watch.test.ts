@@ -3,13 +3,10 @@ import { dirname, join } from "node:path";
 import { afterAll, afterEach, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { mountSmall } from "../storage/small-disk.ts";
+import { until } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
 
 afterEach(stopAgents);
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await Bun.sleep(20);
-}
 
 const contentOf = (file: string): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
@@ -21,14 +18,14 @@ test("watch runs its command with the present value, and again after each change
   const watching = startCommand(["watch", "--key", "app/config", "--", "sh", "-c", `cat >> ${file}; echo >> ${file}`], {
     url: agent.url,
   });
-  await until(() => contentOf(file) === "blue\n");
+  await until("the command has run", () => contentOf(file) === "blue\n");
   await agent.call("PUT /kv/app/config", "green");
-  await until(() => contentOf(file) === "blue\ngreen\n");
+  await until("the command has run again", () => contentOf(file) === "blue\ngreen\n");
   await agent.call("PUT /kv/other", "x");
   await agent.stop();
   const again = await startAgent({ ...data, port: Number(new URL(agent.url).port) });
   await again.call("PUT /kv/app/config", "red");
-  await until(() => contentOf(file) === "blue\ngreen\nred\n");
+  await until("the command has run after the restart", () => contentOf(file) === "blue\ngreen\nred\n");
   watching.kill("SIGTERM");
   await watching.exited;
 });
@@ -74,13 +71,13 @@ test("watch --template makes a file when all that it needs is there, and runs it
   await Bun.sleep(500);
   expect(existsSync(output)).toBe(false);
   await call("PUT /kv/app/name", "shop");
-  await until(() => contentOf(log) === "new: it changed\n");
+  await until("the reload has run", () => contentOf(log) === "new: it changed\n");
   expect(contentOf(output)).toBe("name shop\nserver 127.10.0.1:80\n");
   await call("PUT /register", { name: "web", id: "2", address: "127.10.0.2", port: 80 });
-  await until(() => contentOf(log) === "new: it changed\nnew: it changed\n");
+  await until("the reload has run again", () => contentOf(log) === "new: it changed\nnew: it changed\n");
   expect(contentOf(output)).toContain("127.10.0.2");
   // Until then the command counts as not done.
-  await until(() => !existsSync(join(folder, ".out.conf.reload")));
+  await until("the marker is removed", () => !existsSync(join(folder, ".out.conf.reload")));
   watching.kill("SIGTERM");
   await watching.exited;
   // The file is up to date already, so the command has no change to report.
@@ -114,7 +111,7 @@ test("watch --template runs a command that failed again, also in the next proces
   await call("PUT /kv/port", "81");
   const command = `cat ${output} >> ${log}; test $(wc -l < ${log}) -gt 1 || { echo >> ${log}; exit 1; }; echo done >> ${log}`;
   const watching = startCommand(["watch", "--template", `${input}:${output}:${command}`], { url });
-  await until(() => contentOf(log) === "reloaded\n81\n81done\n");
+  await until("the commands have run", () => contentOf(log) === "reloaded\n81\n81done\n");
   watching.kill("SIGTERM");
   await watching.exited;
   expect(readdirSync(dirname(output))).toEqual(["out"]);
@@ -128,12 +125,12 @@ test("watch --template renders again when a file that it includes has changed, a
   writeFileSync(included, Uint8Array.of(0xff, 0x61));
   const watching = startCommand(["watch", "--template", `${input}:${output}`], { url });
   const made = () => (existsSync(output) ? readFileSync(output, "latin1") : "");
-  await until(() => made() === "\xffa");
+  await until("the file is rendered", () => made() === "\xffa");
   writeFileSync(included, "b");
-  await until(() => made() === "b");
+  await until("the file is rendered again", () => made() === "b");
   rmSync(included);
   await call("PUT /kv/more", "c");
-  await until(() => made() === "bc");
+  await until("the file is rendered again", () => made() === "bc");
   watching.kill("SIGTERM");
   await watching.exited;
   const problems = (await konsul(["watch", "--once", "--template", `${input}:${output}`], { url })).problems;
@@ -148,7 +145,7 @@ test("watch --key runs a command that failed again", async () => {
     ["watch", "--key", "port", "--", "sh", "-c", `cat >> ${log}; test $(wc -l < ${log}) = 2`],
     { url },
   );
-  await until(() => contentOf(log) === "80\n80\n");
+  await until("the command has run twice", () => contentOf(log) === "80\n80\n");
   watching.kill("SIGTERM");
   await watching.exited;
 });
@@ -177,10 +174,10 @@ test("watch --wait gathers changes until there are none for a while, or until it
     startCommand(["watch", "--wait", wait, "--template", `${input}:${join(folder, `${at}`)}`], { url }),
   );
   const made = () => ["0", "1", "2"].map((name) => contentOf(join(folder, name)));
-  await until(() => made().join() === "0,0,0");
+  await until("the files are rendered", () => made().join() === "0,0,0");
   // Without a pause, only the longer time can end the wait.
   for (let port = 1; made()[2] === "0"; port += 1) await call("PUT /kv/port", String(port));
-  await until(() => made()[0] !== "0");
+  await until("the first file has changed", () => made()[0] !== "0");
   expect(made()[1]).toBe("0");
   for (const one of watching) one.kill("SIGTERM");
   await Promise.all(watching.map(async ({ exited }) => exited));
@@ -225,15 +222,19 @@ test("kv watch says once that its agent is away, and misses no change", async ()
   const reading = (async () => {
     for await (const chunk of watching.stdout) out += new TextDecoder().decode(chunk);
   })();
-  while (out === "") {
-    await agent.call("PUT /kv/w/a", "1");
-    await Bun.sleep(100);
-  }
+  await until(
+    "the watch prints a write",
+    async () => {
+      if (out === "") await agent.call("PUT /kv/w/a", "1");
+      return out;
+    },
+    { everyMs: 100 },
+  );
   await agent.stop();
   await Bun.sleep(2000);
   const again = await startAgent({ ...data, port: Number(new URL(agent.url).port) });
   await again.call("PUT /kv/w/b", "2");
-  await until(() => out.includes("put w/b 2"));
+  await until("the write is printed", () => out.includes("put w/b 2"));
   watching.kill("SIGTERM");
   await reading;
   expect((await problems).match(/connecting again/g)).toHaveLength(1);
@@ -257,7 +258,7 @@ test("watch --template follows more sources than requests can wait at the same t
   const [input, output] = ["in.tmpl", "out"].map((name) => join(temporaryFolder(), name));
   writeFileSync(input, Array.from({ length: 300 }, (_, at) => `{{ key "${at}" }}\n`).join(""));
   const watching = startCommand(["watch", "--template", `${input}:${output}`], { url: agent.url.origin });
-  await until(() => contentOf(output).split("new").length === 101);
+  await until("all writes are printed", () => contentOf(output).split("new").length === 101);
   expect([held.size, polled.size]).toEqual([200, 100]);
   watching.kill("SIGTERM");
   await watching.exited;

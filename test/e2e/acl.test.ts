@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, tracked, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -100,7 +101,7 @@ test("a restarted node honours rights given meanwhile, also before it hears of a
     const answer = await fetch(`${node.url}/health/ready`).catch(() => undefined);
     return Object(await answer?.json()).reason;
   };
-  while ((await reasonOf()) !== "no node leads") await Bun.sleep(10);
+  await until("no leader is known", reasonOf, { equals: "no node leads" });
   expect((await call(node, "", "GET /kv/a")).status).toBe(503);
   // Somebody must be able to save the data of a cluster that is gone.
   expect((await call(node, root, "GET /kv/a")).status).toBe(200);
@@ -124,14 +125,15 @@ test("a node without a leader for long refuses requests only for now: konsul kv 
   const { secret = "" } = body;
   expect((await call(node, secret, "GET /kv/a")).status).toBe(404);
   for (const { child } of [leader, other]) child.kill("SIGSTOP");
-  let answer = await call(node, secret, "GET /kv/a");
-  while (answer.status === 404) answer = await call(node, secret, "GET /kv/a");
+  const answer = await until("the node is stale", () => call(node, secret, "GET /kv/a"), {
+    is: ({ status }) => status !== 404,
+  });
   expect([answer.status, answer.body.error]).toEqual([503, "stale"]);
   const words = ["kv", "watch", "a", "--http-addr", node.url, "--token", secret];
   const watcher = tracked(Bun.spawn([KONSUL, ...words], { stdout: "pipe", stderr: "pipe" }));
   expect(new TextDecoder().decode((await watcher.stderr.getReader().read()).value)).toContain("connecting again");
   for (const { child } of [leader, other]) child.kill("SIGCONT");
-  while (!(await metricsOf(node, root)).includes("konsul_watchers 1")) await Bun.sleep(10);
-  while ((await call(node, root, "PUT /kv/a", "1")).status !== 200) await Bun.sleep(50);
+  await until("the watch is open", async () => (await metricsOf(node, root)).includes("konsul_watchers 1"));
+  await until("a write succeeds", async () => (await call(node, root, "PUT /kv/a", "1")).status, { equals: 200 });
   expect(new TextDecoder().decode((await watcher.stdout.getReader().read()).value)).toBe("put a 1\n");
 }, 300_000);

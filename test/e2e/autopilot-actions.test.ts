@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul } from "./agent-process.ts";
 import { AutopilotNodes, PATIENT } from "./autopilot-nodes.ts";
 import { buildReleased, hasReleasedSource } from "./released-build.ts";
@@ -7,11 +8,10 @@ afterEach(cleanUp);
 
 /** Any node may be asked: the command goes to the leader. */
 async function untilShown(url: string, text: string): Promise<void> {
-  for (;;) {
-    const { out } = await konsul(["cluster", "autopilot", "state"], { url });
-    if (out.replaceAll(/^(\w+) +(leader|voter) +/gm, "$1  voter      ").includes(text)) return;
-    await Bun.sleep(100);
-  }
+  await until(`the state shows "${text}"`, () => konsul(["cluster", "autopilot", "state"], { url }), {
+    is: ({ out }) => out.replaceAll(/^(\w+) +(leader|voter) +/gm, "$1 voter ").includes(text),
+    everyMs: 100,
+  });
 }
 
 describe("autopilot", () => {

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { AutopilotNodes, PATIENT, stateOf, type ClusterState } from "./autopilot-nodes.ts";
 import { canTrace, injectIntoSyncs } from "./disk-faults/tracer.ts";
@@ -26,11 +27,15 @@ test("followers stay healthy while the leader writes as much as it can", async (
   const from = await committed();
   const seen: (readonly string[])[] = [];
   // Long enough for many judgements, and far more writes than a follower may lag.
-  while (seen.length < 40 || (await committed()) < from + 500) {
-    const state = await stateOf(url);
-    if (state !== undefined) seen.push(state.healthy);
-    await Bun.sleep(100);
-  }
+  await until(
+    "the cluster was observed under load",
+    async () => {
+      const state = await stateOf(url);
+      if (state !== undefined) seen.push(state.healthy);
+      return seen.length >= 40 && (await committed()) >= from + 500;
+    },
+    { everyMs: 100 },
+  );
   const { strange } = await stop();
   expect(strange).toEqual([]);
   expect(seen.filter((healthy) => healthy.length < 3)).toEqual([]);
@@ -41,14 +46,14 @@ test.skipIf(Bun.which("prlimit") === null)(
   async () => {
     const { leader, followers } = await startThreeNodes();
     expect(Bun.spawnSync(["prlimit", `--pid=${leader.child.pid}`, "--nofile=1:"]).success).toBe(true);
-    while (!leader.log().includes("may open no more files")) await Bun.sleep(100);
+    await untilLogged(leader, "may open no more files");
     const write = async (): Promise<boolean> => {
       const answers = followers.map(async ({ url }) =>
         fetch(`${url}/kv/a`, { method: "PUT", body: "1", redirect: "manual" }),
       );
       return (await Promise.all(answers)).some(({ status }) => status === 200);
     };
-    while (!(await write())) await Bun.sleep(100);
+    await until("a write succeeds", write);
   },
   300_000,
 );
@@ -71,7 +76,7 @@ async function writeUntil(nodes: AutopilotNodes, isReached: () => boolean): Prom
     [...nodes.agents.values()].map(({ url }) => url),
     4,
   );
-  while (!isReached()) await Bun.sleep(100);
+  await until("the condition holds", isReached);
   await stop();
 }
 
@@ -118,14 +123,16 @@ test("a leader whose event loop chokes hands over by itself", async () => {
   // It chokes until another one leads, as a hand-over may fail, and is tried again only while the trouble lasts.
   let isReplaced = false;
   const replaced = nodes.until(({ leader }) => leader !== sick).finally(() => (isReplaced = true));
-  while (!isReplaced) {
+  const choke = async () => {
+    if (isReplaced) return true;
     nodes.pause(sick);
     await Bun.sleep(1200);
     nodes.resume(sick);
-    await Bun.sleep(200);
-  }
+    return false;
+  };
+  await until("another server leads", choke, { everyMs: 200 });
   await replaced;
-  while (!nodes.logOf(sick).includes("hands leadership to")) await Bun.sleep(50);
+  await untilLogged({ log: () => nodes.logOf(sick) }, "hands leadership to");
   expect(nodes.logOf(sick)).toMatch(/its event loop is \d+ ms late/);
 }, 600_000);
 
@@ -144,8 +151,8 @@ describe.skipIf(!isLong)("with a partition in the middle", () => {
     expect(removed.voters).toEqual(voters.filter((id) => id !== dead));
     // Four nodes are left, the minimum: the next dead one is not removed.
     await nodes.kill(next);
-    const until = performance.now() + 15_000;
-    while (performance.now() < until) {
+    const end = performance.now() + 15_000;
+    while (performance.now() < end) {
       for (const { url } of nodes.agents.values()) expect((await stateOf(url))?.voters.length ?? 4).toBe(4);
       await Bun.sleep(500);
     }
@@ -167,7 +174,7 @@ describe.skipIf(!isLong)("with a partition in the middle", () => {
     const other = formed.voters.find((id) => id !== leader && id !== victim) ?? "";
     const sees = async (): Promise<unknown> =>
       Object(await (await fetch(`${nodes.urlOf(other)}/cluster/status`)).json()).leader;
-    while ((await sees()) !== null) await Bun.sleep(100);
+    await until("the follower knows no leader", sees, { equals: null });
     nodes.resume(leader);
     const after = await nodes.until(({ voters }) => voters.includes(standby) && !voters.includes(victim));
     expect(after.voters.map((id) => id[0])).toEqual(["a", "b", "c"]);
@@ -209,7 +216,7 @@ describe.skipIf(!isLong)("with a partition in the middle", () => {
       nodes.pause(cut);
       // Requests avoid the isolated node, as they would wait for it.
       const stop = startWriters([nodes.urlOf(sick), nodes.urlOf(left)], 4);
-      while (!nodes.logOf(sick).includes(`hands leadership to ${left}`)) await Bun.sleep(100);
+      await untilLogged({ log: () => nodes.logOf(sick) }, `hands leadership to ${left}`);
       await stop();
       await nodes.until(({ leader }) => leader === left);
       nodes.resume(cut);

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { until } from "../until.ts";
 import { startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -75,14 +76,14 @@ export class AutopilotNodes {
 
   /** Waits until a running node accepts a write: a change of voters or leaders may cost an election. */
   async untilWritable(key = "probe"): Promise<void> {
-    for (;;) {
+    await until("a write succeeds", async () => {
       for (const { url } of this.agents.values()) {
         const signal = AbortSignal.timeout(5000);
         const answer = await fetch(`${url}/kv/${key}`, { method: "PUT", body: "x", signal }).catch(() => undefined);
-        if (answer?.status === 200) return;
+        if (answer?.status === 200) return true;
       }
-      await Bun.sleep(100);
-    }
+      return false;
+    });
   }
 
   /** Stops the process without closing its connections, which isolates it from all others. */
@@ -101,13 +102,20 @@ export class AutopilotNodes {
 
   /** Waits until the leader reports the wanted state. Any running node may name the leader. */
   async until(isReached: (state: ClusterState) => boolean): Promise<ClusterState> {
-    for (;;) {
-      for (const { url } of this.agents.values()) {
-        const state = await stateOf(url);
-        if (state !== undefined && isReached(state)) return state;
-      }
-      await Bun.sleep(50);
-    }
+    const states = await until(
+      "a node reports the expected state",
+      async () => {
+        const seen: ClusterState[] = [];
+        for (const { url } of this.agents.values()) {
+          const state = await stateOf(url);
+          if (state !== undefined) seen.push(state);
+          if (state !== undefined && isReached(state)) break;
+        }
+        return seen;
+      },
+      { is: (seen) => seen.some(isReached) },
+    );
+    return states.at(-1)!;
   }
 }
 

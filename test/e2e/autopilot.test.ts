@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -36,18 +37,17 @@ test("a dead voter is seen, removed after its time, and never so that fewer than
     );
   }
   const urlOf = (at: number): string => nodes[at]?.url ?? "";
-  while ((await get(urlOf(0), "/cluster/status")).voters !== 4) await Bun.sleep(20);
+  await until("four servers vote", async () => (await get(urlOf(0), "/cluster/status")).voters, { equals: 4 });
   const leaderAt = async (from: number): Promise<number> => {
-    for (;;) {
-      const { leader } = await get(urlOf(from), "/cluster/status");
-      if (leader !== null && leader !== undefined) return Number(leader.id.split("-")[1]);
-      await Bun.sleep(20);
-    }
+    const { id } = await until("a leader is known", async () => (await get(urlOf(from), "/cluster/status")).leader);
+    return Number(id.split("-")[1]);
   };
   const leader = await leaderAt(0);
   const url = urlOf(leader);
-  while ((await get(url, "/cluster/autopilot/state")).healthy !== true) await Bun.sleep(20);
-  while ((await get(url, "/cluster/health")).failure_tolerance !== 1) await Bun.sleep(20);
+  await until("the cluster is healthy", async () => (await get(url, "/cluster/autopilot/state")).healthy, {
+    equals: true,
+  });
+  await until("one server may fail", async () => (await get(url, "/cluster/health")).failure_tolerance, { equals: 1 });
   const set = ["cluster", "autopilot", "set", "server_stabilization_time=1s", "dead_server_after=2s", "min_quorum=3"];
   // Sent to a follower: the settings belong to the cluster.
   expect((await konsul(set, { url: urlOf((leader + 1) % 4) })).code).toBe(0);
@@ -55,21 +55,18 @@ test("a dead voter is seen, removed after its time, and never so that fewer than
   expect((await konsul(["cluster", "autopilot", "set", "colour=red"], { url })).code).toBe(1);
   const [first, second] = [(leader + 1) % 4, (leader + 2) % 4];
   await nodes[first]?.end("SIGKILL");
-  for (;;) {
-    const { servers } = await get(url, "/cluster/autopilot/state");
-    const dead = servers?.find(({ id }) => id === `node-${first}`);
-    if (dead?.healthy === false) {
-      expect(dead.reasons.join()).toContain("not heard");
-      break;
-    }
-    await Bun.sleep(20);
-  }
+  const dead = await until(
+    "the dead server is unhealthy",
+    async () => (await get(url, "/cluster/autopilot/state")).servers?.find(({ id }) => id === `node-${first}`),
+    { is: (server) => server?.healthy === false },
+  );
+  expect(dead.reasons.join()).toContain("not heard");
   expect((await konsul(["cluster", "autopilot", "state"], { url })).out).toContain("not heard");
-  while ((await get(url, "/cluster/status")).voters !== 3) await Bun.sleep(50);
+  await until("three servers vote", async () => (await get(url, "/cluster/status")).voters, { equals: 3 });
   await nodes[second]?.end("SIGKILL");
   // Three nodes are left: the next dead one is not removed.
-  const until = performance.now() + 7000;
-  while (performance.now() < until) {
+  const end = performance.now() + 7000;
+  while (performance.now() < end) {
     expect((await get(url, "/cluster/status")).voters ?? 3).toBe(3);
     await Bun.sleep(200);
   }

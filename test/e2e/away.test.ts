@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -31,15 +32,19 @@ test("a node that was away for longer than the log reaches back gets a snapshot,
     }
   };
   const writing = writer();
-  while (stored < KEYS) await Bun.sleep(10);
-  while ((await statsOf(leader.url)).first_log_index <= last + 1) {
+  await until("more writes are acknowledged", () => stored, { is: (seen) => seen >= KEYS });
+  await until("the log is compacted", async () => {
+    if ((await statsOf(leader.url)).first_log_index > last + 1) return true;
     const taken = await fetch(`${leader.url}/cluster/snapshot`, { method: "POST" });
     expect(taken.status).toBe(200);
-  }
+    return false;
+  });
   await restart(away);
-  while ((await statsOf(urls[away] ?? "")).last_snapshot_index <= last) await Bun.sleep(20);
+  await until("the node has installed a snapshot", async () => (await statsOf(urls[away] ?? "")).last_snapshot_index, {
+    is: (latest) => latest > last,
+  });
   const before = stored;
-  while (stored < before + 50) await Bun.sleep(10);
+  await until("more writes are acknowledged", () => stored, { is: (latest) => latest >= before + 50 });
   isOver = true;
   await writing;
   for (let number = 0; number < stored; number += 1) {

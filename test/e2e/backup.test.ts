@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, smallDisk, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -20,11 +21,8 @@ async function keysOf(node: AgentProcess): Promise<readonly unknown[]> {
 
 /** A digest of all keys and values. Waits until a leader can be asked. */
 async function sumOf(node: AgentProcess): Promise<string> {
-  for (;;) {
-    const keys = await keysOf(node).catch(() => []);
-    if (keys.length > 0) return `${keys.length} keys, ${Bun.hash(keys.join("\n"))}`;
-    await Bun.sleep(50);
-  }
+  const keys = await until("the node has keys", () => keysOf(node).catch(() => []), { is: ({ length }) => length > 0 });
+  return `${keys.length} keys, ${Bun.hash(keys.join("\n"))}`;
 }
 
 /** The node's view of its cluster. */
@@ -55,11 +53,12 @@ describe("a backup", () => {
     expect(await keysOf(leader)).toEqual(["old=gone soon"]);
     const before = await identityOf(leader);
     // Through a follower: the command follows the redirect.
-    let restored = await konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url });
     // If the lead moves during the restore, its outcome is unknown. Repeating it does no harm.
-    while (/outcome_unknown|no_leader/.test(restored.problems)) {
-      restored = await konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url });
-    }
+    const restored = await until(
+      "the outcome of the restore is known",
+      () => konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url }),
+      { is: ({ problems }) => !/outcome_unknown|no_leader/.test(problems) },
+    );
     expect([restored.code, restored.problems]).toEqual([0, expect.stringContaining("50 keys and 1 service")]);
     const wanted = await keysOf(source);
     // The backup brings the other cluster's data, never its members.
@@ -67,7 +66,9 @@ describe("a backup", () => {
     expect(before.cluster).not.toBe((await identityOf(source)).cluster);
     for (const node of nodes) {
       expect(await keysOf(node)).toEqual(wanted);
-      while ((await fetch(`${node.url}/services/web?consistent`)).status === 503) await Bun.sleep(50);
+      await until("a read succeeds", async () => (await fetch(`${node.url}/services/web?consistent`)).status, {
+        is: (status) => status !== 503,
+      });
       expect((await fetch(`${node.url}/services/web?consistent`)).status).toBe(200);
     }
     let heard = "";
@@ -77,8 +78,9 @@ describe("a backup", () => {
     }
     await leader.end("SIGKILL");
     for (const node of followers) {
-      let keys: readonly unknown[] = [];
-      while (keys.length !== wanted.length) keys = await keysOf(node).catch(() => []);
+      const keys = await until("the node has all keys", () => keysOf(node).catch(() => []), {
+        is: ({ length }) => length === wanted.length,
+      });
       expect(keys).toEqual(wanted);
     }
   }, 300_000);
@@ -136,14 +138,16 @@ describe("a backup", () => {
       Number(Object(await (await fetch(`${leader.url}/cluster/status`)).json()).stats.commit_index);
     const before = await commit();
     const interrupted = konsul(["snapshot", "restore", file, "--yes"], { url: leader.url });
-    while ((await commit()) < before + 5) await Bun.sleep(5);
+    await until("more entries are committed", commit, { is: (seen) => seen >= before + 5 });
     await leader.end("SIGKILL");
     const { code } = await interrupted;
     expect(code === 0 ? [wanted] : [old, wanted]).toContain(await sumOf(followers[0]));
     // The unfinished restore does not block the next one.
-    let again = await konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url });
-    while (/outcome_unknown|no_leader/.test(again.problems))
-      again = await konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url });
+    const again = await until(
+      "the outcome of the restore is known",
+      () => konsul(["snapshot", "restore", file, "--yes"], { url: followers[0].url }),
+      { is: ({ problems }) => !/outcome_unknown|no_leader/.test(problems) },
+    );
     expect([again.code, again.problems]).toEqual([0, expect.stringContaining("60 keys")]);
     for (const node of followers) expect(await sumOf(node)).toBe(wanted);
   }, 300_000);

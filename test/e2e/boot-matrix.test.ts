@@ -2,6 +2,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { storePaths } from "../../src/storage/index.ts";
+import { untilLogged } from "../until.ts";
 import { cleanUp, launchAgent, startAgent, type AgentProcess } from "./agent-process.ts";
 import { site, statusOf, threeOf, untilPut, untilVoters, type Site } from "./site.ts";
 
@@ -15,7 +16,7 @@ async function idOf(url: string | undefined): Promise<string> {
 }
 
 async function said(agent: Pick<AgentProcess, "log">, words: string): Promise<void> {
-  while (!agent.log().includes(words)) await Bun.sleep(20);
+  await untilLogged(agent, words);
 }
 
 async function stopAll(nodes: readonly AgentProcess[]): Promise<void> {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
 import { helm } from "../../scripts/helm.ts";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -76,7 +77,7 @@ test("where the chart requires certificates of clients, its probes and its job s
   for (const probe of [container.startupProbe, container.readinessProbe, container.livenessProbe]) {
     const [program, ...words] = probe.exec?.command ?? [];
     expect(program).toBe("konsul");
-    while ((await konsul(words, { environment })).code !== 0) await Bun.sleep(50);
+    await until("the command succeeds", async () => (await konsul(words, { environment })).code, { equals: 0 });
   }
   const bare = { KONSUL_CA_CERT: join(certificates, "ca.crt") };
   const named = `--tls-server-name=${NAME}`;

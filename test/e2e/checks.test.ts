@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -16,11 +17,10 @@ async function checksOf(url: string): Promise<readonly Check[]> {
 }
 
 async function untilStatus(url: string, wanted: string): Promise<Check> {
-  for (const deadline = Date.now() + 30_000; Date.now() < deadline; await Bun.sleep(50)) {
-    const found = (await checksOf(url)).find(({ status, output }) => status === wanted && output !== "not checked yet");
-    if (found !== undefined) return found;
-  }
-  throw new Error(`No check is ${wanted}: ${JSON.stringify(await checksOf(url))}`);
+  const isWanted = ({ status, output }) => status === wanted && output !== "not checked yet";
+  return (await until(`a check is ${wanted}`, () => checksOf(url), { is: (checks) => checks.some(isWanted) })).find(
+    isWanted,
+  )!;
 }
 
 async function register(url: string, body: unknown): Promise<Response> {
@@ -74,7 +74,7 @@ describe("checks that the cluster runs", () => {
     }
     const [other] = others;
     const first = askedAt.length;
-    while (askedAt.length <= first + 8) await Bun.sleep(20);
+    await until("the check has run again", () => askedAt.length, { is: (count) => count > first + 8 });
     // One node at a time runs the check, twice a second. Two nodes would need half the time. A busy machine can only be
     // slower.
     expect(askedAt[first + 8] - askedAt[first]).toBeGreaterThan(3000);

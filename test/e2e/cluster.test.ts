@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -61,28 +62,37 @@ async function status(node: AgentProcess): Promise<Status | undefined> {
 
 async function untilStatus(nodes: readonly AgentProcess[], isReached: (status: Status) => boolean): Promise<void> {
   for (const node of nodes) {
-    for (let found = await status(node); found === undefined || !isReached(found); found = await status(node))
-      await Bun.sleep(20);
+    await until("the node reports the expected status", () => status(node), {
+      is: (found) => found !== undefined && isReached(found),
+    });
   }
 }
 
 async function leaderOf(nodes: readonly AgentProcess[]): Promise<number> {
-  for (;;) {
-    for (const node of nodes) {
-      const id = (await status(node))?.leader?.id;
-      if (id !== undefined) return Number(id.split("-")[1]);
-    }
-    await Bun.sleep(20);
-  }
+  return until(
+    "a leader is known",
+    async () => {
+      for (const node of nodes) {
+        const id = (await status(node))?.leader?.id;
+        if (id !== undefined) return Number(id.split("-")[1]);
+      }
+      return undefined;
+    },
+    { is: (number) => number !== undefined },
+  );
 }
 
 /** Writes to any node and follows redirects. Repeats after 503, and also after 504, as the value is the same. */
 async function put(nodes: readonly AgentProcess[], key: string, value: string): Promise<number> {
-  for (let at = 0; ; at = (at + 1) % nodes.length) {
-    const answer = await fetch(`${nodes[at]?.url}/kv/${key}`, { method: "PUT", body: value }).catch(() => undefined);
-    if (answer !== undefined && answer.status !== 503 && answer.status !== 504) return answer.status;
-    await Bun.sleep(10);
-  }
+  let tries = 0;
+  return until(
+    "a node decides the write",
+    async () => {
+      const { url } = nodes[tries++ % nodes.length];
+      return (await fetch(`${url}/kv/${key}`, { method: "PUT", body: value }).catch(() => undefined))?.status;
+    },
+    { is: (code) => code !== undefined && code !== 503 && code !== 504 },
+  );
 }
 
 describe("three nodes", () => {
@@ -213,7 +223,7 @@ test("a node with a wrong token is not let in, and the cluster does not notice",
     ],
     { stdout: "ignore", stderr: "ignore" },
   );
-  while (!first.log().includes("join token")) await Bun.sleep(20);
+  await untilLogged(first, "join token");
   second.kill("SIGKILL");
   await second.exited;
   expect(await status(first)).toMatchObject({ voters: 1, state: "healthy" });
@@ -247,7 +257,7 @@ test("a node whose HTTP port the system chose tells the others which one it is",
     return peers.map(({ http_address }) => `http://${http_address}`).toSorted();
   };
   const wanted = [again.url, follower.url].toSorted();
-  while (String(await addresses()) !== String(wanted)) await Bun.sleep(20);
+  await until("the addresses are updated", async () => String(await addresses()), { equals: String(wanted) });
 });
 
 test("a node that is started again gives no answer from before it ended", async () => {

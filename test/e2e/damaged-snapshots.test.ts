@@ -2,6 +2,7 @@ import { Database } from "bun:sqlite";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -14,7 +15,9 @@ async function writeAndSnapshot(leader: string, at: string): Promise<void> {
       await fetch(`${leader}/kv/k${key}`, { method: "PUT", body: `round ${round} ${crypto.randomUUID()}` });
     }
     await fetch(`${leader}/kv/round`, { method: "PUT", body: String(round) });
-    while ((await (await fetch(`${at}/kv/round?raw`)).text()) !== String(round)) await Bun.sleep(20);
+    await until("the value is replicated", async () => (await fetch(`${at}/kv/round?raw`)).text(), {
+      equals: String(round),
+    });
     expect((await fetch(`${at}/cluster/snapshot?local`, { method: "POST" })).status).toBe(200);
   }
   await fetch(`${leader}/kv/last`, { method: "PUT", body: "after the last snapshot" });
@@ -79,13 +82,13 @@ test("with no whole snapshot a member of a cluster starts anew, and has everythi
   expect(again.log()).toContain("it starts anew from the other members");
   expect(again.log()).toContain("no snapshot is whole");
   expect(readdirSync(folderOf(at)).some((name) => name.startsWith("raft.untrusted-"))).toBe(true);
-  while ((await (await fetch(`${again.url}/kv/last?raw`)).text()) !== "after the last snapshot") {
-    await Bun.sleep(20);
-  }
+  await until("the last write is replicated", async () => (await fetch(`${again.url}/kv/last?raw`)).text(), {
+    equals: "after the last snapshot",
+  });
   expect(await (await fetch(`${again.url}/kv/k49?raw`)).text()).toStartWith("round 2");
   const voters = async (): Promise<unknown> => {
     const status: { readonly voters?: unknown } = Object(await (await fetch(`${leader.url}/cluster/status`)).json());
     return status.voters;
   };
-  while ((await voters()) !== 3) await Bun.sleep(20);
+  await until("three servers vote", voters, { equals: 3 });
 });

@@ -1,6 +1,7 @@
 import { rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, startAgent, smallDisk } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -44,13 +45,11 @@ test.skipIf(!isRoot)(
       503,
       { checks: { storage: { message: expect.stringContaining("the disk is full") } } },
     ]);
-    while (!agent.log().includes("The disk is full: this node takes no more data")) await Bun.sleep(50);
+    await untilLogged(agent, "The disk is full: this node takes no more data");
     rmSync(ballast);
-    let after = await put("after", 10);
-    while (after.status === 503 || after.status === 504) {
-      await Bun.sleep(50);
-      after = await put("after", 10);
-    }
+    const after = await until("a write is decided", () => put("after", 10), {
+      is: ({ status }) => status !== 503 && status !== 504,
+    });
     expect(after.status).toBe(200);
     await agent.end("SIGKILL");
     const again = await startAgent(["--data-dir", join(folder, "data")]);
@@ -71,7 +70,7 @@ test.skipIf(!isRoot)("a disk that was filled up says so everywhere, and refuses 
   Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', ballast], { stderr: "ignore" });
 
   // The node looks at its disk several times a second.
-  while (!agent.log().includes("The disk is full")) await Bun.sleep(50);
+  await untilLogged(agent, "The disk is full");
   const refused = await put();
   expect([refused.status, await refused.json()]).toMatchObject([503, { error: "disk_full" }]);
   expect((await (await fetch(`${agent.url}/health`)).json()).checks.storage.status).toBe("fail");
@@ -79,7 +78,7 @@ test.skipIf(!isRoot)("a disk that was filled up says so everywhere, and refuses 
   expect(health).toMatchObject({ code: 1, out: expect.stringContaining("has a full disk") });
 
   rmSync(ballast);
-  while ((await put()).status !== 200) await Bun.sleep(50);
+  await until("a write succeeds", async () => (await put()).status, { equals: 200 });
 });
 
 test.skipIf(!isRoot)(
@@ -100,9 +99,9 @@ test.skipIf(!isRoot)(
     // A start may free some room, as it tidies up after the killed process.
     Bun.spawnSync(["sh", "-c", 'cat /dev/zero >> "$0"', ballast], { stderr: "ignore" });
     const remove = async (): Promise<number> => (await fetch(`${url}/kv/a`, { method: "DELETE" })).status;
-    while ((await remove()) !== 503) await Bun.sleep(50);
+    await until("the delete is refused", remove, { equals: 503 });
     rmSync(ballast);
-    while ([503, 504].includes(await remove())) await Bun.sleep(50);
+    await until("the delete is accepted", async () => ![503, 504].includes(await remove()));
     expect((await fetch(`${url}/kv/a`)).status).toBe(404);
   },
 );
@@ -133,7 +132,7 @@ test.skipIf(!isRoot)("the others know that a follower's disk is full, also after
   const before = await leader();
   const next = before === "node-0" ? "node-1" : "node-0";
   expect((await konsul(["cluster", "transfer", "--to", next], { url })).code).toBe(0);
-  while ((await leader()) !== next) await Bun.sleep(20);
+  await until("the chosen server leads", leader, { equals: next });
   expect(await told()).toEqual(full);
 });
 
@@ -157,7 +156,9 @@ async function fill(url: string): Promise<number> {
 async function deleteAll(url: string): Promise<void> {
   const deleted = await fetch(`${url}/kv/blob/?recurse`, { method: "DELETE" });
   expect(deleted.status).toBe(200);
-  while ((await fetch(`${url}/kv/after`, { method: "PUT", body: "1" })).status !== 200) await Bun.sleep(50);
+  await until("a write succeeds", async () => (await fetch(`${url}/kv/after`, { method: "PUT", body: "1" })).status, {
+    equals: 200,
+  });
 }
 
 test.skipIf(!isRoot)("a disk that is full of Konsul's own data takes deletes, and then data again", async () => {

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -79,13 +80,14 @@ describe("answers to clients", () => {
       const { leader, followers } = await startThreeNodes();
       const [last, other] = followers;
       expect((await curl("-X", "PUT", "--data-binary", "one", "--location", `${last.url}/kv/a`)).status).toBe(200);
-      while ((await curl(`${last.url}/kv/a?raw`)).body !== "one") await Bun.sleep(20);
+      await until("the value is replicated", async () => (await curl(`${last.url}/kv/a?raw`)).body, { equals: "one" });
       await leader.end("SIGKILL");
       await other.end("SIGKILL");
       const write = ["-X", "PUT", "--data-binary", "two", `${last.url}/kv/a`];
       // For a moment the node still sends clients to the former leader.
-      let refused = await curl(...write);
-      while (refused.status === 307) refused = await curl(...write);
+      const refused = await until("the node no longer redirects", () => curl(...write), {
+        is: ({ status }) => status !== 307,
+      });
       expect([refused.status, errorOf(refused)]).toEqual([503, "no_leader"]);
       expect(Number(refused.headers.get("retry-after"))).toBeGreaterThan(0);
       const byFetch = await fetch(`${last.url}/kv/a`, { method: "PUT", body: "two" });
@@ -116,10 +118,15 @@ describe("answers to clients", () => {
       expect(second.status).toBe(504);
       leader.child.kill("SIGCONT");
       for (const key of ["a", "b"]) {
-        while (![200, 404].includes((await curl(`${leader.url}/kv/${key}?consistent`)).status)) await Bun.sleep(50);
+        await until("a read succeeds", async () =>
+          [200, 404].includes((await curl(`${leader.url}/kv/${key}?consistent`)).status),
+        );
       }
-      while ((await curl("-X", "PUT", "--data-binary", "x", `${followers[0].url}/kv/c`)).status !== 200)
-        await Bun.sleep(50);
+      await until(
+        "a write succeeds",
+        async () => (await curl("-X", "PUT", "--data-binary", "x", `${followers[0].url}/kv/c`)).status,
+        { equals: 200 },
+      );
     },
     300_000,
   );

@@ -1,6 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, launchAgent, startAgent } from "./agent-process.ts";
 import { site, statusOf, threeOf, untilVoters } from "./site.ts";
 
@@ -12,11 +13,15 @@ describe("bootstrap_expect", () => {
     const template = ["--bootstrap-expect=3", `--join=${peer.map((port) => `127.0.0.1:${port}`).join(",")}`];
     const waiting = launchAgent(flags(0, ...template));
     launchAgent(flags(1, ...template));
-    while ((await fetch(`${urls[0]}/health/live`).catch(() => undefined))?.status !== 200) await Bun.sleep(10);
+    await until(
+      "the node is live",
+      async () => (await fetch(`${urls[0]}/health/live`).catch(() => undefined))?.status,
+      { equals: 200 },
+    );
     expect((await fetch(`${urls[0]}/health/ready`)).status).toBe(503);
     const write = await fetch(`${urls[0]}/kv/a`, { method: "PUT", body: "1" });
     expect([write.status, Object(await write.json())["error"]]).toEqual([503, "no_leader"]);
-    while (!waiting.log().includes("Waiting for 3 empty nodes")) await Bun.sleep(20);
+    await untilLogged(waiting, "Waiting for 3 empty nodes");
     // A restart of a waiting node changes nothing.
     await waiting.end("SIGKILL");
     launchAgent(flags(0, ...template));
@@ -49,7 +54,7 @@ describe("an empty node without join addresses", () => {
     const { flags, peer, urls } = site(3);
     const first = await startAgent(flags(0, "--bootstrap"));
     const guest = launchAgent(flags(1, "--raft"));
-    while (!guest.log().includes("Waiting for an invitation")) await Bun.sleep(20);
+    await untilLogged(guest, "Waiting for an invitation");
     const { url } = first;
     const at = (port: number | undefined): string[] => ["--address", `127.0.0.1:${port}`];
     const wrongId = await konsul(["cluster", "join", ...at(peer[1]), "--id", "node-7"], { url });
@@ -94,7 +99,7 @@ test("a node that left and is started again unchanged is not let in, splits noth
   expect(await nodes[2]?.child.exited).toBe(0);
   // Restarts the node as a container's supervisor does.
   const again = launchAgent(one.flags(2, `--join=${addresses}`));
-  while (!again.log().includes("no member any more")) await Bun.sleep(20);
+  await untilLogged(again, "no member any more");
   expect(again.log()).toContain("start it with an empty data folder");
   const ready = await fetch(`${one.urls[2]}/health/ready`);
   expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("removed from the cluster")]);

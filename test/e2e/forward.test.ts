@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, type AgentProcess } from "./agent-process.ts";
 import { buildSabotaged } from "./sabotage/sabotaged-build.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -39,10 +40,13 @@ describe("with follower_writes forward", () => {
       }
     };
     const clients = [0, 1, 2, 3].map(client);
-    while (outcomes.size < 200) await Bun.sleep(5);
+    await until("more writes are acknowledged", () => outcomes.size, { is: (count) => count >= 200 });
     await leader.end("SIGKILL");
     const before = [...outcomes.values()].filter((status) => status === 200).length;
-    while ([...outcomes.values()].filter((status) => status === 200).length < before + 100) await Bun.sleep(5);
+    await until(
+      "more writes are acknowledged",
+      () => [...outcomes.values()].filter((status) => status === 200).length >= before + 100,
+    );
     isOver = true;
     await Promise.all(clients);
     expect([...new Set(outcomes.values())].filter((status) => ![200, 503, 504].includes(status))).toEqual([]);

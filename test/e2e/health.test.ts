@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -25,11 +26,7 @@ async function ask(url: string, path: string): Promise<Health> {
 }
 
 async function untilReadySays(url: string, wanted: (health: Health) => boolean): Promise<Health> {
-  for (;;) {
-    const health = await ask(url, "/health/ready");
-    if (wanted(health)) return health;
-    await Bun.sleep(10);
-  }
+  return until("the readiness probe reports the expected state", () => ask(url, "/health/ready"), { is: wanted });
 }
 
 const AWAY = /^this node does not reach node-\d, node-\d$/;
@@ -82,8 +79,11 @@ describe("a node", () => {
     const value = "x".repeat(100_000);
     for (let at = 0; at < 100; at += 1) {
       // If the lead moves on a busy machine, the write is repeated.
-      while ((await fetch(`${leader.url}/kv/k${at}`, { method: "PUT", body: value })).status !== 200)
-        await Bun.sleep(20);
+      await until(
+        "a write succeeds",
+        async () => (await fetch(`${leader.url}/kv/k${at}`, { method: "PUT", body: value })).status,
+        { equals: 200 },
+      );
     }
     const at = nodes.indexOf(away);
     // Returns once it is ready for the first time.
@@ -95,18 +95,16 @@ describe("a node", () => {
 test("more leaders than health.recent_elections are a warning, and the node still gets requests", async () => {
   const { leader, followers } = await startThreeNodes(["--health-recent-elections=1"]);
   const transfer = async (url: string): Promise<void> => {
-    while ((await konsul(["cluster", "transfer"], { url })).code !== 0) await Bun.sleep(100);
+    await until("the command succeeds", async () => (await konsul(["cluster", "transfer"], { url })).code, {
+      equals: 0,
+    });
   };
   await transfer(leader.url);
   await transfer(followers[0].url);
-  for (;;) {
-    const health = await ask(followers[1].url, "/health");
-    if (health.checks["recent_elections"]?.status === "warn" && health.overall === "degraded") {
-      expect(health.status).toBe(200);
-      break;
-    }
-    await Bun.sleep(50);
-  }
+  const health = await until("the elections degrade the health", () => ask(followers[1].url, "/health"), {
+    is: ({ checks, overall }) => checks["recent_elections"]?.status === "warn" && overall === "degraded",
+  });
+  expect(health.status).toBe(200);
   await untilReadySays(followers[1].url, ({ status }) => status === 200);
 }, 300_000);
 

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, temporaryFolder } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -10,23 +11,25 @@ async function json(url: string, path: string): Promise<Readonly<Record<string, 
 
 /** Writes through any node that takes it: the leader may have been killed. */
 async function write(urls: readonly string[], key: string, value: string): Promise<void> {
-  for (;;) {
+  await until("a write succeeds", async () => {
     for (const url of urls) {
       const answer = await fetch(`${url}/kv/${key}`, { method: "PUT", body: value }).catch(() => undefined);
-      if (answer?.status === 200) return;
+      if (answer?.status === 200) return true;
     }
-    await Bun.sleep(50);
-  }
+    return false;
+  });
 }
 
 /** The place of the node that leads instead of the one at `gone`. */
 async function nextLeader(url: string, gone: number): Promise<number> {
-  for (;;) {
-    const { leader } = await json(url, "/cluster/status");
-    const at = Number(String(Object(leader).id).split("-")[1]);
-    if (at >= 0 && at !== gone) return at;
-    await Bun.sleep(50);
-  }
+  return until(
+    "another server leads",
+    async () => {
+      const { leader } = await json(url, "/cluster/status");
+      return Number(String(Object(leader).id).split("-")[1]);
+    },
+    { is: (at) => at >= 0 && at !== gone },
+  );
 }
 
 /** Every change of keys with its time and author, and the versions of one key. */
@@ -49,7 +52,11 @@ test("all servers tell the same history, after kill -9, a new leader, an install
   // Then the killed node cannot go on with the leader's log.
   const firstIn = async (url: string) => Object(await json(url, "/cluster/status")).stats.first_log_index;
   const leading = urls[await nextLeader(others[0] ?? "", killed)] ?? "";
-  while ((await firstIn(leading)) < 200) await fetch(`${leading}/cluster/snapshot`, { method: "POST" });
+  await until("the log is compacted", async () => {
+    if ((await firstIn(leading)) >= 200) return true;
+    await fetch(`${leading}/cluster/snapshot`, { method: "POST" });
+    return false;
+  });
   await restart(killed);
   await write(urls, "app/1", "before the restore");
   const restored = await konsul(["snapshot", "restore", backup, "--yes"], { url: others[0] ?? "" });
@@ -60,7 +67,7 @@ test("all servers tell the same history, after kill -9, a new leader, an install
   expect(wanted.changes.length).toBeGreaterThan(260);
   for (const url of urls) {
     // The gap that a snapshot leaves is closed with the changes of another server, which takes a moment.
-    while (Object(await historyOf(url)).isComplete !== true) await Bun.sleep(100);
+    await until("the history is complete", async () => Object(await historyOf(url)).isComplete, { equals: true });
     expect(await historyOf(url)).toEqual(wanted);
   }
 }, 300_000);

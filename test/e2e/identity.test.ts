@@ -1,6 +1,7 @@
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, launchAgent, startAgent, type AgentProcess } from "./agent-process.ts";
 import { put, site, statusOf, threeOf, untilPut, untilVoters, type Site } from "./site.ts";
 
@@ -13,7 +14,7 @@ async function rolesIn(one: Site): Promise<readonly [number, number, number]> {
 }
 
 async function said(agent: Pick<AgentProcess, "log">, words: RegExp): Promise<void> {
-  while (!words.test(agent.log())) await Bun.sleep(20);
+  await untilLogged(agent, words);
 }
 
 test("a member that is told nothing of peers does not run as if it were alone", async () => {
@@ -79,8 +80,7 @@ describe("one identity", () => {
     await untilPut(one.urls[leader], "with-two-again");
     for (const key of ["with-two", "with-two-again"]) {
       const read = async (): Promise<Response> => fetch(`${one.urls[twin]}/kv/${key}?raw&consistent`);
-      let answer = await read();
-      for (; !answer.ok; answer = await read()) await Bun.sleep(20);
+      const answer = await until("a read succeeds", read, { is: ({ ok }) => ok });
       expect(await answer.text()).toBe(key);
     }
   }, 300_000);
@@ -94,11 +94,9 @@ describe("one identity", () => {
     const flags = one.flags(2, `--join=127.0.0.1:${one.peer[0]}`).filter((flag) => !flag.startsWith("--node-id"));
     // A node without an id in its settings makes one up and keeps it in its folder.
     launchAgent(flags);
-    for (;;) {
-      const { nodes: seen = [] } = await statusOf(one.urls[0] ?? "");
-      if (!seen.some(({ id }) => id === "node-2") && seen.filter(({ voter }) => voter).length === 3) break;
-      await Bun.sleep(20);
-    }
+    await until("three servers vote, without node-2", async () => (await statusOf(one.urls[0] ?? "")).nodes ?? [], {
+      is: (seen) => !seen.some(({ id }) => id === "node-2") && seen.filter(({ voter }) => voter).length === 3,
+    });
     expect(await (await fetch(`${one.urls[2]}/kv/a?raw&consistent`)).text()).toBe("a");
   }, 300_000);
 });

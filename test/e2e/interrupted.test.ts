@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 
 afterEach(cleanUp);
@@ -22,7 +23,11 @@ async function stoppedFolder(parent: string): Promise<string> {
 async function interrupted(words: readonly string[], signal: "SIGINT" | "SIGTERM", folder: string): Promise<number> {
   const before = readdirSync(folder).length;
   const child = Bun.spawn([KONSUL, ...words], { stdio: ["ignore", "ignore", "ignore"] });
-  while (child.exitCode === null && readdirSync(folder).length === before) await Bun.sleep(0);
+  await until(
+    "the command has begun to write",
+    () => child.exitCode !== null || readdirSync(folder).length !== before,
+    { everyMs: 1 },
+  );
   child.kill(signal);
   await child.exited;
   return child.exitCode ?? NaN;
@@ -58,7 +63,11 @@ describe("a command that is interrupted leaves nothing behind", () => {
     const folder = await stoppedFolder(parent);
     const words = ["recover", "--from", folder];
     const child = Bun.spawn([KONSUL, ...words], { stdio: ["ignore", "ignore", "ignore"] });
-    while (!readdirSync(parent).some((name) => name.startsWith("data.recovered"))) await Bun.sleep(0);
+    await until(
+      "the command has begun to write",
+      () => readdirSync(parent).some((name) => name.startsWith("data.recovered")),
+      { everyMs: 1 },
+    );
     child.kill("SIGKILL");
     await child.exited;
     expect(readdirSync(parent)).not.toContain("data.recovered");

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -41,12 +42,12 @@ async function leaderWithToken(): Promise<AgentProcess & { readonly peerAddress:
 
 /** Repeats until the other node listens. */
 async function invite(leader: AgentProcess, words: readonly string[]): Promise<readonly [number, string]> {
-  for (;;) {
-    const ran = await konsul(["cluster", "join", ...words], { url: leader.url });
-    if (!ran.problems.includes("ECONNREFUSED") && !ran.problems.includes("Failed to connect"))
-      return [ran.code, ran.problems];
-    await Bun.sleep(50);
-  }
+  const ran = await until(
+    "the invited node listens",
+    () => konsul(["cluster", "join", ...words], { url: leader.url }),
+    { is: ({ problems }) => !/ECONNREFUSED|Failed to connect/.test(problems) },
+  );
+  return [ran.code, ran.problems];
 }
 
 describe("konsul cluster join names the mistake", () => {
@@ -92,9 +93,9 @@ describe("konsul cluster join names the mistake", () => {
       expect.stringContaining("the join tokens do not match"),
     ]);
     const joining = waiting("node-3", [`--join=${leader.peerAddress}`]);
-    while (!joining.log().includes("turned away there: it has no join token")) await Bun.sleep(50);
+    await untilLogged(joining, "turned away there: it has no join token");
     const guessing = waiting("node-4", [`--join=${leader.peerAddress}`, "--join-token=guess"]);
-    while (!guessing.log().includes("the join tokens do not match")) await Bun.sleep(50);
+    await untilLogged(guessing, "the join tokens do not match");
     expect(guessing.log()).toContain(`Cannot join the cluster yet (no leader answered; ${leader.peerAddress}: `);
   });
 
@@ -134,7 +135,7 @@ describe("konsul cluster leave names the mistake", () => {
     const elsewhere = await fetch(`${learner.url}/cluster/leave/node-0`, { method: "DELETE", redirect: "manual" });
     expect(elsewhere.status).toBe(307);
     expect((await konsul(["cluster", "leave", "--node", "node-2"], { url: leader.url })).code).toBe(0);
-    while (!learner.log().includes("no member any more")) await Bun.sleep(20);
+    await untilLogged(learner, "no member any more");
     const removed = await konsul(["leave"], { url: learner.url });
     expect([removed.code, removed.problems]).toEqual([1, expect.stringContaining("This node is no member any more")]);
     const second = await joining("node-1");
@@ -144,9 +145,9 @@ describe("konsul cluster leave names the mistake", () => {
       );
       return body;
     };
-    while ((await status()).voters !== 2) await Bun.sleep(50);
+    await until("two servers vote", async () => (await status()).voters, { equals: 2 });
     await second.end("SIGKILL");
-    while ((await status()).state !== "unavailable") await Bun.sleep(50);
+    await until("the cluster is unavailable", async () => (await status()).state, { equals: "unavailable" });
     const stuck = await konsul(["cluster", "leave", "--node", "node-1"], { url: leader.url });
     expect([stuck.code, stuck.problems]).toEqual([1, expect.stringContaining("No node leads at the moment")]);
     expect(stuck.problems).toContain("konsul cluster status shows the silent voters (no_leader)");

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, tracked, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -79,7 +80,7 @@ describe("konsul lock", () => {
       rmSync(file, { force: true });
       const command = [KONSUL, "lock", "k", `--http-addr=${node.url}`, "--lock-delay=0s", "--", "sh", "-c", script];
       const child = tracked(Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] }));
-      while (!existsSync(file) || readFileSync(file, "utf8") === "") await Bun.sleep(20);
+      await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
       return { child, worker: Number(readFileSync(file, "utf8")) };
     };
     const lost = await begin();
@@ -100,7 +101,7 @@ describe("konsul lock", () => {
     const locked = (key: string): readonly string[] => [KONSUL, "lock", key, `--http-addr=${node.url}`, "--"];
     const command = [...locked("outer"), ...locked("inner"), "sh", "-c", script];
     const outer = tracked(Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] }));
-    while (!existsSync(file) || readFileSync(file, "utf8") === "") await Bun.sleep(20);
+    await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
     const { body } = await call(node, "GET", "/kv/outer");
     await call(node, "DELETE", `/sessions/${body.session}`);
     expect(await outer.exited).toBe(1);
@@ -114,7 +115,7 @@ describe("konsul lock", () => {
     const node = await startAgent(["--dev"]);
     const file = join(temporaryFolder(), "started");
     const running = konsul(["lock", "k", "--", "sh", "-c", `touch ${file}; exec sleep 60`], { url: node.url });
-    while (!existsSync(file)) await Bun.sleep(20);
+    await until("the command has created its file", () => existsSync(file));
     const { body } = await call(node, "GET", "/kv/k");
     await call(node, "DELETE", `/sessions/${body.session}`);
     const { code, problems } = await running;
@@ -126,7 +127,7 @@ describe("konsul lock", () => {
     const file = join(temporaryFolder(), "started");
     const command = ["lock", "k", "--ttl", "6s", "--", "sh", "-c", `touch ${file}; exec sleep 5`];
     const running = konsul(command, { url: node.url });
-    while (!existsSync(file)) await Bun.sleep(20);
+    await until("the command has created its file", () => existsSync(file));
     // Lasts beyond the first renewal.
     for (const end = performance.now() + 2500; performance.now() < end;) await fetch(node.url);
     expect(await running).toEqual({ code: 0, out: "", problems: "" });
@@ -137,7 +138,7 @@ describe("konsul lock", () => {
     const file = join(temporaryFolder(), "started");
     const command = ["lock", "k", "--ttl", "1s", "--timeout", "1s", "--", "sh", "-c", `touch ${file}; exec sleep 60`];
     const running = konsul(command, { url: node.url });
-    while (!existsSync(file)) await Bun.sleep(20);
+    await until("the command has created its file", () => existsSync(file));
     await node.end("SIGKILL");
     const { code, problems } = await running;
     expect([code, problems]).toEqual([1, expect.stringContaining("could not be renewed")]);
@@ -167,7 +168,7 @@ test("three nodes: a holder that dies loses its lock to one that waits on a foll
     const answer = await call(far, "PUT", `/sessions/${holder}/renew`).catch(() => undefined);
     return answer?.status === 200;
   };
-  while (!(await renew())) await Bun.sleep(20);
+  await until("the session is renewed", renew);
   expect((await call(near, "GET", "/kv/k?consistent")).body.session).toBe(holder);
   const file = join(temporaryFolder(), "token");
   const waiting = Bun.spawn(
@@ -184,7 +185,7 @@ test("konsul lock keeps its lock when the leader's machine falls silent", async 
   const file = join(temporaryFolder(), "started");
   const command = ["lock", "k", "--ttl", "6s", "--", "sh", "-c", `touch ${file}; exec sleep 9`];
   const running = konsul(command, { url: followers[0].url });
-  while (!existsSync(file)) await Bun.sleep(20);
+  await until("the command has created its file", () => existsSync(file));
   // Just before a renewal, which the follower still sends to the stopped leader: the connection is accepted, and no
   // answer comes.
   await Bun.sleep(1500);

@@ -1,5 +1,6 @@
 // A machine's agent while its servers die: each as a process of its own.
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, startAgent, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -44,12 +45,17 @@ describe("a machine whose server", () => {
     const writing = writeOnce(machine, () => isOver);
     await Bun.sleep(200);
     nodes[first]?.child.kill(signal);
-    while (serverOf(machine) === first) {
+    await until("the client agent uses another server", async () => {
+      if (serverOf(machine) !== first) return true;
       expect((await fetch(`${machine.url}/kv/none`)).status).toBe(404);
-      await Bun.sleep(5);
-    }
+      return false;
+    });
     // A write is taken again once there is a leader.
-    while ((await fetch(`${machine.url}/kv/after`, { method: "PUT", body: "1" })).status !== 200) await Bun.sleep(20);
+    await until(
+      "a write succeeds",
+      async () => (await fetch(`${machine.url}/kv/after`, { method: "PUT", body: "1" })).status,
+      { equals: 200 },
+    );
     isOver = true;
     const answers = await writing;
     const odd = answers.filter(({ status }) => status !== 200);
@@ -67,10 +73,10 @@ test("a machine that dies is critical with all that runs there", async () => {
   const machine = await startMachine(peerPorts, ["--node-name=m1"]);
   const url = nodes[0]?.url;
   const states = async () => JSON.stringify(await (await fetch(`${url}/machines`)).json());
-  while (!(await states()).includes('"here"')) await Bun.sleep(20);
+  await until("the client agent is connected", async () => (await states()).includes('"here"'));
   const body = JSON.stringify({ Node: "m1", Address: "a", Service: { Service: "web" } });
   expect((await fetch(`${url}/v1/catalog/register`, { method: "PUT", body })).status).toBe(200);
   machine.child.kill("SIGKILL");
-  while (!(await states()).includes('"critical"')) await Bun.sleep(20);
+  await until("the client agent is critical", async () => (await states()).includes('"critical"'));
   expect(await (await fetch(`${url}/v1/health/service/web?passing`)).json()).toEqual([]);
 });

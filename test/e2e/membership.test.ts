@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -20,12 +21,10 @@ async function statusOf(node: AgentProcess): Promise<Status | undefined> {
   return body;
 }
 
-async function until(node: AgentProcess, isReached: (status: Status) => boolean): Promise<Status> {
-  for (;;) {
-    const found = await statusOf(node);
-    if (found !== undefined && isReached(found)) return found;
-    await Bun.sleep(20);
-  }
+async function untilStatus(node: AgentProcess, isReached: (status: Status) => boolean): Promise<Status> {
+  return until("the node reports the expected status", () => statusOf(node), {
+    is: (found) => found !== undefined && isReached(found),
+  });
 }
 
 /** Starts nodes of one cluster on demand; the first forms it. */
@@ -50,7 +49,7 @@ async function started(size: number, of = size): Promise<readonly [AgentProcess[
   // The number of voters is right before the change that makes them has ended.
   const tolerance = Math.ceil(size / 2) - 1;
   for (const node of nodes) {
-    await until(node, ({ voters, failure_tolerance: now }) => voters === size && now === tolerance);
+    await untilStatus(node, ({ voters, failure_tolerance: now }) => voters === size && now === tolerance);
   }
   return [nodes, start];
 }
@@ -84,15 +83,15 @@ describe("members", () => {
     nodes.push(await start(3), await start(4));
     const [, , third] = nodes;
     if (third === undefined) throw new Error("there is no third node");
-    await until(third, ({ voters }) => voters === 5);
+    await untilStatus(third, ({ voters }) => voters === 5);
     for (const id of ["node-0", "node-1"]) {
       const left = await konsul(["cluster", "leave", "--node", id], { url: third.url });
       expect([left.code, left.problems]).toEqual([0, expect.any(String)]);
     }
-    const found = await until(third, ({ voters, leader }) => voters === 3 && leader !== null);
+    const found = await untilStatus(third, ({ voters, leader }) => voters === 3 && leader !== null);
     expect(found.nodes.map(({ id }) => id).toSorted()).toEqual(["node-2", "node-3", "node-4"]);
     const before = stored.length;
-    while (stored.length < before + 50) await Bun.sleep(5);
+    await until("more writes are acknowledged", () => stored.length, { is: (count) => count >= before + 50 });
     isOver = true;
     await writing;
     for (const key of stored) expect(await (await fetch(`${third.url}/kv/${key}?raw&consistent`)).text()).toBe(key);
@@ -106,7 +105,7 @@ describe("members", () => {
     const leader = named(nodes, leaderId);
     const [dead, alive] = nodes.filter((node) => node !== leader);
     await dead?.end("SIGKILL");
-    await until(leader, ({ nodes: seen }) => seen.some(({ state }) => state === "unreachable"));
+    await untilStatus(leader, ({ nodes: seen }) => seen.some(({ state }) => state === "unreachable"));
     const aliveId = `node-${nodes.findIndex((node) => node === alive)}`;
     expect(await call(leader, "DELETE", `/cluster/leave/${aliveId}`)).toEqual([409, "would_lose_quorum"]);
     // The cluster cannot spare the leader either, which goes on leading.
@@ -134,12 +133,12 @@ describe("members", () => {
     const leader = named(nodes, leaderId);
     const other = `node-${nodes.findIndex((node) => node !== leader)}`;
     expect((await konsul(["cluster", "demote", other], { url: leader.url })).code).toBe(0);
-    await until(leader, ({ voters }) => voters === 2);
+    await untilStatus(leader, ({ voters }) => voters === 2);
     expect((await fetch(`${leader.url}/kv/a`, { method: "PUT", body: "1" })).status).toBe(200);
     expect((await statusOf(leader))?.voters).toBe(2);
     // Sent to a follower: the command follows the redirect to the leader.
     expect((await konsul(["cluster", "promote", other], { url: named(nodes, other).url })).code).toBe(0);
-    await until(leader, ({ voters }) => voters === 3);
+    await untilStatus(leader, ({ voters }) => voters === 3);
     // An unreadable name must not transfer the lead to any node.
     for (const [body, status] of [
       ['{"too": "node-1"}', 400],
@@ -155,17 +154,17 @@ describe("members", () => {
     // Without a JSON content type, as curl -d sends it.
     const sent = await fetch(`${leader.url}/cluster/transfer`, { method: "POST", body: JSON.stringify({ to: other }) });
     expect(sent.status).toBe(200);
-    await until(leader, ({ leader: now }) => now?.id === other);
-    await until(named(nodes, other), ({ state }) => state === "healthy");
+    await untilStatus(leader, ({ leader: now }) => now?.id === other);
+    await untilStatus(named(nodes, other), ({ state }) => state === "healthy");
     expect((await konsul(["cluster", "transfer", "--to", leaderId ?? ""], { url: leader.url })).code).toBe(0);
-    await until(leader, ({ leader: now }) => now?.id === leaderId);
+    await untilStatus(leader, ({ leader: now }) => now?.id === leaderId);
     expect((await konsul(["cluster", "transfer", "--to", other], { url: leader.url })).code).toBe(0);
-    await until(leader, ({ leader: now }) => now?.id === other);
-    await until(named(nodes, other), ({ state }) => state === "healthy");
+    await untilStatus(leader, ({ leader: now }) => now?.id === other);
+    await untilStatus(named(nodes, other), ({ state }) => state === "healthy");
     const health = await konsul(["cluster", "health"], { url: leader.url });
     expect([health.code, health.out.trim()]).toEqual([0, expect.stringContaining("healthy")]);
     await leader.end("SIGKILL");
-    await until(named(nodes, other), ({ state }) => state === "degraded");
+    await untilStatus(named(nodes, other), ({ state }) => state === "degraded");
     const degraded = await konsul(["cluster", "health"], { url: named(nodes, other).url });
     expect([degraded.code, degraded.out]).toEqual([1, expect.stringContaining(`\n  ${leaderId} does not answer\n`)]);
   });

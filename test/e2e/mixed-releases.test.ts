@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
 import { call } from "../api/agent.ts";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { buildReleased, hasReleasedSource, RELEASES } from "./released-build.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -9,12 +10,11 @@ afterEach(cleanUp);
 
 /** Repeats the request if the lead moves meanwhile. */
 async function done(url: string, request: string, body?) {
-  for (;;) {
-    const answer = await call(url, request, body);
-    if (answer.status === 200) return answer.body;
-    expect([request, answer.text, [503, 504].includes(answer.status)]).toEqual([request, answer.text, true]);
-    await Bun.sleep(50);
-  }
+  const answer = await until(`${request} is decided`, () => call(url, request, body), {
+    is: ({ status }) => status !== 503 && status !== 504,
+  });
+  expect([request, answer.text, answer.status]).toEqual([request, answer.text, 200]);
+  return answer.body;
 }
 
 /** One write of each kind. */
@@ -58,9 +58,9 @@ async function namesTheUpgrade(url: string) {
       expect.stringMatching(/The leader node-\d runs release 0\.1\.0, .* upgrade it/),
     ]);
   }
-  while ((await call(url, "GET /cluster/attention")).body.verdict.short !== "An upgrade is under way") {
-    await Bun.sleep(100);
-  }
+  await until("the upgrade is named", async () => (await call(url, "GET /cluster/attention")).body.verdict.short, {
+    equals: "An upgrade is under way",
+  });
 }
 
 test.skipIf(!hasReleasedSource).each(RELEASES)(
@@ -73,10 +73,11 @@ test.skipIf(!hasReleasedSource).each(RELEASES)(
       await node.end("SIGTERM");
       await restart(at, KONSUL);
       for (const leader of [0, 1, 2]) {
-        while ((await call(urls[0], "GET /cluster/leader")).body?.id !== `node-${leader}`) {
+        await until("the chosen server leads", async () => {
+          if ((await call(urls[0], "GET /cluster/leader")).body?.id === `node-${leader}`) return true;
           await call(urls[leader], "POST /cluster/transfer", { to: `node-${leader}` });
-          await Bun.sleep(100);
-        }
+          return false;
+        });
         if (leader > at && release.understands === 1) await namesTheUpgrade(urls[0]);
         for (const [asked, url] of urls.entries()) {
           names.push(`new-${at + 1}-leader-${leader}-asked-${asked}`);

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp } from "./agent-process.ts";
 import { startPrometheus, type PrometheusServer } from "./prometheus-server.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
@@ -60,7 +61,7 @@ async function live({ nodes, leader }: ThreeNodes): Promise<void> {
 async function changeLeader({ leader, followers }: ThreeNodes): Promise<void> {
   await leader.end("SIGKILL");
   for (const { url } of followers) {
-    while ((await fetch(`${url}/kv/k1?consistent`)).status !== 200) await Bun.sleep(50);
+    await until("a read succeeds", async () => (await fetch(`${url}/kv/k1?consistent`)).status, { equals: 200 });
   }
 }
 
@@ -78,18 +79,21 @@ describe.skipIf(!hasPrometheus)("a Prometheus that scrapes three nodes", () => {
     prometheus = await startPrometheus({ job: JOB, nodes: cluster.urls, ruleFiles: [RULES] });
     const scraped = prometheus;
     expect(QUERIES.length).toBeGreaterThan(25);
-    // The leader must live until its metrics are scraped. Every wait ends with the test's own timeout.
+    // The leader must live until its metrics are scraped.
     let left = QUERIES;
-    while (left.some(([name]) => name !== LEADER_CHANGES)) {
-      await live(cluster);
-      left = await unanswered(scraped, left);
-      await Bun.sleep(250);
-    }
+    await until(
+      "the queries have results",
+      async () => {
+        await live(cluster);
+        return (left = await unanswered(scraped, left));
+      },
+      { is: (queries) => queries.every(([name]) => name === LEADER_CHANGES), everyMs: 250 },
+    );
     await changeLeader(cluster);
-    while (left.length > 0) {
-      await Bun.sleep(250);
-      left = await unanswered(scraped, left);
-    }
+    await until("the last query has a result", async () => (left = await unanswered(scraped, left)), {
+      equals: [],
+      everyMs: 250,
+    });
     // Grafana fills its list of jobs by this request.
     expect(await scraped.get(`/api/v1/label/job/values?match[]=konsul_raft_state`)).toEqual([JOB]);
     await expectAlerts(scraped);
@@ -104,14 +108,18 @@ interface Rules {
 
 /** The alerts must report the killed node and the quorum at risk. All other rules must be valid, too. */
 async function expectAlerts(scraped: PrometheusServer): Promise<void> {
-  for (;;) {
-    const { groups }: Rules = Object(await scraped.get("/api/v1/rules"));
-    const rules = groups.flatMap((group) => group.rules);
-    const risen = rules.filter(({ state }) => state !== "inactive").map(({ name }) => name);
-    if (risen.includes("KonsulNodeDown") && risen.includes("KonsulQuorumAtRisk")) {
-      expect(rules.map(({ health }) => health)).toEqual(rules.map(() => "ok"));
-      return;
-    }
-    await Bun.sleep(500);
-  }
+  await until(
+    "the alerts fire",
+    async () => {
+      const { groups }: Rules = Object(await scraped.get("/api/v1/rules"));
+      const rules = groups.flatMap((group) => group.rules);
+      const risen = rules.filter(({ state }) => state !== "inactive").map(({ name }) => name);
+      if (risen.includes("KonsulNodeDown") && risen.includes("KonsulQuorumAtRisk")) {
+        expect(rules.map(({ health }) => health)).toEqual(rules.map(() => "ok"));
+        return true;
+      }
+      return false;
+    },
+    { everyMs: 500 },
+  );
 }

@@ -6,6 +6,7 @@ import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { applicantFormat } from "../../src/cluster/wire.ts";
 import type { Member } from "../../src/raft/index.ts";
 import { createTcpTransport, mintPeerKey, type Introduction } from "../../src/transport/index.ts";
+import { until } from "../until.ts";
 import { cleanUp, launchAgent, startAgent } from "./agent-process.ts";
 import { identityIn } from "./sabotage/puppet.ts";
 import { site, statusOf, threeOf, untilPut, type Site } from "./site.ts";
@@ -46,7 +47,11 @@ describe("a member that comes back at another address", () => {
     await startAgent(elsewhere(one, follower, `n${follower}`), {}, { isReadyAwaited: false });
     const wanted = { address: `127.0.0.1:${one.peer[3]}`, http_address: `127.0.0.1:${one.http[3]}` };
     for (const at of [0, 1, 2].filter((other) => other !== follower)) {
-      while ((await peerOf(one.urls[at], `node-${follower}`))?.address !== wanted.address) await Bun.sleep(50);
+      await until(
+        "the peer has its new address",
+        async () => (await peerOf(one.urls[at], `node-${follower}`))?.address,
+        { equals: wanted.address },
+      );
       expect(await peerOf(one.urls[at], `node-${follower}`)).toMatchObject(wanted);
     }
     await untilPut(one.urls[3], "a");
@@ -66,7 +71,7 @@ describe("a member that comes back at another address", () => {
       leaderSays("still answers at its old address") ||
       leaderSays("Two live processes claim to be one member") ||
       copy.log().includes("put back to an older one");
-    while (!isRefused()) await Bun.sleep(20);
+    await until("the peer is rejected", isRefused);
     expect((await peerOf(one.urls[leader], `node-${follower}`))?.address).toBe(`127.0.0.1:${one.peer[follower]}`);
   }, 300_000);
 });
@@ -128,7 +133,7 @@ test("a join token and a member's name are not enough to pass for that member", 
   // A message in the name of a member is dropped, with a reason.
   const { id, incarnation } = await ask("standing", new Uint8Array(0));
   liar.setMembers([{ ...said, id, incarnation, address: leaderAddress }]);
-  while (!turnedAway.some((message) => message.includes("does not have the key"))) await Bun.sleep(20);
+  await until("the peer is rejected", () => turnedAway.some((message) => message.includes("does not have the key")));
   // An admission request is read, but has no effect.
   const body = format.encode(applicantFormat, {
     member: { ...said, id: own.nodeId, incarnation: own.incarnation },
@@ -163,6 +168,8 @@ test("members that all come back at other addresses find each other at their joi
   // The membership takes over the new addresses.
   for (const at of [0, 1, 2]) {
     const wanted = `127.0.0.1:${one.peer[at + 3]}`;
-    while ((await peerOf(one.urls[5], `node-${at}`))?.address !== wanted) await Bun.sleep(50);
+    await until("the peer has its new address", async () => (await peerOf(one.urls[5], `node-${at}`))?.address, {
+      equals: wanted,
+    });
   }
 }, 300_000);

@@ -1,4 +1,5 @@
 import { dlopen, FFIType, ptr } from "bun:ffi";
+import { until } from "../until.ts";
 
 const { i32, u64, i64, ptr: pointer } = FFIType;
 const [UNIX, DATAGRAM, AT_ONCE] = [1, 2, 0x40];
@@ -18,11 +19,8 @@ export function openNotifySocket(address) {
   return {
     /** Waits for the next message. */
     next: async () => {
-      for (;;) {
-        const size = Number(libc.recv(socket, ptr(room), room.length, AT_ONCE));
-        if (size > 0) return room.toString("utf8", 0, size);
-        await Bun.sleep(10);
-      }
+      const receive = () => Number(libc.recv(socket, ptr(room), room.length, AT_ONCE));
+      return room.toString("utf8", 0, await until("a notification arrives", receive, { is: (size) => size > 0 }));
     },
     close: () => libc.close(socket),
   };

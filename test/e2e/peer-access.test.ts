@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, KONSUL, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { site, statusOf, threeOf, untilPut, untilVoters, type Site } from "./site.ts";
 
@@ -12,7 +13,7 @@ async function rejections(url: string | undefined, reason: string): Promise<numb
 }
 
 async function said(agent: Pick<AgentProcess, "log">, words: string): Promise<void> {
-  while (!agent.log().includes(words)) await Bun.sleep(20);
+  await untilLogged(agent, words);
 }
 
 function withTokens(one: Site, at: number, file: string, ...more: readonly string[]): string[] {
@@ -31,7 +32,7 @@ test("a node of another cluster at a member's address is turned away, with a lin
         .replace(/--data-dir=.*/, `--data-dir=${join(one.folder, "foreign")}`),
     );
   const foreign = await startAgent(flags);
-  while ((await rejections(foreign.url, "not-addressed")) === 0) await Bun.sleep(20);
+  await until("the peer is rejected", () => rejections(foreign.url, "not-addressed"), { is: (seen) => seen !== 0 });
   expect(foreign.log()).toMatch(/node-2~\w+ was asked for, but this is foreign~/);
   await untilPut(one.urls[0], "a");
   expect((await statusOf(one.urls[0] ?? "")).nodes?.map(({ id }) => id).toSorted()).toEqual([
@@ -63,8 +64,11 @@ describe("without a restart", () => {
     for (const at of [0, 1]) write(at, "new");
     const late = launchAgent(flags(3, joins));
     await said(late, "Cannot join the cluster yet");
-    while ((await rejections(one.urls[0], "token")) + (await rejections(one.urls[0], "refused-by-peer")) === 0)
-      await Bun.sleep(20);
+    await until(
+      "the peer is rejected",
+      async () => (await rejections(one.urls[0], "token")) + (await rejections(one.urls[0], "refused-by-peer")),
+      { is: (latest) => latest !== 0 },
+    );
     // The old connections stay, and new ones use the new token.
     expect((await statusOf(one.urls[0] ?? "")).voters).toBe(3);
     await second.end("SIGKILL");

@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "../until.ts";
 import { temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -42,10 +43,11 @@ export async function startPrometheus({ job, nodes, ruleFiles }: Scraped): Promi
     stderr: "ignore",
   });
   const base = `http://127.0.0.1:${port}`;
-  while ((await fetch(`${base}/-/ready`).catch(() => undefined))?.status !== 200) {
+  await until("Prometheus is ready", async () => {
+    if ((await fetch(`${base}/-/ready`).catch(() => undefined))?.status === 200) return true;
     if (child.exitCode !== null) throw new Error("Prometheus ended before it was ready");
-    await Bun.sleep(50);
-  }
+    return false;
+  });
   const get = async (path: string): Promise<unknown> => {
     const answer: { readonly status?: string; readonly data?: unknown; readonly error?: string } = Object(
       await (await fetch(`${base}${path}`)).json(),
@@ -54,7 +56,7 @@ export async function startPrometheus({ job, nodes, ruleFiles }: Scraped): Promi
     return answer.data;
   };
   // Prometheus is ready some seconds before it knows its targets.
-  while ((await hosts(get)) < nodes.length) await Bun.sleep(50);
+  await until("Prometheus scrapes all nodes", () => hosts(get), { is: (seen) => seen >= nodes.length });
   return {
     get,
     range: async (query, seconds) => {

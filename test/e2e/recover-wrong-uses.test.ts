@@ -1,6 +1,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { digest } from "./folder-digest.ts";
 import { freePorts } from "./free-ports.ts";
@@ -30,9 +31,12 @@ async function deadCluster(): Promise<Cluster> {
   for (const at of [0, 1, 2]) {
     nodes.push(await startAgent(flags(at, `n${at}`, at === 0 ? "--bootstrap" : `--join=127.0.0.1:${ports[3]}`)));
   }
-  while ((await voters(url(0))) !== 3) await Bun.sleep(20);
-  while ((await fetch(`${url(0)}/kv/a`, { method: "PUT", body: "1" })).status !== 200) await Bun.sleep(20);
-  for (const at of [0, 1, 2]) while ((await fetch(`${url(at)}/kv/a`)).status !== 200) await Bun.sleep(20);
+  await until("three servers vote", () => voters(url(0)), { equals: 3 });
+  await until("a write succeeds", async () => (await fetch(`${url(0)}/kv/a`, { method: "PUT", body: "1" })).status, {
+    equals: 200,
+  });
+  for (const at of [0, 1, 2])
+    await until("a read succeeds", async () => (await fetch(`${url(at)}/kv/a`)).status, { equals: 200 });
   for (const node of nodes) await node.end("SIGKILL");
   return { folder, flags, url };
 }
@@ -73,7 +77,7 @@ describe("konsul recover", () => {
     const { folder, flags } = await deadCluster();
     const [live, damaged] = [join(folder, "n0"), join(folder, "n1")];
     const running = launchAgent(flags(0, "n0", "--raft"));
-    while (!running.log().includes("http=")) await Bun.sleep(20);
+    await untilLogged(running, "http=");
     const busy = await konsul(["recover", "--from", live]);
     expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is working on it")]);
     await running.end("SIGKILL");
@@ -126,7 +130,7 @@ describe("konsul recover", () => {
     const first = await startAgent(flags(1, "n1.recovered", `--join=${peerOf(2)}`));
     const second = await startAgent(flags(2, "n2.recovered", `--join=${peerOf(1)}`));
     const old = launchAgent(flags(0, "old", `--join=${peerOf(1)},${peerOf(2)}`));
-    while (!old.log().includes("refused-by-peer")) await Bun.sleep(20);
+    await untilLogged(old, "refused-by-peer");
     for (const node of [first, second]) {
       expect((await fetch(`${node.url}/kv/only`, { method: "PUT", body: node.url })).status).toBe(200);
       expect(await (await fetch(`${node.url}/kv/only?raw&consistent`)).text()).toBe(node.url);

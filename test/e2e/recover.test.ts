@@ -1,6 +1,7 @@
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { digest } from "./folder-digest.ts";
 import { freePorts } from "./free-ports.ts";
@@ -12,13 +13,13 @@ async function untilVoters(
   url: string,
   voters: number,
 ): Promise<{ readonly cluster_id?: string; readonly voters?: number }> {
-  for (;;) {
+  return until(`${voters} servers vote and one leads`, async () => {
     const answer = await fetch(`${url}/cluster/status`).catch(() => undefined);
     const status: { readonly cluster_id?: string; readonly voters?: number; readonly leader?: unknown } =
       answer?.status === 200 ? Object(await answer.json()) : {};
     if (status.voters === voters && status.leader !== null && status.leader !== undefined) return status;
-    await Bun.sleep(20);
-  }
+    return undefined;
+  });
 }
 
 test("after the loss of two of three nodes, a cluster of one is made from the survivor, and two empty nodes join it", async () => {
@@ -72,7 +73,7 @@ test("after the loss of two of three nodes, a cluster of one is made from the su
   expect(after.cluster_id).toBe(before.cluster_id);
   // A node of the old epoch cannot rejoin, and does no harm.
   const old = launchAgent(flags(1, "lost", `--join=127.0.0.1:${ports[7]}`));
-  while (!/refused-by-peer|epoch/.test(old.log())) await Bun.sleep(20);
+  await untilLogged(old, /refused-by-peer|epoch/);
   await old.end("SIGKILL");
   for (const at of [3, 4]) await startAgent(flags(at, `n${at}`, `--join=127.0.0.1:${ports[7]}`));
   for (const at of [2, 3, 4]) await untilVoters(url(at), 3);
@@ -121,7 +122,7 @@ test("where only a read replica is left, it becomes the cluster of one", async (
   const replicaFlags = ["--non-voter", `--join=127.0.0.1:${ports[0]}`];
   const replica = await startAgent([...flags(1, "replica"), ...replicaFlags]);
   expect((await fetch(`${first.url}/kv/a`, { method: "PUT", body: "1" })).status).toBe(200);
-  while ((await fetch(`${replica.url}/kv/a`)).status !== 200) await Bun.sleep(20);
+  await until("a read succeeds", async () => (await fetch(`${replica.url}/kv/a`)).status, { equals: 200 });
   for (const node of [first, replica]) await node.end("SIGKILL");
   const done = await konsul(["recover", "--from", join(folder, "replica")]);
   expect([done.code, done.problems]).toEqual([0, expect.stringContaining("with 1 key.")]);

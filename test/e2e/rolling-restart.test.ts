@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp } from "./agent-process.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -38,7 +39,7 @@ test("a leader that was stopped and goes on never answers with outdated data", a
     // The requests are sent while the process stands still. It reads them when it goes on.
     const reads = Array.from({ length: 5 }, async () => fetch(`${leader.url}/kv/k?consistent&raw`));
     const value = `new${round}`;
-    while ((await put(followers[0].url, value)) !== 200) await Bun.sleep(20);
+    await until("a write succeeds", () => put(followers[0].url, value), { equals: 200 });
     leader.child.kill("SIGCONT");
     for (const read of reads) {
       const answer = await read;
@@ -46,7 +47,7 @@ test("a leader that was stopped and goes on never answers with outdated data", a
       expect([200, 503, 504]).toContain(answer.status);
       if (answer.status === 200) expect(text).toBe(value);
     }
-    while ((await fetch(`${leader.url}/kv/k?consistent`)).status !== 200) await Bun.sleep(20);
+    await until("a read succeeds", async () => (await fetch(`${leader.url}/kv/k?consistent`)).status, { equals: 200 });
     // The lead goes back, so that the next round stops a leader, too.
     const { leader: known } = Object(await (await fetch(`${leader.url}/cluster/status`)).json());
     expect(known).not.toBeNull();
@@ -67,6 +68,6 @@ test("a leader that was stopped and goes on never answers with outdated data", a
       }).catch(() => undefined);
       return false;
     };
-    while (!(await transfer())) await Bun.sleep(50);
+    await until("leadership is transferred", transfer);
   }
 }, 300_000);

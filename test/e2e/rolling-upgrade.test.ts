@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { buildReleased, hasReleasedSource, RELEASES } from "./released-build.ts";
@@ -83,11 +84,9 @@ async function versionsOf(url: string): Promise<Versions> {
 
 /** Members report their release to the leader within a second of their start. */
 async function untilAllRun(url: string, understood: number): Promise<Versions> {
-  for (;;) {
-    const versions = await versionsOf(url);
-    if (versions.members.every(({ cluster_versions: { max } }) => max === understood)) return versions;
-    await Bun.sleep(50);
-  }
+  return until("all members run the release", () => versionsOf(url), {
+    is: ({ members }) => members.every(({ cluster_versions: { max } }) => max === understood),
+  });
 }
 
 /** An older release neither starts on a folder of the raised cluster, nor joins it. */
@@ -107,7 +106,7 @@ async function refusesOlderReleases(
     `--join=127.0.0.1:${cluster.peerPorts[0]}`,
     `--join=127.0.0.1:${cluster.peerPorts[2]}`,
   ]);
-  while (!joining.log().includes(`it understands at most ${understands}`)) await Bun.sleep(50);
+  await untilLogged(joining, `it understands at most ${understands}`);
   await joining.end("SIGKILL");
   await agents[1]?.end("SIGTERM");
   const old = await launch(["--node-id=node-1", `--data-dir=${cluster.folderOf(1)}`, "--raft"]);

@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -72,19 +73,22 @@ test("after one command of every kind all nodes hold the same, in memory, in sna
   // A backup holds the state in memory. The log alone would be applied anew. Each backup is noted in the state, so only
   // those of one index can be compared.
   const file = temporaryFolder();
-  let [indexes, hashes]: [unknown[], unknown[]] = [[], []];
-  do {
-    const bodies = await Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/snapshot?stale`)).bytes()));
-    const seen = await Promise.all(
-      bodies.map(async (bytes, at) => {
-        await Bun.write(`${file}/${at}`, bytes);
-        const { out } = await konsul(["snapshot", "inspect", `${file}/${at}`, "--json"]);
-        const fields: { readonly index?: number; readonly state_hash?: string } = Object(JSON.parse(out));
-        return fields;
-      }),
-    );
-    [indexes, hashes] = [seen.map(({ index }) => index), seen.map(({ state_hash: hash }) => hash)];
-  } while (new Set(indexes).size > 1);
+  const states = await until(
+    "all nodes are at the same index",
+    async () => {
+      const bodies = await Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/snapshot?stale`)).bytes()));
+      return Promise.all(
+        bodies.map(async (bytes, at) => {
+          await Bun.write(`${file}/${at}`, bytes);
+          const { out } = await konsul(["snapshot", "inspect", `${file}/${at}`, "--json"]);
+          const fields: { readonly index?: number; readonly state_hash?: string } = Object(JSON.parse(out));
+          return fields;
+        }),
+      );
+    },
+    { is: (seen) => new Set(seen.map(({ index }) => index)).size === 1 },
+  );
+  const hashes = states.map(({ state_hash: hash }) => hash);
   expect(hashes[0]).toMatch(/^[0-9a-f]{16}$/);
   expect(hashes).toEqual([hashes[0], hashes[0], hashes[0]]);
 }, 300_000);

@@ -1,6 +1,7 @@
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { openNotifySocket } from "./notify-socket.ts";
@@ -38,7 +39,7 @@ for (const [program, flags] of Object.entries(programs))
       const check = { Name: "env", Args: ["sh", "-c", "echo told=$NOTIFY_SOCKET."], Interval: "1s" };
       await fetch(`${url}/v1/agent/check/register`, { method: "PUT", body: JSON.stringify(check) });
       const output = async () => (await (await fetch(`${url}/v1/agent/checks`)).json()).env.Output;
-      while (!(await output()).includes("told=")) await Bun.sleep(50);
+      await until("the check has run", async () => (await output()).includes("told="));
       expect(await output()).toContain("told=.");
 
       agent.child.kill("SIGHUP");

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -128,7 +129,7 @@ describe("a folder of its own for log and snapshots", () => {
     const [first, , last] = nodes;
     const voters = async (): Promise<unknown> =>
       Object(await (await fetch(`${first?.url}/cluster/status`)).json()).voters;
-    while ((await voters()) !== 3) await Bun.sleep(20);
+    await until("three servers vote", voters, { equals: 3 });
     await last?.end("SIGKILL");
     // Removes everything that the disk had promised. Even the WAL alone may hold every page.
     rmSync(join(folder, "disk", "log-2"), { recursive: true });

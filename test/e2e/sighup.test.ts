@@ -1,6 +1,7 @@
 import { chmodSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { site } from "./site.ts";
 
@@ -9,10 +10,11 @@ afterEach(cleanUp);
 type Running = Pick<AgentProcess, "child" | "log">;
 
 async function untilLogged(words: string, { child, log }: Running): Promise<void> {
-  while (!log().includes(words)) {
+  await until("the log has the text", async () => {
+    if (log().includes(words)) return true;
     if (child.exitCode !== null || child.signalCode !== null) throw new Error(`the agent ended: ${log()}`);
-    await Bun.sleep(5);
-  }
+    return false;
+  });
 }
 
 /** Runs the command with SIGHUP ignored, without a process in between. */

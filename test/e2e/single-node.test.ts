@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -181,7 +182,7 @@ test("a second signal ends the process at once", async () => {
   socket.write("PUT /kv/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nx");
   await fetch(`${agent.url}/health/live`);
   agent.child.kill("SIGTERM");
-  while (!agent.log().includes("Stopping")) await Bun.sleep(2);
+  await until("the agent is stopping", () => agent.log().includes("Stopping"), { everyMs: 1 });
   expect(agent.child.exitCode).toBeNull();
   expect(await agent.end("SIGTERM")).toBe(1);
   socket.end();

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { until } from "../until.ts";
 import { startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -18,11 +19,9 @@ export async function statusOf(url: string): Promise<Status> {
 
 /** Waits until each of these nodes knows a leader and this many voters. Returns their answers. */
 export async function untilVoters(urls: readonly string[], voters: number): Promise<readonly Status[]> {
-  for (;;) {
-    const all = await Promise.all(urls.map(statusOf));
-    if (all.every((one) => one.voters === voters && one.leader !== null && one.leader !== undefined)) return all;
-    await Bun.sleep(20);
-  }
+  return until(`${voters} servers vote and one leads`, () => Promise.all(urls.map(statusOf)), {
+    is: (all) => all.every((one) => one.voters === voters && one.leader !== null && one.leader !== undefined),
+  });
 }
 
 /** Ports, folders and flags of nodes on this machine. */
@@ -59,7 +58,7 @@ export function site(size: number): Site {
  * ended.
  */
 async function untilOneMayFail(url: string): Promise<void> {
-  while ((await statusOf(url)).failure_tolerance !== 1) await Bun.sleep(20);
+  await until("one server may fail", async () => (await statusOf(url)).failure_tolerance, { equals: 1 });
 }
 
 /** A cluster of three voters, made by the first one. Any one of them may fail. */
@@ -80,5 +79,5 @@ export async function put(url: string | undefined, key: string): Promise<number>
 
 /** Repeats until the key is stored, as the lead may move on a busy machine. */
 export async function untilPut(url: string | undefined, key: string): Promise<void> {
-  while ((await put(url, key)) !== 200) await Bun.sleep(20);
+  await until("a write succeeds", () => put(url, key), { equals: 200 });
 }

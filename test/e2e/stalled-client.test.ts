@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -27,7 +28,7 @@ test("a client that never ends its request does not keep the others from writing
     const answers = followers.map(async ({ url }) => fetch(`${url}/kv/b`, { method: "PUT", body: "2" }));
     return (await Promise.allSettled(answers)).some((one) => one.status === "fulfilled" && one.value.status === 200);
   };
-  while (!(await write())) await Bun.sleep(20);
+  await until("a write succeeds", write);
 
   expect(isClosed).toBe(false);
   await leader.child.exited;

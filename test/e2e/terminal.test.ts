@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { COMMANDS } from "../../src/cli/commands.ts";
+import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul, startAgent, type AgentProcess } from "./agent-process.ts";
 
 let agent: AgentProcess;
@@ -106,9 +107,9 @@ describe("konsul cluster status --watch", () => {
         for await (const chunk of child.stderr) problems += new TextDecoder().decode(chunk);
       })(),
     ];
-    while (out.split("\n").length < 4) await Bun.sleep(20);
+    await until("the watch has printed its lines", () => out.split("\n").length, { is: (latest) => latest >= 4 });
     await own.end("SIGKILL");
-    while (!problems.includes("Cannot reach the agent")) await Bun.sleep(20);
+    await until("the command reports the lost agent", () => problems.includes("Cannot reach the agent"));
     child.kill("SIGINT");
     expect(await child.exited).toBe(0);
     await Promise.all(reading);

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { until } from "../until.ts";
 import { startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
@@ -48,10 +49,10 @@ export async function startThreeNodes(
   const token = await tokenFrom?.(first);
   const leaderSeenBy = async (node: AgentProcess): Promise<string | undefined> => leaderOf(node, token);
   const nodes = [first, await start(1), await start(2)] as const;
-  for (const node of nodes) while ((await leaderSeenBy(node)) === undefined) await Bun.sleep(20);
+  for (const node of nodes)
+    await until("the node knows the leader", () => leaderSeenBy(node), { is: (seen) => seen !== undefined });
   // Since then the leader may have changed, or be unknown for a moment.
-  let at = NaN;
-  while (Number.isNaN(at)) at = Number((await leaderSeenBy(nodes[0]))?.split("-")[1]);
+  const at = Number((await until("a leader is known", () => leaderSeenBy(nodes[0]))).split("-")[1]);
   const [leader, second, third] = [nodes[at], nodes[(at + 1) % 3], nodes[(at + 2) % 3]];
   if (leader === undefined || second === undefined || third === undefined) throw new Error("there are three nodes");
   const urls = [nodes[0].url, nodes[1].url, nodes[2].url] as const;

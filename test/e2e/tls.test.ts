@@ -2,6 +2,7 @@ import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from "node:
 import { connect } from "node:net";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, launchAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
@@ -163,7 +164,7 @@ describe("mutual TLS between peers", () => {
     await authority.issue("node-x", "--host", "elsewhere.example");
     await authority.issue("node-2b", "--host", "elsewhere.example");
     start(one, 2, authority.peerFlags("node-2"));
-    while ((await votersOf(one.http[2])) !== 3) await Bun.sleep(20);
+    await until("three servers vote", () => votersOf(one.http[2]), { equals: 3 });
     const write = await fetch(`http://127.0.0.1:${one.http[1]}/kv/a`, { method: "PUT", body: "1" });
     expect(write.status).toBe(200);
     await rogue.issue("node-3");
@@ -184,8 +185,8 @@ describe("mutual TLS between peers", () => {
     for (const [at, flags, said] of strangers) {
       const before = await rejections(one.http[0]);
       const stranger = start(one, at, flags);
-      while (!stranger.log().includes("Cannot join")) await Bun.sleep(20);
-      while ((await rejections(one.http[0])) <= before) await Bun.sleep(20);
+      await untilLogged(stranger, "Cannot join");
+      await until("the peer is rejected", () => rejections(one.http[0]), { is: (latest) => latest > before });
       expect(first.log()).toMatch(said);
       expect(await votersOf(one.http[0])).toBe(3);
       await stranger.end("SIGKILL");
@@ -198,7 +199,7 @@ describe("mutual TLS between peers", () => {
     const one = ports(1);
     await authority.issue("node-0");
     start(one, 0, authority.peerFlags("node-0"));
-    while ((await votersOf(one.http[0])) !== 1) await Bun.sleep(20);
+    await until("the server votes", () => votersOf(one.http[0]), { equals: 1 });
     const silent = connect(one.peer[0] ?? 0, "127.0.0.1");
     await new Promise((resolve) => silent.once("close", resolve));
   });
@@ -210,14 +211,14 @@ describe("mutual TLS between peers", () => {
     await authority.issue("node-1");
     await authority.issue("node-0b", "--days", "7");
     const first = start(one, 0, authority.peerFlags("node-0"));
-    while ((await votersOf(one.http[0])) !== 1) await Bun.sleep(20);
+    await until("the server votes", () => votersOf(one.http[0]), { equals: 1 });
     cpSync(authority.file("node-0b.pem"), authority.file("node-0.pem"));
     first.child.kill("SIGHUP");
-    while (!first.log().includes("cannot be used")) await Bun.sleep(20);
+    await untilLogged(first, "cannot be used");
     // The certificate names "node-0b" and the address. For a node dialed by address that is enough, too.
     cpSync(authority.file("node-0b-key.pem"), authority.file("node-0-key.pem"));
     first.child.kill("SIGHUP");
-    while (!first.log().includes("New certificates are in use")) await Bun.sleep(20);
+    await untilLogged(first, "New certificates are in use");
     const metrics = await (await fetch(`http://127.0.0.1:${one.http[0]}/metrics`)).text();
     const seconds = Number(/konsul_tls_certificate_expiry_seconds\{use="peer"\} ([\d.e+]+)/.exec(metrics)?.[1]);
     expect(seconds).toBeGreaterThan(6 * 86_400);
@@ -226,7 +227,7 @@ describe("mutual TLS between peers", () => {
     const title = expect.stringMatching(/^The certificate .* of the peer port ends at /);
     expect(items).toContainEqual(expect.objectContaining({ kind: "certificate_ends", level: "warning", title }));
     start(one, 1, authority.peerFlags("node-1"));
-    while ((await votersOf(one.http[1])) !== 2) await Bun.sleep(20);
+    await until("two servers vote", () => votersOf(one.http[1]), { equals: 2 });
   }, 300_000);
 
   test("takes over new certificates when the files change, without being told", async () => {
@@ -235,14 +236,14 @@ describe("mutual TLS between peers", () => {
     await authority.issue("node-0");
     await authority.issue("node-0b", "--days", "7");
     const first = start(one, 0, authority.peerFlags("node-0"));
-    while ((await votersOf(one.http[0])) !== 1) await Bun.sleep(20);
+    await until("the server votes", () => votersOf(one.http[0]), { equals: 1 });
     // Only half of the chain is there, as while the file is copied.
     const chain = readFileSync(authority.file("node-0.pem"), "utf8") + readFileSync(authority.ca, "utf8").slice(0, 200);
     writeFileSync(authority.file("node-0.pem"), chain);
-    while (!first.log().includes("cannot be used")) await Bun.sleep(20);
+    await untilLogged(first, "cannot be used");
     cpSync(authority.file("node-0b-key.pem"), authority.file("node-0-key.pem"));
     cpSync(authority.file("node-0b.pem"), authority.file("node-0.pem"));
-    while (!first.log().includes("New certificates are in use")) await Bun.sleep(20);
+    await untilLogged(first, "New certificates are in use");
     const socket = await Bun.connect({
       hostname: "127.0.0.1",
       port: one.peer[0] ?? 0,
@@ -281,13 +282,13 @@ test("TLS between peers is turned on node by node, under clients that write all 
     );
     return seen.every((isSpared) => isSpared);
   };
-  while (!(await isWhole())) await Bun.sleep(50);
+  await until("the cluster is complete", isWhole);
   const stop = startWriters(urls, 4);
   for (const more of [["--raft-tls-accept-plain"], []]) {
     for (const at of [0, 1, 2]) {
       expect(await agents[at]?.end("SIGTERM")).toBe(0);
       agents[at] = start(one, at, [...authority.peerFlags(`node-${at}`), ...more]);
-      while (!(await isWhole())) await Bun.sleep(50);
+      await until("the cluster is complete", isWhole);
     }
   }
   const report = await stop();
@@ -296,7 +297,7 @@ test("TLS between peers is turned on node by node, under clients that write all 
   expect(await missingOf(report, urls[1] ?? "")).toEqual([]);
   // From now on every peer needs a certificate.
   const stranger = start(one, 3, []);
-  while (!stranger.log().includes("Cannot join")) await Bun.sleep(20);
+  await untilLogged(stranger, "Cannot join");
   expect(stranger.log()).toContain("speaks TLS, and this node does not");
 }, 600_000);
 
@@ -316,7 +317,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
     );
     return seen.every((isSpared) => isSpared);
   };
-  while (!(await isWhole())) await Bun.sleep(50);
+  await until("the cluster is complete", isWhole);
   const stop = startWriters(urls, 4);
   const flagsOf = (at: number, policy: string): string[] => [
     "--tls-enabled",
@@ -329,7 +330,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
   for (const at of [0, 1, 2]) {
     expect(await agents[at]?.end("SIGTERM")).toBe(0);
     agents[at] = start(secure, at, flagsOf(at, "allow"));
-    while (!(await isWhole())) await Bun.sleep(50);
+    await until("the cluster is complete", isWhole);
   }
   const report = await stop();
   process.stderr.write(figureOf(report));
@@ -340,7 +341,7 @@ test("HTTPS and access control come to a running cluster, and no client that wri
   const token = (await konsul(["acl", "bootstrap", ...trust], { url })).out.trim();
   expect(await agents[1]?.end("SIGTERM")).toBe(0);
   agents[1] = start(secure, 1, flagsOf(1, "deny"));
-  while (!(await isWhole({ "X-Konsul-Token": token }))) await Bun.sleep(50);
+  await until("the cluster is complete", () => isWhole({ "X-Konsul-Token": token }));
   expect((await konsul(["kv", "get", "c0/0", ...trust, "--token", token], { url })).out).toBe("0-0");
   expect((await konsul(["kv", "get", "c0/0", ...trust], { url })).code).toBe(1);
 }, 600_000);
@@ -369,7 +370,9 @@ describe("HTTPS on the API", () => {
       "--client-key",
       authority.file("client-key.pem"),
     ];
-    while ((await konsul(["health", "--ready", ...client], { url })).code !== 0) await Bun.sleep(50);
+    await until("the node is ready", async () => (await konsul(["health", "--ready", ...client], { url })).code, {
+      equals: 0,
+    });
     expect((await konsul(["kv", "put", "a", "1", ...client], { url })).code).toBe(0);
     expect((await konsul(["kv", "get", "a", ...client], { url })).out).toBe("1");
     expect((await konsul(["kv", "get", "a", "--ca-cert", authority.ca], { url })).code).toBe(1);
@@ -397,7 +400,7 @@ describe("HTTPS on the API", () => {
     cpSync(authority.file("second-key.pem"), key);
     cpSync(authority.file("second.pem"), cert);
     agent.child.kill("SIGHUP");
-    while (!agent.log().includes("New certificates are in use")) await Bun.sleep(20);
+    await untilLogged(agent, "New certificates are in use");
     expect((await konsul(["kv", "get", "a", ...client], { url })).out).toBe("1");
     const shown = Bun.spawnSync(
       [

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { startOtlpReceiver, type OtlpReceiver, type ReceivedSpan } from "./otlp-receiver.ts";
@@ -27,20 +28,13 @@ const TRACE = "0af7651916cd43dd8448eb211c80319c";
 const TRACED = { traceparent: `00-${TRACE}-${CLIENT_SPAN}-01` };
 
 /** Waits until `find` returns a value. */
-async function until<T>(find: () => T | undefined): Promise<T> {
-  for (;;) {
-    const found = find();
-    if (found !== undefined) return found;
-    await Bun.sleep(20);
-  }
-}
 
 async function untilSpan(
   receiver: OtlpReceiver,
   name: string,
   more: Partial<ReceivedSpan> = {},
 ): Promise<ReceivedSpan> {
-  return until(() =>
+  return until("the span is exported", () =>
     receiver.spans.find((span) => span.name === name && (more.traceId ?? span.traceId) === span.traceId),
   );
 }
@@ -61,7 +55,7 @@ describe("with tracing", () => {
     );
     const asked = [`${at} PUT /kv/*`, `${at} konsul.forward`, `${led} raft.propose`];
     // Each node sends its spans in its own time.
-    await until(() => (own().length >= asked.length + steps.length ? true : undefined));
+    await until("all spans are exported", () => (own().length >= asked.length + steps.length ? true : undefined));
     const said = own().map(({ name, fields }) => `${String(fields["konsul.node.id"])} ${name}`);
     expect(said.toSorted()).toEqual([...asked, ...steps].toSorted());
 
@@ -184,9 +178,11 @@ describe("with tracing", () => {
         OTEL_EXPORTER_OTLP_TIMEOUT: "100",
       },
     );
-    while (!node.log().includes("Traces cannot be sent")) {
+    await until("the failed export is logged", async () => {
+      if (node.log().includes("Traces cannot be sent")) return true;
       expect((await fetch(`${node.url}/kv/a`, { method: "PUT", body: "v" })).status).toBe(200);
-    }
+      return false;
+    });
     expect(await node.end("SIGTERM")).toBe(0);
     expect(node.log().split("Traces cannot be sent").length).toBe(2);
   });

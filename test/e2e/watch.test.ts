@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, tracked, type AgentProcess } from "./agent-process.ts";
 
 afterEach(cleanUp);
@@ -25,16 +26,16 @@ describe("GET /watch", () => {
     const reading = (async () => {
       for await (const chunk of child.stdout) seen += Buffer.from(chunk).toString();
     })();
-    while ((await watchers(node)) !== "1") await Bun.sleep(5);
+    await until("the watch is open", () => watchers(node), { equals: "1" });
     // The key has not changed yet. A change during the cut must be reported all the same.
     await node.end("SIGKILL");
     const between = await startAgent(flags);
     await put(between, "a/1", "one");
     await between.end("SIGTERM");
     const again = await startAgent([...flags, "--port", port]);
-    while (!seen.includes("put a/1 one\n")) await Bun.sleep(5);
+    await until("the watch reports the write", () => seen.includes("put a/1 one\n"));
     await put(again, "a/2", "two");
-    while (!seen.includes("put a/2 two\n")) await Bun.sleep(5);
+    await until("the watch reports the write", () => seen.includes("put a/2 two\n"));
     child.kill("SIGKILL");
     await reading;
   });
@@ -57,7 +58,7 @@ test("konsul kv watch connects again when its agent's machine falls silent", asy
   });
   const command = [KONSUL, "kv", "watch", "k", `--http-addr=127.0.0.1:${silent.port}`, "--timeout=1s"];
   const child = tracked(Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] }));
-  while (positions.length < 2) await Bun.sleep(100);
+  await until("the watch reports the write", () => positions.length, { is: (count) => count >= 2 });
   expect(positions).toEqual([null, "7"]);
   child.kill("SIGKILL");
   await silent.stop(true);

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { make } from "../../src/transport/testing/make-certificate.ts";
+import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, smallDisk, startAgent, temporaryFolder } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -83,10 +84,10 @@ describe("each way out works or says what to do", () => {
         await left.end("SIGTERM");
         agent = await restart(at, undefined, false);
       }
-      while ((await status())?.reason !== "no node leads") await Bun.sleep(50);
+      await until("no leader is known", async () => (await status())?.reason, { equals: "no node leads" });
       // An operator comes later than acl.max_stale.
       const kv = { headers: { "X-Konsul-Token": "none" } };
-      while ((await fetch(`${url}/kv/kept`, kv)).status !== 503) await Bun.sleep(50);
+      await until("reads are refused", async () => (await fetch(`${url}/kv/kept`, kv)).status, { equals: 503 });
       await tryAll(0, { agent, url, data: folderOf(at), token, gone, backup });
     }, 300_000);
 
@@ -147,10 +148,15 @@ describe("each way out works or says what to do", () => {
     const again = await Promise.all([0, 1, 2].map(async (at) => restart(at, undefined, false)));
     const [url] = urls;
     const status = async () => konsul(["cluster", "status"], { url });
-    while (!(await status()).out.includes("The certificate CN=the-authority of the peer port has ended"))
-      await Bun.sleep(50);
-    while (!again[0].log().includes("the certificate of its authority CN=the-authority")) await Bun.sleep(50);
+    await until("the status names the expired certificate", async () =>
+      (await status()).out.includes("The certificate CN=the-authority of the peer port has ended"),
+    );
+    await untilLogged(again[0], "the certificate of its authority CN=the-authority");
     await certify(10);
-    while ((await konsul(["kv", "put", "a", "1", "--timeout", "1s"], { url })).code !== 0) await Bun.sleep(50);
+    await until(
+      "a write succeeds",
+      async () => (await konsul(["kv", "put", "a", "1", "--timeout", "1s"], { url })).code,
+      { equals: 0 },
+    );
   }, 300_000);
 });

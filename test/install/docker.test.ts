@@ -3,6 +3,7 @@ import { afterAll, afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { cleanUp, temporaryFolder } from "../e2e/agent-process.ts";
 import { buildImage, importBaseImage, startDockerEngine, whyNoImage } from "../e2e/compose/docker-engine.ts";
+import { until } from "../until.ts";
 
 const TOP = join(import.meta.dir, "..", "..");
 const BASE = "konsul-test-base:latest";
@@ -25,10 +26,12 @@ test.skipIf(engine === undefined)(
     await buildImage(engine, clone, BASE);
     await engine.run(["docker", "run", "--detach", "--name=first", "konsul-test-image"]);
     const konsul = async (...words: readonly string[]) => engine.run(["docker", "exec", "first", "konsul", ...words]);
-    while ((await konsul("health", "--ready").catch(() => "")) === "") await Bun.sleep(200);
+    await until("the node is ready", () => konsul("health", "--ready").catch(() => ""), { is: (seen) => seen !== "" });
     await konsul("kv", "put", "first", "key");
     await engine.run(["docker", "restart", "first"]);
-    while ((await konsul("health", "--ready").catch(() => "")) === "") await Bun.sleep(200);
+    await until("the node is ready", () => konsul("health", "--ready").catch(() => ""), {
+      is: (latest) => latest !== "",
+    });
     expect(await konsul("kv", "get", "first")).toBe("key");
     const orphan = "(sleep 0.1 &); sleep 1; grep -l '^State:.Z' /proc/[0-9]*/status | wc -l";
     expect(await engine.run(["docker", "exec", "first", "sh", "-c", orphan])).toBe("0\n");

@@ -5,6 +5,7 @@ import { versionOf } from "../../scripts/executable.ts";
 import { packDebian } from "../../scripts/packages.ts";
 import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
 import { importBaseImage, startDockerEngine, whyNoDocker } from "../e2e/compose/docker-engine.ts";
+import { until } from "../until.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 const IMAGE = "konsul-test-systemd:latest";
@@ -31,7 +32,9 @@ async function passes(name, check) {
   const body = JSON.stringify({ Name: name, Interval: "1s", ...check });
   const api = "http://127.0.0.1:8888/v1/agent";
   await inside(`curl -sf -X PUT -d '${body}' ${api}/check/register`);
-  while (JSON.parse(await inside(`curl -sf ${api}/checks`))[name].Status !== "passing") await Bun.sleep(200);
+  await until("the check passes", async () => JSON.parse(await inside(`curl -sf ${api}/checks`))[name].Status, {
+    equals: "passing",
+  });
 }
 
 afterAll(async () => engine?.stop());
@@ -44,7 +47,9 @@ describe.skipIf(engine === undefined)("the Debian package under systemd", () => 
     const [folder, version] = [temporaryFolder(), versionOf(ROOT)];
     const built = { root: ROOT, folder, executable: KONSUL, version, name: "", os: "linux", cpu: "", debian };
     await engine.run(["docker", "cp", join(folder, packDebian(built)), "machine:/opt/konsul.deb"]);
-    while (!["running", "degraded"].includes(await state("is-system-running", ""))) await Bun.sleep(100);
+    await until("systemd has started", async () =>
+      ["running", "degraded"].includes(await state("is-system-running", "")),
+    );
   }, 1_200_000);
   afterAll(async () => {
     await engine.run(["docker", "rm", "--force", "machine"]);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until, untilLogged } from "../until.ts";
 import { allowedCalls, allowedFamilies } from "./unit-filter.ts";
 
 afterEach(cleanUp);
@@ -55,12 +56,13 @@ test.skipIf(missing.length > 0)(
     }
     const statuses = async () =>
       Object.values(await (await fetch(`${url}/v1/agent/checks`)).json()).map((one) => one.Status);
-    while ((await statuses()).some((status) => status !== "passing")) {
+    await until("all checks pass", async () => {
+      if (!(await statuses()).some((status) => status !== "passing")) return true;
       expect([agent.child.exitCode, agent.child.signalCode]).toEqual([null, null]);
-      await Bun.sleep(100);
-    }
+      return false;
+    });
     agent.child.kill("SIGHUP");
-    while (!agent.log().includes("Read the settings again")) await Bun.sleep(20);
+    await untilLogged(agent, "Read the settings again");
     expect([await agent.end("SIGTERM"), agent.log()]).toEqual([0, expect.stringContaining("Stopped")]);
   },
 );

@@ -8,6 +8,7 @@ import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { Server } from "../../src/machine/server.ts";
 import { nodeWritesFormat, writtenFormat } from "../../src/stream/index.ts";
 import { startCluster, stopAgents } from "../api/agent.ts";
+import { until } from "../until.ts";
 
 afterEach(stopAgents);
 
@@ -110,11 +111,11 @@ test("machines that vanish together are held, and one that vanishes alone is cri
     const of = (wanted: string) => body.machines.filter(({ state }) => state === wanted).length;
     return { here: of("here"), held: of("held"), critical: of("critical") };
   };
-  while ((await count()).here < 24) await Bun.sleep(20);
+  await until("all client agents are connected", async () => (await count()).here, { is: (seen) => seen >= 24 });
   machines.pop()?.close();
-  while ((await count()).critical < 1) await Bun.sleep(20);
+  await until("a client agent is critical", async () => (await count()).critical, { is: (latest) => latest >= 1 });
   for (const { close } of machines.splice(0, 12)) close();
-  while ((await count()).held < 12) await Bun.sleep(20);
+  await until("the client agents are held", async () => (await count()).held, { is: (latest) => latest >= 12 });
   expect(await count()).toEqual({ here: 11, held: 12, critical: 1 });
   const { items } = (await nodes[0].call("GET /cluster/attention")).body;
   expect(items.map(({ kind, title }) => [kind, title])).toEqual([

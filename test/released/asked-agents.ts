@@ -3,6 +3,7 @@ import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import type { Values } from "./answers.ts";
 import { openOldFolder, unpackFolders, untilReady } from "./old-folders.ts";
 import { recordedPath, type Release } from "./releases.ts";
@@ -63,7 +64,7 @@ function hangingUp() {
 }
 
 async function rolesOf(three: readonly string[]) {
-  for (;;) {
+  return until("three healthy nodes agree on the leader", async () => {
     const seen = await Promise.all(three.map(async (url) => (await fetch(`${url}/cluster/status`)).json()));
     const id = seen[0].leader?.id;
     if (id !== undefined && seen.every(({ state, leader }) => state === "healthy" && leader?.id === id)) {
@@ -71,6 +72,6 @@ async function rolesOf(three: readonly string[]) {
       const other = (at + 1) % 3;
       return { leader: three[at], follower: three[other], leaderid: id, followerid: `n${other + 1}` };
     }
-    await Bun.sleep(50);
-  }
+    return undefined;
+  });
 }

@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { launchAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { recordedPath, RELEASES, type OldFolder, type Release } from "./releases.ts";
 
 const [HTTP_PORT, PEER_PORT, LOCK_PORT] = [26_971, 26_970, 26_969];
@@ -9,13 +10,17 @@ const CALM = ["--heartbeat-timeout=3s", "--election-timeout=3s", "--leader-lease
 
 /** The addresses exist once on a machine, so another run waits until the answer is stopped. */
 export async function holdAddresses() {
-  for (;;) {
-    try {
-      return Bun.listen({ hostname: "127.0.26.1", port: LOCK_PORT, socket: { data: () => undefined } });
-    } catch {
-      await Bun.sleep(300);
-    }
-  }
+  return until(
+    "no other run uses the addresses",
+    () => {
+      try {
+        return Bun.listen({ hostname: "127.0.26.1", port: LOCK_PORT, socket: { data: () => undefined } });
+      } catch {
+        return undefined;
+      }
+    },
+    { withinMs: 280_000 },
+  );
 }
 
 export function unpackFolders(release = RELEASES[0]) {
@@ -53,8 +58,9 @@ async function start(folder: string, address: string, flags: readonly string[]) 
 }
 
 export async function untilReady(url: string, { child, log }) {
-  while ((await fetch(`${url}/health/ready`).catch(() => undefined))?.status !== 200) {
+  await until("the agent is ready", async () => {
+    if ((await fetch(`${url}/health/ready`).catch(() => undefined))?.status === 200) return true;
     if (child.exitCode !== null) throw new Error(`${url} does not start: ${log()}`);
-    await Bun.sleep(50);
-  }
+    return false;
+  });
 }

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp } from "../e2e/agent-process.ts";
+import { until } from "../until.ts";
 import { answerDifferences, ask, commandDifferences, metricsIn, runCommand, type Values } from "./answers.ts";
 import { startAskedAgents } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
@@ -93,11 +94,12 @@ describe.each(RELEASES)("what $version promised", (release) => {
 
 /** A read that differs is asked again: on a busy machine a node tells less for a moment, as another one is late. */
 async function differencesOfRequest(release: Release, was, row, values: Values) {
-  for (let triesLeft = row.do.startsWith("GET ") ? 20 : 0; ; triesLeft -= 1) {
-    const found = uncorrected(release, answerDifferences(was, await ask(row, values)));
-    if (found.length === 0 || triesLeft === 0) return found;
-    await Bun.sleep(500);
-  }
+  let triesLeft = row.do.startsWith("GET ") ? 20 : 0;
+  const compare = async () => uncorrected(release, answerDifferences(was, await ask(row, values)));
+  return until(`${row.do} is compared`, compare, {
+    is: (found) => found.length === 0 || triesLeft-- === 0,
+    everyMs: 500,
+  });
 }
 
 /** Sessions with their locks, events and servers stay with the cluster that a backup came from. */

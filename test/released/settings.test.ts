@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { CLEAN } from "./answers.ts";
 import { recorded, RELEASES } from "./releases.ts";
 import { isObject } from "./shapes.ts";
@@ -81,12 +82,14 @@ async function taken(settings, from: "file" | "flags" | "variables" | "nothing")
     from === "variables" ? variablesOf(rows, "good") : {},
     { isReadyAwaited: false },
   );
-  let answer: Response | undefined;
-  while (answer?.status !== 200) {
-    if (agent.child.exitCode !== null) throw new Error(`settings from ${from}: ${agent.log()}`);
-    answer = await fetch(`http://127.0.0.1:${port}/debug`).catch(() => undefined);
-    await Bun.sleep(20);
-  }
+  const answer = await until(
+    "the agent responds",
+    () => {
+      if (agent.child.exitCode !== null) throw new Error(`settings from ${from}: ${agent.log()}`);
+      return fetch(`http://127.0.0.1:${port}/debug`).catch(() => undefined);
+    },
+    { is: (response) => response?.status === 200 },
+  );
   // The tests set the reserve of free disk space themselves.
   const shown = leaves((await answer.json()).settings).filter((line) => !line.includes("diskReserveBytes"));
   await agent.end("SIGKILL");

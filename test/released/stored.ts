@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { until } from "../until.ts";
 import { parse } from "./answers.ts";
 import { contains, shown } from "./shapes.ts";
 
@@ -7,14 +8,16 @@ const LONG = 60;
 /** All data of a node, as clients see it, by names such as `key "a"`. */
 export async function storedAt(url: string, token: string | undefined, { hasConsulApi }): Promise<Record<string, any>> {
   const get = async (path: string) => {
-    for (;;) {
+    const read = async () => {
       const answer = await fetch(`${url}${path}`, { headers: token === undefined ? {} : { "x-konsul-token": token } });
-      const text = await answer.text();
-      if (answer.status === 200) return parse(text);
-      // There may be no leader for a moment.
-      if (![500, 503, 504].includes(answer.status)) throw new Error(`${path}: ${answer.status} ${text.slice(0, 200)}`);
-      await Bun.sleep(50);
-    }
+      return { status: answer.status, text: await answer.text() };
+    };
+    // There may be no leader for a moment.
+    const { status, text } = await until(`${path} is read`, read, {
+      is: (answer) => ![500, 503, 504].includes(answer.status),
+    });
+    if (status !== 200) throw new Error(`${path}: ${status} ${text.slice(0, 200)}`);
+    return parse(text);
   };
   const all: Record<string, any> = {};
   for (let after: string | undefined = ""; after !== undefined;) {

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, untilRegistered } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("the state of the cluster in the browser", () => {
@@ -76,7 +77,7 @@ describe.skipIf(!hasBrowser)("the state of the cluster in the browser", () => {
     await sees(page, /can lose 1 more server/);
     await leader.stop();
     // The tab's title shows the problem, too.
-    while (!(await page.title()).startsWith("■ ")) await Bun.sleep(50);
+    await until("the title shows the outage", async () => (await page.title()).startsWith("■ "));
     await page
       .locator("th", { hasText: /no answer/ })
       .first()

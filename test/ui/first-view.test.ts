@@ -1,5 +1,6 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { until } from "../until.ts";
 import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("the first view in the browser", () => {
@@ -32,7 +33,9 @@ describe.skipIf(!hasBrowser)("the first view in the browser", () => {
     answer.resolve();
     await sees(page, "All 1");
     // Two pulses, neither of which tells of a change.
-    while (asked.filter((path) => path === "/cluster/attention").length < 3) await Bun.sleep(50);
+    await until("the page has polled again", () => asked.filter((path) => path === "/cluster/attention").length, {
+      is: (latest) => latest >= 3,
+    });
     expect(asked.filter((path) => path.startsWith("/services/"))).toEqual([expect.stringMatching("detail")]);
     expect(asked.filter((path) => path.startsWith("/ui/"))).toHaveLength(3);
     await node.call("PUT /register", { name: "mail", address: "127.10.0.1", port: 25 });
@@ -179,7 +182,9 @@ describe.skipIf(!hasBrowser)("the first view in the browser", () => {
     for (const value of ["2", "3"]) {
       await node.call("PUT /kv/a", value);
       const pulses = asked.filter((path) => path === "/cluster/attention").length;
-      while (asked.filter((path) => path === "/cluster/attention").length < pulses + 2) await Bun.sleep(50);
+      await until("the page has polled again", () => asked.filter((path) => path === "/cluster/attention").length, {
+        is: (latest) => latest >= pulses + 2,
+      });
     }
     expect([before > 0, count()]).toEqual([true, before]);
   });

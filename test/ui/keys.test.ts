@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
+import { until } from "../until.ts";
 import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
 
 describe.skipIf(!hasBrowser)("keys in the browser", () => {
@@ -361,7 +362,9 @@ describe.skipIf(!hasBrowser)("keys in the browser", () => {
   });
 
   test("filters show locked keys with their holder, and keys that end, which can be kept", async () => {
-    while ((await node.call("GET /cluster/upgrade")).body.cluster_version < 3) await Bun.sleep(50);
+    await until("the cluster is upgraded", async () => (await node.call("GET /cluster/upgrade")).body.cluster_version, {
+      is: (seen) => seen >= 3,
+    });
     const { id } = (await node.call("POST /sessions", { name: "deploy", ttl: "1h" })).body;
     await node.call(`PUT /kv/few/lock?acquire=${id}`, "x");
     await node.call("PUT /kv/few/later?ttl=48h", "x");

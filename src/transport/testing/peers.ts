@@ -1,3 +1,4 @@
+import { until } from "../../../test/until.ts";
 import { memberKey, type Clock, type MemberKey } from "../../base/index.ts";
 import type { OutgoingSnapshot, TransportReceiver } from "../../node/index.ts";
 import { EMPTY_MEMBERSHIP, type Member, type Message, type SnapshotMeta } from "../../raft/index.ts";
@@ -125,7 +126,7 @@ export function memberOf(peer: Peer): Member {
 
 export async function sendSnapshot(from: Peer, to: Peer, sizeBytes: number): Promise<boolean> {
   from.transport.setMembers([memberOf(to)]);
-  await until(() => from.log.length > 0);
+  await until("the peer is connected", () => from.log.length > 0);
   const bytes = new Uint8Array(sizeBytes).map((_, at) => at);
   const meta: SnapshotMeta = {
     id: "s",
@@ -156,10 +157,6 @@ export async function sendSnapshot(from: Peer, to: Peer, sizeBytes: number): Pro
     };
     from.transport.sendSnapshot(snapshot);
   });
-}
-
-export async function until(isReached: () => boolean): Promise<void> {
-  while (!isReached()) await new Promise((resolve) => setImmediate(resolve));
 }
 
 export function message(from: Peer, to: Peer, round: number): Message {

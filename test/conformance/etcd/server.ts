@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../../e2e/free-ports.ts";
+import { until } from "../../until.ts";
 
 export const ETCD = process.env["ETCD"] ?? Bun.which("etcd");
 
@@ -21,7 +22,7 @@ export async function startEtcd() {
   ];
   const etcd = Bun.spawn([ETCD ?? "etcd", ...words], { stdout: "ignore", stderr: "ignore" });
   const isReady = async () => (await fetch(`${url}/health`).catch(() => undefined))?.ok === true;
-  while (!(await isReady())) await Bun.sleep(20);
+  await until("the server is ready", isReady);
   return {
     url,
     stop: async () => {

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { until } from "../../until.ts";
 import { buildImage, importBaseImage, startDockerEngine, whyNoImage, type DockerEngine } from "./docker-engine.ts";
 
 const BASE = "konsul-test-base:latest";
@@ -32,20 +33,17 @@ async function status(url: string): Promise<Status> {
 }
 
 async function untilFormed(urls: readonly string[]): Promise<string> {
-  for (;;) {
+  return until("three servers vote and agree on the leader", async () => {
     const all = await Promise.all(urls.map(async (url) => status(url)));
     const leader = all[0]?.leader?.id;
     if (leader !== undefined && all.every((one) => one.voters === 3 && one.leader?.id === leader)) return leader;
-    await Bun.sleep(200);
-  }
+    return undefined;
+  });
 }
 
 async function put(url: string, key: string): Promise<void> {
-  for (;;) {
-    const answer = await fetch(`${url}/kv/${key}`, { method: "PUT", body: key }).catch(() => undefined);
-    if (answer?.status === 200) return;
-    await Bun.sleep(200);
-  }
+  const write = () => fetch(`${url}/kv/${key}`, { method: "PUT", body: key }).catch(() => undefined);
+  await until("a write succeeds", async () => (await write())?.status, { equals: 200 });
 }
 
 async function read(url: string, key: string): Promise<string> {
@@ -84,7 +82,7 @@ test.skipIf(engine === undefined)(
     await compose("up", "--detach");
     await untilFormed(URLS);
     for (const url of URLS) expect([await read(url, "first"), await read(url, "second")]).toEqual(["first", "second"]);
-    while (!(await compose("ps")).includes("healthy")) await Bun.sleep(500);
+    await until("the containers are healthy", async () => (await compose("ps")).includes("healthy"));
   },
   600_000,
 );

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import Consul from "consul";
 import { cleanUp } from "../agent-process.ts";
 import { startThreeNodes } from "../three-nodes.ts";
+import { until } from "../../until.ts";
 
 afterAll(cleanUp);
 
@@ -19,13 +20,10 @@ function clientOf(url: string): Consul {
 
 /** Repeats an attempt, as clients do while another server takes over. */
 async function patiently<T>(attempt: () => Promise<T>): Promise<T> {
-  for (const end = Date.now() + 60_000; ; await Bun.sleep(100)) {
-    try {
-      return await attempt();
-    } catch (cause) {
-      if (Date.now() > end) throw cause;
-    }
-  }
+  const tried = await until("the attempt succeeds", async () => (await Promise.allSettled([attempt()]))[0], {
+    is: ({ status }) => status === "fulfilled",
+  });
+  return (tried as PromiseFulfilledResult<T>).value;
 }
 
 test("npm's client locks, watches and goes on when the leader is killed", async () => {
@@ -42,11 +40,11 @@ test("npm's client locks, watches and goes on when the leader is killed", async 
   const seen: unknown[] = [];
   const watch = second.watch({ method: second.kv.get.bind(second.kv), options: { key: "npm/a" }, backoffFactor: 50 });
   watch.on("change", (entry: { readonly Value: string }) => void seen.push(entry.Value));
-  while (seen.length === 0) await Bun.sleep(10);
+  await until("the watch reports the value", () => seen.length, { is: (count) => count !== 0 });
 
   await leader.end("SIGKILL");
   expect(await patiently(async () => first.kv.set("npm/a", "2"))).toBe(true);
-  while (!seen.includes("2")) await Bun.sleep(10);
+  await until("the watch reports the value", () => seen.includes("2"));
   watch.end();
   expect(await patiently(async () => first.session.renew(ID))).toMatchObject([{ ID, TTL: "60s" }]);
   expect(await second.kv.get("npm/lock")).toMatchObject({ Session: ID, LockIndex: 1 });

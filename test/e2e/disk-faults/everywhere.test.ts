@@ -6,6 +6,7 @@ import { Witness } from "../../../src/storage/witness.ts";
 import { cleanUp, konsul, startAgent } from "../agent-process.ts";
 import { digest } from "../folder-digest.ts";
 import { freePorts } from "../free-ports.ts";
+import { until, untilLogged } from "../../until.ts";
 import { startFaultyCluster, type FaultyCluster } from "./faulty-cluster.ts";
 import { fillUp, smallPlace } from "./places.ts";
 
@@ -87,11 +88,13 @@ describe("the same fault on all nodes at once makes no new cluster and deletes n
     const before = foldersNow();
     for (const at of ALL) await cluster.start(at);
     for (const at of [0, 1]) {
-      while (!cluster.nodeAt(at).log().includes("Cannot join the cluster yet")) await Bun.sleep(20);
+      await untilLogged(cluster.nodeAt(at), "Cannot join the cluster yet");
     }
     const write = await fetch(`${cluster.urls[2]}/kv/new`, { method: "PUT", body: "x" });
     expect([503, 504]).toContain(write.status);
-    while ((await clusterIds(cluster)).length === 0) await Bun.sleep(20);
+    await until("the cluster has an ID", async () => (await clusterIds(cluster)).length, {
+      is: (count) => count !== 0,
+    });
     expect(await clusterIds(cluster)).toEqual([id ?? ""]);
     await kill(cluster);
     expect(foldersNow()).toEqual(before);
@@ -104,7 +107,7 @@ describe("the same fault on all nodes at once makes no new cluster and deletes n
     for (const at of ALL) rmSync(storePaths({ dataDir: cluster.folderOf(at) }).folder, { recursive: true });
     for (const at of ALL) await cluster.start(at);
     for (const at of ALL) {
-      while (!cluster.nodeAt(at).log().includes("Cannot join the cluster yet")) await Bun.sleep(20);
+      await untilLogged(cluster.nodeAt(at), "Cannot join the cluster yet");
       expect(readdirSync(cluster.folderOf(at))).toContain("member.json");
     }
     expect(await clusterIds(cluster)).toEqual([]);
@@ -116,13 +119,11 @@ describe("the same fault on all nodes at once makes no new cluster and deletes n
     const ids = await clusterIds(cluster);
     for (const { path } of places) fillUp(join(path, "ballast"));
     // On a full disk not even a vote can be stored. A cluster without a leader is as good a refusal.
-    let refusal: string | undefined;
-    while (refusal === undefined) {
+    const refusal = await until("a write is refused", async () => {
       const answer = await fetch(`${cluster.urls[0]}/kv/big`, { method: "PUT", body: new Uint8Array(300_000).fill(1) });
       const body: { readonly error?: string } = Object(await answer.json());
-      if (answer.status === 503) refusal = body.error;
-      else await Bun.sleep(50);
-    }
+      return answer.status === 503 ? body.error : undefined;
+    });
     expect(["disk_full", "no_leader"]).toContain(refusal);
     const [key] = cluster.load.acknowledged.keys();
     expect((await fetch(`${cluster.urls[1]}/kv/${key}?raw`)).status).toBe(200);

@@ -2,6 +2,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { KONSUL, startAgent, temporaryFolder, type AgentProcess } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
+import { until } from "../../until.ts";
 import { Load } from "./load.ts";
 
 export interface FaultyCluster {
@@ -63,22 +64,26 @@ export async function startFaultyCluster(
       nodes[at] = await startAgent(flagsOf(at), environment, notAwaited);
     },
     leader: async () => {
-      for (;;) {
-        for (const url of urls) {
-          const { leader } = await statusOf(url);
-          if (leader?.reachable === true) return Number(leader.id.slice(5));
-        }
-        await Bun.sleep(20);
-      }
+      return until(
+        "a leader is reachable",
+        async () => {
+          for (const url of urls) {
+            const { leader } = await statusOf(url);
+            if (leader?.reachable === true) return Number(leader.id.slice(5));
+          }
+          return undefined;
+        },
+        { is: (number) => number !== undefined },
+      );
     },
     untilWhole: async () => {
       const from = performance.now();
-      for (;;) {
+      return until("three servers vote and are ready", async () => {
         const all = await Promise.all(urls.map(async (url) => statusOf(url)));
         const ready = await Promise.all(urls.map(async (url) => isReady(url)));
         if (all.every(({ voters }) => voters === 3) && ready.every(Boolean)) return performance.now() - from;
-        await Bun.sleep(50);
-      }
+        return undefined;
+      });
     },
   };
   await cluster.untilWhole();

@@ -4,6 +4,7 @@ import { createPrng } from "../../../src/base/index.ts";
 import { openFormationFile } from "../../../src/agent/formation-file.ts";
 import { cleanUp, launchAgent, temporaryFolder } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
+import { until } from "../../until.ts";
 import { startFaultyCluster, type FaultyCluster } from "./faulty-cluster.ts";
 import { FILES, flip, pickFlip, refusalOf, tryFlip } from "./flipped-bits.ts";
 
@@ -77,7 +78,10 @@ test("a flipped bit in the promise of a node that waits for its cluster: it wait
     const [own = 0, ...others] = freePorts(3).map((port) => `127.0.0.1:${port}`);
     const words = ["--port=0", `--data-dir=${folder}`, `--raft-bind-addr=${own}`, "--bootstrap-expect=3"];
     const node = launchAgent([...words, `--join=${[own, ...others].join(",")}`]);
-    while (node.child.exitCode === null && !node.log().includes("Waiting for 3 empty nodes")) await Bun.sleep(5);
+    await until(
+      "the node has ended or waits for the others",
+      () => node.child.exitCode !== null || node.log().includes("Waiting for 3 empty nodes"),
+    );
     const refusal = node.child.exitCode === null ? undefined : await refusalOf(node);
     expect([picked, refusal ?? "waits"]).toEqual([
       picked,

@@ -1,3 +1,5 @@
+import { until } from "../../until.ts";
+
 const CLIENTS = 4;
 const READ_TRIES = 200;
 
@@ -29,7 +31,7 @@ export class Load {
   /** Waits for this many more acknowledged writes. */
   async more(count: number): Promise<void> {
     const wanted = this.acknowledged.size + count;
-    while (this.acknowledged.size < wanted) await Bun.sleep(10);
+    await until("more writes are acknowledged", () => this.acknowledged.size, { is: (latest) => latest >= wanted });
   }
 
   /** All acknowledged keys that are missing on a node or have another value there. */

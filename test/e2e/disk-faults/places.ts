@@ -2,6 +2,7 @@ import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { Island } from "../../storage/island.ts";
 import { smallDisk, temporaryFolder } from "../agent-process.ts";
+import { until } from "../../until.ts";
 
 /** The place of a node's folder, and the faults that its disk can have. */
 export interface DiskPlace {
@@ -43,7 +44,7 @@ export function devicePlace(): DiskPlace {
     replace: async () => {
       rmSync(ballast, { force: true });
       // The kernel may release the last open files a moment after the process has ended.
-      while (!island.unmount()) await Bun.sleep(20);
+      await until("the disk is unmounted", () => island.unmount());
       rmSync(island.mount, { recursive: true });
       if (!island.create()) throw new Error("the loop device could not be mounted");
       mkdirSync(island.mount, { recursive: true });

@@ -1,5 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { untilLogged } from "../../until.ts";
 import type { FaultyCluster } from "./faulty-cluster.ts";
 import { fillUp, type DiskPlace } from "./places.ts";
 import { injectIntoSyncs } from "./tracer.ts";
@@ -70,7 +71,7 @@ export const RUNNING_FAULTS: readonly RunningFault[] = [
       place.starve?.();
       // Blocks that are allocated already can still be written for a while, as when the log begins anew at the front of
       // its file.
-      while (!cluster.nodeAt(at).log().includes(BROKEN)) await Bun.sleep(10);
+      await untilLogged(cluster.nodeAt(at), BROKEN);
       return async () => {
         // The operator replaces this disk by an empty one.
         await cluster.nodeAt(at).end("SIGKILL");

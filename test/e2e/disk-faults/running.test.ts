@@ -1,6 +1,7 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { Island } from "../../storage/island.ts";
 import { cleanUp } from "../agent-process.ts";
+import { until, untilLogged } from "../../until.ts";
 import { startFaultyCluster } from "./faulty-cluster.ts";
 import { devicePlace, plainPlace, smallPlace, type DiskPlace } from "./places.ts";
 import { BROKEN, RUNNING_FAULTS, type RunningFault } from "./running-faults.ts";
@@ -65,7 +66,10 @@ describe("a disk that fails under a running node loses nothing, and the others s
           const undo = await fault.make({ cluster, place: own, at });
           // The others must go on serving.
           await load.more(50);
-          while (fault.isResynced && timesAnew(cluster.nodeAt(at).log()) === anewBefore) await Bun.sleep(10);
+          await until(
+            "the node has resynchronised",
+            () => !fault.isResynced || timesAnew(cluster.nodeAt(at).log()) !== anewBefore,
+          );
           await undo();
           const healedMs = await cluster.untilWhole();
           await load.more(20);
@@ -101,7 +105,7 @@ describe("a disk that fails under a running node loses nothing, and the others s
     load.start();
     await load.more(50);
     const undo = await Promise.all(all.map(async (at) => injectIntoSyncs(cluster.nodeAt(at), "error=EIO:when=1+")));
-    for (const at of all) while (!cluster.nodeAt(at).log().includes(BROKEN)) await Bun.sleep(10);
+    for (const at of all) await untilLogged(cluster.nodeAt(at), BROKEN);
     await load.stop();
     for (const end of undo) await end();
     for (const at of all) await cluster.nodeAt(at).end("SIGTERM");

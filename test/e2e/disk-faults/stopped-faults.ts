@@ -1,5 +1,6 @@
 import { cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { until } from "../../until.ts";
 import type { FaultyCluster } from "./faulty-cluster.ts";
 
 /** A fault in the folder of a stopped node. */
@@ -79,17 +80,21 @@ export interface Trial {
 async function untilLogTells({ load, urls }: FaultyCluster): Promise<void> {
   await load.stop();
   const written = await indexAfter(urls[0], "PUT");
-  while ((await indexAfter(urls[0], "GET")) <= written) await Bun.sleep(20);
+  await until("the write is applied", () => indexAfter(urls[0], "GET"), { is: (seen) => seen > written });
   load.start();
 }
 
 /** The index of a write, or the applied index of a node. */
 async function indexAfter(url: string | undefined, method: "PUT" | "GET"): Promise<number> {
-  for (;;) {
-    const answer = await fetch(`${url}/kv/disk-fault`, method === "PUT" ? { method, body: "last" } : {});
-    if (answer.ok) return Number(answer.headers.get("X-Konsul-Index"));
-    await Bun.sleep(20);
-  }
+  return until(
+    "the request succeeds",
+    async () => {
+      const answer = await fetch(`${url}/kv/disk-fault`, method === "PUT" ? { method, body: "last" } : {});
+      if (answer.ok) return Number(answer.headers.get("X-Konsul-Index"));
+      return undefined;
+    },
+    { is: (number) => number !== undefined },
+  );
 }
 
 /** Tries one fault on the leader or on a follower, under load. */

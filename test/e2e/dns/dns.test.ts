@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp, launchAgent, startAgent, temporaryFolder, tracked } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
 import { startThreeNodes } from "../three-nodes.ts";
+import { until } from "../../until.ts";
 
 const missing = (tool: string): boolean => {
   const isMissing = Bun.which(tool) === null;
@@ -17,7 +18,10 @@ let cluster: Awaited<ReturnType<typeof startThreeNodes>>;
 /** Repeats after an unknown outcome, as the same registration twice makes one instance. */
 async function register(instance: object): Promise<void> {
   const body = JSON.stringify(instance);
-  await until(async () => (await fetch(`${cluster.followers[0].url}/register`, { method: "PUT", body })).ok);
+  await until(
+    "the service is registered",
+    async () => (await fetch(`${cluster.followers[0].url}/register`, { method: "PUT", body })).ok,
+  );
 }
 
 /** Lines of `dig +short`, sorted. */
@@ -31,16 +35,13 @@ async function dig(port: number, ...words: readonly string[]): Promise<readonly 
   return lines.toSorted();
 }
 
-async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await Bun.sleep(50);
-}
-
 beforeAll(async () => {
   dnsPorts = freePorts(3);
   cluster = await startThreeNodes((at) => [`--dns-port=${dnsPorts[at]}`, "--follower-writes=forward"]);
   await register({ name: "web", id: "1", address: "127.0.0.11", port: 8081, tags: ["v2"] });
   await register({ name: "web", id: "2", address: "127.0.0.12", port: 8082 });
-  for (const port of dnsPorts) await until(async () => (await dig(port, "web.service.consul")).length === 2);
+  for (const port of dnsPorts)
+    await until("DNS has both instances", async () => (await dig(port, "web.service.consul")).length === 2);
 });
 
 afterAll(cleanUp);
@@ -68,7 +69,10 @@ describe.skipIf(missing("dig"))("dig", () => {
       port: 80,
     }));
     for (const instance of instances) await register(instance);
-    await until(async () => (await dig(dnsPorts[0] ?? 0, "+tcp", "many.service.consul")).length === 150);
+    await until(
+      "DNS has all instances",
+      async () => (await dig(dnsPorts[0] ?? 0, "+tcp", "many.service.consul")).length === 150,
+    );
     expect(await dig(dnsPorts[0] ?? 0, "+noedns", "many.service.consul")).toHaveLength(150);
   });
 });
@@ -89,7 +93,7 @@ describe.skipIf(missing("dnsmasq") || missing("dig"))("dnsmasq", () => {
         stderr: "ignore",
       }),
     );
-    await until(async () => (await dig(port, "web.service.consul")).length === 2);
+    await until("dnsmasq has both instances", async () => (await dig(port, "web.service.consul")).length === 2);
     expect(await dig(port, "none.service.consul")).toEqual([]);
   });
 });
@@ -117,7 +121,7 @@ stub-zone:
 `;
     writeFileSync(file, settings);
     tracked(Bun.spawn(["unbound", "-d", "-c", file], { stderr: "ignore" }));
-    await until(async () => (await dig(port, "v2.web.service.dc1.consul")).length === 1);
+    await until("unbound has the instance", async () => (await dig(port, "v2.web.service.dc1.consul")).length === 1);
     expect(await dig(port, "_web._tcp.service.consul", "SRV")).toHaveLength(2);
   });
 });
@@ -150,9 +154,9 @@ backend shop
     tracked(Bun.spawn(["haproxy", "-db", "-f", file], { stderr: "ignore", stdout: "ignore" }));
     const ask = async (): Promise<string> =>
       (await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined))?.text() ?? "";
-    await until(async () => (await ask()) === "one");
+    await until("HAProxy uses the first instance", async () => (await ask()) === "one");
     await register({ name: "shop", address: "127.0.0.22", port: two.port });
-    await until(async () => (await ask()) === "two");
+    await until("HAProxy uses the second instance", async () => (await ask()) === "two");
   });
 });
 
@@ -161,6 +165,7 @@ describe.skipIf(missing("dig"))("the death of nodes", () => {
     await Promise.all(cluster.followers.map(async (node) => node.end("SIGKILL")));
     const left = cluster.nodes.indexOf(cluster.leader);
     await until(
+      "the survivors respond",
       async () =>
         ((await (await fetch(`${cluster.leader.url}/health/ready`)).json()) as { ready?: boolean }).ready !== true,
     );
@@ -176,6 +181,6 @@ test("a port that is taken ends the agent if the settings name it, and only DNS 
   expect(refused.log()).toContain(`on port ${port}`);
   const first = await startAgent(["--dev"]);
   const second = await startAgent(["--dev"]);
-  await until(async () => /DNS/.test(first.log()) && /DNS/.test(second.log()));
+  await until("both agents log about DNS", async () => /DNS/.test(first.log()) && /DNS/.test(second.log()));
   expect([first, second].some((agent) => agent.log().includes("goes on without DNS"))).toBe(true);
 });

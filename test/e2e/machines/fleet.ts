@@ -2,6 +2,7 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { launchAgent, temporaryFolder, type AgentProcess } from "../agent-process.ts";
 import { createNetwork, type Network } from "../network.ts";
+import { until } from "../../until.ts";
 
 const SERVERS = 3;
 /** All hosts share one computer, which may be late: that alone should end nothing. */
@@ -124,20 +125,13 @@ export class Fleet {
       if (status?.json.leader?.id !== server.name) throw new Error("it follows");
       return server;
     };
-    for (;;) {
-      const leader = await Promise.any(this.servers.map(leads)).catch(() => undefined);
-      if (leader !== undefined) return leader;
-      await Bun.sleep(50);
-    }
+    return until("a server leads", () => Promise.any(this.servers.map(leads)).catch(() => undefined));
   }
 
   /** What the leader answers, as soon as there is one that can. */
   async know(path: string): Promise<any> {
-    for (;;) {
-      const answer = await (await this.leader()).ask(`GET ${path}${path.includes("?") ? "&" : "?"}consistent`);
-      if (answer?.status === 200) return answer.json;
-      await Bun.sleep(50);
-    }
+    const read = async () => (await this.leader()).ask(`GET ${path}${path.includes("?") ? "&" : "?"}consistent`);
+    return (await until(`the leader serves ${path}`, read, { is: (answer) => answer?.status === 200 })).json;
   }
 
   /** What the leader says of each machine, by its name. */
@@ -148,11 +142,9 @@ export class Fleet {
 
   /** Waits until the leader says this of all these machines. */
   async until(state: string, machines: readonly Host[] = this.machines): Promise<void> {
-    for (;;) {
-      const states = await this.states();
-      if (machines.every(({ name }) => states.get(name)?.state === state)) return;
-      await Bun.sleep(50);
-    }
+    await until(`the client agents are ${state}`, () => this.states(), {
+      is: (states) => machines.every(({ name }) => states.get(name)?.state === state),
+    });
   }
 
   /**
@@ -167,6 +159,3 @@ export class Fleet {
 }
 
 /** Asks again until it is so. */
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await Bun.sleep(50);
-}

@@ -2,7 +2,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { cleanUp } from "../agent-process.ts";
 import { whyNoNamespaces } from "../network.ts";
-import { Fleet, until, type Host } from "./fleet.ts";
+import { until } from "../../until.ts";
+import { Fleet, type Host } from "./fleet.ts";
 import { Witness } from "./witness.ts";
 
 const MACHINES = 20;
@@ -43,12 +44,14 @@ describe.skipIf(missing !== undefined)("twenty machines go on", () => {
     { machines = fleet.machines, service = "web" }: { machines?: readonly Host[]; service?: string } = {},
   ): Promise<void> {
     for (const machine of machines)
-      await until(async () => isSo((await machine.ask(`GET /v1/catalog/service/${service}`))?.text ?? ""));
+      await until("the client agent lists the service", async () =>
+        isSo((await machine.ask(`GET /v1/catalog/service/${service}`))?.text ?? ""),
+      );
   }
 
   /** All machines are there, and none of them with this server. */
   async function haveLeft(server: Host): Promise<void> {
-    await until(async () => {
+    await until("the change is visible", async () => {
       const states = [...(await fleet.states()).values()];
       return states.length >= MACHINES && states.every((one) => one.state === "here" && one.server !== server.name);
     });
@@ -112,7 +115,10 @@ describe.skipIf(missing !== undefined)("twenty machines go on", () => {
     await witness.more();
     await machine.kill();
     machine.start();
-    await until(async () => (await machine.ask("GET /v1/agent/services"))?.json.web !== undefined);
+    await until(
+      "the service is registered again",
+      async () => (await machine.ask("GET /v1/agent/services"))?.json.web !== undefined,
+    );
     await fleet.until("here");
     await witness.more();
     expect(await witness.end()).toEqual([]);
@@ -180,15 +186,15 @@ describe.skipIf(missing !== undefined)("twenty machines go on", () => {
         (await fleet.know("/cluster/attention")).items.some(
           ({ kind }: { kind: string }) => kind === "machine_name_taken",
         );
-      await until(async () => !(await isTold()));
+      await until("the warning is gone", async () => !(await isTold()));
       const before = await node();
       const witness = new Witness(fleet, title);
       other.start();
-      await until(isTold);
+      await until("the warning is shown", isTold);
       const service = await other.ask("PUT /v1/agent/service/register", JSON.stringify({ Name: "second" }));
       expect([service?.status, service?.headers.get("x-konsul-pending")]).toEqual([200, "true"]);
       expect((await other.ask("GET /v1/health/service/web?passing"))?.json).toHaveLength(MACHINES);
-      await until(async () => (await other.ask(`PUT /kv/by/${machine.name}`, "1"))?.status === 200);
+      await until("a write succeeds", async () => (await other.ask(`PUT /kv/by/${machine.name}`, "1"))?.status === 200);
       await witness.more();
       expect(await node()).toEqual(before);
       expect(await witness.end()).toEqual([]);

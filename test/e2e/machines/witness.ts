@@ -1,4 +1,5 @@
 import { Resolver } from "node:dns/promises";
+import { until } from "../../until.ts";
 import type { Fleet, Host } from "./fleet.ts";
 
 const PAUSE_MS = 400;
@@ -47,7 +48,10 @@ export class Witness {
   /** Waits until every machine has answered each kind of question some more times. */
   async more(): Promise<void> {
     const wanted = new Map([...this.#rounds].map(([key, count]) => [key, count + ROUNDS]));
-    while ([...wanted].some(([key, count]) => (this.#rounds.get(key) ?? 0) < count)) await Bun.sleep(20);
+    await until(
+      "every client has made more requests",
+      () => ![...wanted].some(([key, count]) => (this.#rounds.get(key) ?? 0) < count),
+    );
   }
 
   /** From now on something else fails. */
@@ -60,7 +64,11 @@ export class Witness {
     const wanted = [...this.#rounds.keys()].filter((key) => key.startsWith(kind)).length;
     const isSo = (one: Seen): boolean =>
       one.title === this.#title && one.kind === kind && one.answer.startsWith(answer);
-    while (new Set(this.#seen.filter(isSo).map(({ machine }) => machine)).size < wanted) await Bun.sleep(50);
+    await until(
+      "all client agents have responded",
+      () => new Set(this.#seen.filter(isSo).map(({ machine }) => machine)).size,
+      { is: (count) => count >= wanted },
+    );
   }
 
   /** All different answers since the beginning. */

@@ -2,6 +2,7 @@ import type { Prng } from "../../../src/base/index.ts";
 import { createPrng } from "../../../src/base/index.ts";
 import { checkHistory, versionedKv } from "../../linearizability/index.ts";
 import type { Namespaces } from "../three-namespaces.ts";
+import { until } from "../../until.ts";
 import { inject } from "./faults.ts";
 import { ask, runClient, type Recorded } from "./workload.ts";
 
@@ -32,9 +33,9 @@ export interface RunResult {
 /** Runs ten clients during the faults, then judges all their answers. */
 export async function runFaults({ network, prng, run, faults, faultMs, calmMs }: RunOptions): Promise<RunResult> {
   const recorded: Recorded = { operations: [], localReads: [], unknown: 0 };
-  const until = performance.now() + faults * (faultMs + calmMs);
+  const end = performance.now() + faults * (faultMs + calmMs);
   const clients = Array.from({ length: CLIENTS }, async (_, client) =>
-    runClient(run * CLIENTS + client, createPrng(prng.next()), { urls: network.urls, until, recorded }),
+    runClient(run * CLIENTS + client, createPrng(prng.next()), { urls: network.urls, until: end, recorded }),
   );
   const injected: string[] = [];
   for (let fault = 0; fault < faults; fault += 1) {
@@ -60,10 +61,15 @@ export async function runFaults({ network, prng, run, faults, faultMs, calmMs }:
 /** Deletes all keys, as each run begins without any. */
 export async function empty(network: Namespaces): Promise<void> {
   for (const url of network.urls)
-    while ((await ask(`${url}/kv/probe?consistent`, "GET"))?.status !== 404) await Bun.sleep(50);
-  while ((await ask(`${network.urls[0]}/kv/?recurse`, "DELETE"))?.status !== 200) await Bun.sleep(50);
+    await until("a read succeeds", async () => (await ask(`${url}/kv/probe?consistent`, "GET"))?.status, {
+      equals: 404,
+    });
+  await until("the keys are deleted", async () => (await ask(`${network.urls[0]}/kv/?recurse`, "DELETE"))?.status, {
+    equals: 200,
+  });
 }
 
 export async function untilReady(network: Namespaces): Promise<void> {
-  for (const url of network.urls) while ((await ask(`${url}/health/ready`, "GET"))?.status !== 200) await Bun.sleep(50);
+  for (const url of network.urls)
+    await until("the node is ready", async () => (await ask(`${url}/health/ready`, "GET"))?.status, { equals: 200 });
 }

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
 import { statusOf } from "../site.ts";
+import { until } from "../../until.ts";
 import { PeerProxy } from "./peer-proxy.ts";
 import { STEPS, type Step } from "./steps.ts";
 
@@ -51,18 +52,22 @@ async function start(at: number): Promise<void> {
 
 /** Waits until all three are ready voters that agree, so that any one may fail. Returns the leader's number. */
 async function untilWhole(): Promise<number> {
-  for (;;) {
-    const all = await Promise.all(urls.map(statusOf));
-    const ready = await Promise.all(
-      urls.map(async (url) => (await fetch(`${url}/health/ready`).catch(() => undefined))?.ok),
-    );
-    const leaders = new Set(all.map(({ leader }) => leader?.id));
-    const [leader] = leaders;
-    const isSpared = all.every(({ voters, failure_tolerance: now }) => voters === 3 && now === 1);
-    const isWhole = isSpared && ready.every((one) => one === true);
-    if (isWhole && leaders.size === 1 && leader !== undefined) return Number(leader.split("-")[1]);
-    await Bun.sleep(20);
-  }
+  return until(
+    "three ready voters agree on the leader",
+    async () => {
+      const all = await Promise.all(urls.map(statusOf));
+      const ready = await Promise.all(
+        urls.map(async (url) => (await fetch(`${url}/health/ready`).catch(() => undefined))?.ok),
+      );
+      const leaders = new Set(all.map(({ leader }) => leader?.id));
+      const [leader] = leaders;
+      const isSpared = all.every(({ voters, failure_tolerance: now }) => voters === 3 && now === 1);
+      const isWhole = isSpared && ready.every((one) => one === true);
+      if (isWhole && leaders.size === 1 && leader !== undefined) return Number(leader.split("-")[1]);
+      return undefined;
+    },
+    { is: (number) => number !== undefined },
+  );
 }
 
 beforeAll(async () => {
@@ -103,17 +108,14 @@ async function put(at: number, key: string): Promise<Outcome> {
 async function found(
   key: string,
 ): Promise<{ readonly value: string; readonly indexes: readonly number[] } | undefined> {
-  for (;;) {
-    const answer = await fetch(`${urls[0]}/kv/${key}?consistent`).catch(() => undefined);
-    if (answer?.status === 404) return undefined;
-    if (answer?.status === 200) {
-      const body: { readonly value: string; readonly create_index: number; readonly modify_index: number } = Object(
-        await answer.json(),
-      );
-      return { value: body.value, indexes: [body.create_index, body.modify_index] };
-    }
-    await Bun.sleep(20);
-  }
+  const answer = await until(`${key} is read`, () => fetch(`${urls[0]}/kv/${key}?consistent`).catch(() => undefined), {
+    is: (read) => read?.status === 200 || read?.status === 404,
+  });
+  if (answer.status === 404) return undefined;
+  const body: { readonly value: string; readonly create_index: number; readonly modify_index: number } = Object(
+    await answer.json(),
+  );
+  return { value: body.value, indexes: [body.create_index, body.modify_index] };
 }
 
 /** One fault in the middle of a forwarded write. Other writes run beside it and after it. */

@@ -5,6 +5,7 @@ import type { Message } from "../../../src/raft/index.ts";
 import { memberOf } from "../../../src/raft/testing/fixtures.ts";
 import { openStores } from "../../../src/storage/index.ts";
 import { createTcpTransport, peerKeyOf } from "../../../src/transport/index.ts";
+import { until } from "../../until.ts";
 
 const BOOT = "00000000000000bb";
 
@@ -76,26 +77,31 @@ export function playMember(
   transport.setMembers([memberOf(id, { incarnation, address: `127.0.0.1:${to.port}` })]);
   return {
     askForVote: async (term) => {
-      while (!isConnected) await Bun.sleep(10);
-      for (;;) {
-        transport.send([
-          {
-            kind: "vote",
-            clusterId: own.clusterId,
-            epoch: own.epoch,
-            from: `${own.nodeId}~${own.incarnation}`,
-            fromBoot: BOOT,
-            to: peer,
-            term,
-            lastIndex: 1_000_000,
-            lastTerm: term - 1,
-            transfer: true,
-          },
-        ]);
-        await Bun.sleep(100);
-        const answer = answers.find((message) => message.kind === "vote-reply" && message.term === term);
-        if (answer?.kind === "vote-reply") return answer.granted;
-      }
+      await until("the peer is connected", () => isConnected);
+      return until(
+        "the vote is answered",
+        () => {
+          transport.send([
+            {
+              kind: "vote",
+              clusterId: own.clusterId,
+              epoch: own.epoch,
+              from: `${own.nodeId}~${own.incarnation}`,
+              fromBoot: BOOT,
+              to: peer,
+              term,
+              lastIndex: 1_000_000,
+              lastTerm: term - 1,
+              transfer: true,
+            },
+          ]);
+
+          const answer = answers.find((message) => message.kind === "vote-reply" && message.term === term);
+          if (answer?.kind === "vote-reply") return answer.granted;
+          return undefined;
+        },
+        { is: (isGranted) => isGranted !== undefined, everyMs: 100 },
+      );
     },
     end: async () => new Promise<void>((resolve) => transport.stop(resolve)),
   };

@@ -1,6 +1,7 @@
 import { expect } from "bun:test";
 import { startAgent, untilRegistered } from "../../api/agent.ts";
 import { sees } from "../browser.ts";
+import { until } from "../../until.ts";
 import { testJob } from "./job.ts";
 
 testJob("what changed last night, and all back to how it was", {
@@ -16,7 +17,7 @@ testJob("what changed last night, and all back to how it was", {
     // The cluster's own time, behind which the next changes are.
     const since = changes[0].time;
     const now = async () => Date.parse((await agent.call("GET /cluster/attention")).body.now);
-    while ((await now()) <= Date.parse(since)) await Bun.sleep(5);
+    await until("the clock has advanced", now, { is: (seen) => seen > Date.parse(since) });
     await put("2");
     const page = await open(`${agent.url}/ui/history?since=${since}`);
     await sees(page, "2 keys differ");
