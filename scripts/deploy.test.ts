@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { parse } from "yaml";
 import { loadConfig, SETTINGS, variableOf } from "../src/config/index.ts";
 import { ALLOCATOR } from "../test/bench/environment.ts";
+import { requires } from "../test/requires.ts";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
@@ -50,9 +51,7 @@ test("unit and image have the allocator keep freed memory, as the benchmark does
 });
 
 describe("the systemd unit", () => {
-  const analyze = Bun.which("systemd-analyze");
-
-  test.skipIf(analyze === null)("is sound, and exposes little (needs systemd)", () => {
+  test.if(requires("systemd-analyze"))("is sound, and exposes little (needs systemd)", () => {
     const folder = mkdtempSync(join(tmpdir(), "konsul-unit-"));
     const unit = join(folder, "konsul.service");
     // The executable of a machine where it is installed.
@@ -89,8 +88,7 @@ test("the packages' settings for a cluster of three are valid once they are unco
   expect(loaded.ok ? [] : loaded.error).toEqual([]);
 });
 
-const promtool = Bun.which("promtool");
-test.skipIf(promtool === null)(
+test.if(requires("promtool"))(
   "promtool finds the rules sound and their tests passing (needs Debian's prometheus)",
   () => {
     const cwd = join(TOP, "monitoring", "prometheus");

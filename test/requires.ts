@@ -1,7 +1,11 @@
 // The one way in which a test declares what it needs of the machine.
+import { existsSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { whyNoNamespaces } from "./e2e/network.ts";
+import { Island } from "./storage/island.ts";
 
 const ROOT = join(import.meta.dir, "..");
+const PTRACE_SCOPE = "/proc/sys/kernel/yama/ptrace_scope";
 
 /** A name in `CHECKS`, the name of a program on the PATH, or a description and whether it is met. */
 export type Requirement = string | readonly [description: string, isMet: boolean];
@@ -15,7 +19,11 @@ const CHECKS: Readonly<Record<string, () => boolean>> = {
   linux: () => process.platform === "linux",
   // Root in a container usually may not.
   "permission to mount": () => isRoot() && succeeds("unshare", "--mount", "true"),
-  "--long": () => process.env["KONSUL_LONG"] !== undefined,
+  "loop devices": () => Island.isPossible(),
+  "network namespaces": () => whyNoNamespaces() === undefined,
+  // To attach to a process that is no child.
+  ptrace: () => isRoot() || !existsSync(PTRACE_SCOPE) || readFileSync(PTRACE_SCOPE, "utf8").trim() === "0",
+  "--long": () => process.env["KONSUL_LONG"] === "1",
 };
 
 const results = new Map<string, boolean>();

@@ -2,11 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "bun:test";
+import { requires } from "../../test/requires.ts";
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log("SKIP: a file of hosts of its own needs a mount, and so root");
-
-test.skipIf(!isRoot)("a peer that has moved is dialed at the address that its name has now", () => {
+test.if(requires("permission to mount"))("a peer that has moved is dialed at the address that its name has now", () => {
   const folder = mkdtempSync(join(tmpdir(), "konsul-hosts-"));
   const hosts = join(folder, "hosts");
   writeFileSync(hosts, "");

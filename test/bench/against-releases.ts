@@ -19,7 +19,7 @@ export const againstReleases: Bench = {
   summary: "writes and linearizable reads beside the earlier releases, which are built from the history",
   run: async () => {
     const { buildReleased, hasReleasedSource, RELEASES } = await import("../e2e/released-build.ts");
-    if (!hasReleasedSource) return;
+    if (!hasReleasedSource) return say("releases: SKIPPED, this clone has no history of them");
     if (missingTools(["wrk"]).length > 0) return say("releases: SKIPPED, there is no wrk");
     const all = [{ name: "konsul", running: await startKonsul(3) }];
     const line: Record<string, unknown> = { rounds: rounds(), seconds: seconds() };

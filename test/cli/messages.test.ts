@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
+import { requires } from "../requires.ts";
 import { konsul } from "./command.ts";
 
 let agent: TestAgent;
@@ -55,7 +56,7 @@ test("a denied command says where a token is named", async () => {
 const P256 = ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"];
 const P384 = ["ec", "-pkeyopt", "ec_paramgen_curve:P-384"];
 
-test.skipIf(Bun.which("openssl") === null).each([
+test.if(requires("openssl")).each([
   ["ECDSA", P256, "pkey"],
   ["ECDSA in the older form", P256, "ec"],
   ["ECDSA P-384", P384, "pkey"],

@@ -2,6 +2,7 @@ import { chmodSync, chownSync, existsSync, readdirSync, readFileSync, rmSync, st
 import { dirname, join } from "node:path";
 import { afterAll, afterEach, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
+import { requires } from "../requires.ts";
 import { mountSmall } from "../storage/small-disk.ts";
 import { until } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
@@ -190,7 +191,7 @@ test("watch --wait gathers changes until there are none for a while, or until it
 const small = mountSmall(1);
 afterAll(() => small?.unmount());
 
-test.skipIf(small === undefined)(
+test.if(requires(["a small tmpfs", small !== undefined]))(
   "watch --template keeps a file's owner and mode, and on a full disk the whole file, with nothing beside it",
   async () => {
     const { url, call } = await startAgent();

@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "../../src/cluster/index.ts";
-import { findOutside } from "./outside-vectors.ts";
+import { requires } from "../requires.ts";
+import { findOutside, outsideData } from "./outside-vectors.ts";
 
 const folder = findOutside("raft-autopilot");
 const NS_PER_MS = 1e6;
@@ -98,7 +99,7 @@ function print(inputs: Inputs, state: ClusterHealth): string {
 const SUFFRAGE = ["voter", "non-voter", "staging"] as const;
 
 describe("autopilot's state, byte for byte as hashicorp/raft-autopilot's", () => {
-  if (folder === undefined) {
+  if (!requires(outsideData(folder)) || folder === undefined) {
     test.skip("the outside vectors are not here", () => undefined);
     return;
   }

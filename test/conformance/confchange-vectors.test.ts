@@ -11,8 +11,9 @@ import {
   type Roles,
   type RoleStep,
 } from "../../src/raft/role-change.ts";
+import { requires } from "../requires.ts";
 import { parseDatadriven, type DatadrivenCase } from "./datadriven.ts";
-import { findOutside } from "./outside-vectors.ts";
+import { findOutside, outsideData } from "./outside-vectors.ts";
 
 const NO_ROLES: Roles = {
   voters: new Set(),
@@ -129,7 +130,7 @@ describe("outside confchange vectors", () => {
     });
   }
 
-  test.skipIf(folder === undefined)("confchange vectors are 58 in 9 files", () => {
+  test.if(requires(outsideData(folder)))("confchange vectors are 58 in 9 files", () => {
     expect(Object.fromEntries(counts)).toEqual(CASES_BY_FILE);
     const sum = [...counts.values()].reduce((a, b) => a + b, 0);
     process.stdout.write(`confchange vectors: ${sum} of 58\n`);

@@ -7,10 +7,13 @@ export function outsideFolder(): string {
   return resolve(project, process.env["KONSUL_TESTDATA"] ?? "../shared/testdata");
 }
 
-/** A folder of outside test data; undefined, with a line that says so, where it is absent. */
+/** A folder of outside test data; undefined where it is absent. */
 export function findOutside(name: string): string | undefined {
   const folder = join(outsideFolder(), name);
-  if (existsSync(folder)) return folder;
-  process.stdout.write(`SKIPPED: no outside test data in ${name}: set KONSUL_TESTDATA to the folder that holds it\n`);
-  return undefined;
+  return existsSync(folder) ? folder : undefined;
+}
+
+/** For `requires`. */
+export function outsideData(folder: string | undefined) {
+  return ["outside test data: set KONSUL_TESTDATA to its directory", folder !== undefined] as const;
 }

@@ -2,8 +2,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { bothVotes, majorityCommitted, majorityVote, type VoteResult } from "../../src/raft/quorum.ts";
+import { requires } from "../requires.ts";
 import { parseDatadriven, type DatadrivenCase } from "./datadriven.ts";
-import { findOutside } from "./outside-vectors.ts";
+import { findOutside, outsideData } from "./outside-vectors.ts";
 
 const CASES_BY_FILE = { joint_commit: 50, joint_vote: 39, majority_commit: 16, majority_vote: 22 };
 const VOTE_NAMES: Record<VoteResult, string> = { won: "VoteWon", pending: "VotePending", lost: "VoteLost" };
@@ -86,7 +87,7 @@ describe("outside quorum vectors", () => {
     }
   }
 
-  test.skipIf(folder === undefined)("quorum vectors are 127 in 4 files", () => {
+  test.if(requires(outsideData(folder)))("quorum vectors are 127 in 4 files", () => {
     expect(Object.fromEntries(counts)).toEqual(CASES_BY_FILE);
     const sum = [...counts.values()].reduce((a, b) => a + b, 0);
     process.stdout.write(`quorum vectors: ${sum} of 127\n`);

@@ -1,8 +1,9 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul } from "./agent-process.ts";
 import { AutopilotNodes, PATIENT } from "./autopilot-nodes.ts";
-import { buildReleased, hasReleasedSource } from "./released-build.ts";
+import { buildReleased, RELEASE_HISTORY } from "./released-build.ts";
 
 afterEach(cleanUp);
 
@@ -47,7 +48,7 @@ describe("autopilot", () => {
     await untilShown(nodes.urlOf("b2"), "waits: it stands by in zone b");
   }, 600_000);
 
-  test.skipIf(!hasReleasedSource)(
+  test.if(requires(RELEASE_HISTORY))(
     "three old and three new nodes: the new ones vote together, lead, and the old ones are demoted",
     async () => {
       const older = buildReleased();

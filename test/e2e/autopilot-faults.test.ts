@@ -1,16 +1,16 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
 import { AutopilotNodes, PATIENT, stateOf, type ClusterState } from "./autopilot-nodes.ts";
-import { canTrace, injectIntoSyncs } from "./disk-faults/tracer.ts";
-import { buildReleased, hasReleasedSource } from "./released-build.ts";
+import { injectIntoSyncs } from "./disk-faults/tracer.ts";
+import { buildReleased, RELEASE_HISTORY } from "./released-build.ts";
 import { startWriters } from "./steady-writers.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
 
 const isLong = process.env["KONSUL_LONG"] === "1";
-if (!canTrace()) console.log("SKIP: slow and stalled disks are made with strace, as root");
 if (!isLong) console.log("note: autopilot with a partition in the middle of each action runs with --long");
 
 const named = (count: number): readonly { readonly id: string }[] =>
@@ -41,7 +41,7 @@ test("followers stay healthy while the leader writes as much as it can", async (
   expect(seen.filter((healthy) => healthy.length < 3)).toEqual([]);
 }, 300_000);
 
-test.skipIf(Bun.which("prlimit") === null)(
+test.if(requires("prlimit"))(
   "a leader that takes no new connections, as it may open no more files, lets another one lead",
   async () => {
     const { leader, followers } = await startThreeNodes();
@@ -80,7 +80,7 @@ async function writeUntil(nodes: AutopilotNodes, isReached: () => boolean): Prom
   await stop();
 }
 
-describe.skipIf(!canTrace())("a leader whose disk", () => {
+describe.if(requires("root", "strace"))("a leader whose disk", () => {
   test("answers nothing any more loses the lead within an election timeout, and writes go on", async () => {
     const nodes = new AutopilotNodes(named(3), PATIENT);
     await nodes.startAll();
@@ -136,7 +136,7 @@ test("a leader whose event loop chokes hands over by itself", async () => {
   expect(nodes.logOf(sick)).toMatch(/its event loop is \d+ ms late/);
 }, 600_000);
 
-describe.skipIf(!isLong)("with a partition in the middle", () => {
+describe.if(requires("--long"))("with a partition in the middle", () => {
   test("a dead voter is removed, but none that was cut off for a while, and none below the minimum", async () => {
     const flags = ["--autopilot-dead-server-after=6s", "--autopilot-min-quorum=4"];
     const nodes = new AutopilotNodes(named(5), [...PATIENT, ...flags]);
@@ -180,7 +180,7 @@ describe.skipIf(!isLong)("with a partition in the middle", () => {
     expect(after.voters.map((id) => id[0])).toEqual(["a", "b", "c"]);
   }, 600_000);
 
-  test.skipIf(!hasReleasedSource)(
+  test.if(requires(RELEASE_HISTORY))(
     "new nodes take over although the old leader was cut off just then",
     async () => {
       const older = buildReleased();
@@ -205,7 +205,7 @@ describe.skipIf(!isLong)("with a partition in the middle", () => {
     600_000,
   );
 
-  test.skipIf(!canTrace())(
+  test.if(requires("root", "strace"))(
     "a leader whose disk is slow finds somebody although a voter was cut off just then",
     async () => {
       const nodes = new AutopilotNodes(named(3), FOR_AUTOPILOT);

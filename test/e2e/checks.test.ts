@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, startAgent } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -30,7 +31,7 @@ async function register(url: string, body: unknown): Promise<Response> {
 const WEB = { name: "web", address: "127.0.0.1", port: 80 };
 
 describe("checks that the cluster runs", () => {
-  test.skipIf(Bun.which("prlimit") === null)(
+  test.if(requires("prlimit"))(
     "are not called critical where the node can open no more files, and the node lives",
     async () => {
       const { url, child } = await startAgent(["--dev", "--checks-allow", "127.0.0.0/8"]);

@@ -1,16 +1,14 @@
 import { rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, startAgent, smallDisk } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log("SKIP: a full disk is made with a small tmpfs, which needs root");
-
 afterEach(cleanUp);
 
-test.skipIf(!isRoot)(
+test.if(requires("permission to mount"))(
   "a full disk refuses writes, serves reads, and takes writes again when there is space",
   async () => {
     const folder = smallDisk("24m");
@@ -58,30 +56,33 @@ test.skipIf(!isRoot)(
   },
 );
 
-test.skipIf(!isRoot)("a disk that was filled up says so everywhere, and refuses the very first write", async () => {
-  const folder = smallDisk("80m");
-  if (folder === undefined) throw new Error("the file system could not be mounted");
-  const agent = await startAgent(["--data-dir", join(folder, "data")], {
-    KONSUL_LIMITS_DISK_RESERVE_BYTES: "16MiB",
-  });
-  const put = async (): Promise<Response> => fetch(`${agent.url}/kv/a`, { method: "PUT", body: "1" });
-  expect((await put()).status).toBe(200);
-  const ballast = join(folder, "ballast");
-  Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', ballast], { stderr: "ignore" });
+test.if(requires("permission to mount"))(
+  "a disk that was filled up says so everywhere, and refuses the very first write",
+  async () => {
+    const folder = smallDisk("80m");
+    if (folder === undefined) throw new Error("the file system could not be mounted");
+    const agent = await startAgent(["--data-dir", join(folder, "data")], {
+      KONSUL_LIMITS_DISK_RESERVE_BYTES: "16MiB",
+    });
+    const put = async (): Promise<Response> => fetch(`${agent.url}/kv/a`, { method: "PUT", body: "1" });
+    expect((await put()).status).toBe(200);
+    const ballast = join(folder, "ballast");
+    Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', ballast], { stderr: "ignore" });
 
-  // The node looks at its disk several times a second.
-  await untilLogged(agent, "The disk is full");
-  const refused = await put();
-  expect([refused.status, await refused.json()]).toMatchObject([503, { error: "disk_full" }]);
-  expect((await (await fetch(`${agent.url}/health`)).json()).checks.storage.status).toBe("fail");
-  const health = await konsul(["cluster", "health"], { url: agent.url });
-  expect(health).toMatchObject({ code: 1, out: expect.stringContaining("has a full disk") });
+    // The node looks at its disk several times a second.
+    await untilLogged(agent, "The disk is full");
+    const refused = await put();
+    expect([refused.status, await refused.json()]).toMatchObject([503, { error: "disk_full" }]);
+    expect((await (await fetch(`${agent.url}/health`)).json()).checks.storage.status).toBe("fail");
+    const health = await konsul(["cluster", "health"], { url: agent.url });
+    expect(health).toMatchObject({ code: 1, out: expect.stringContaining("has a full disk") });
 
-  rmSync(ballast);
-  await until("a write succeeds", async () => (await put()).status, { equals: 200 });
-});
+    rmSync(ballast);
+    await until("a write succeeds", async () => (await put()).status, { equals: 200 });
+  },
+);
 
-test.skipIf(!isRoot)(
+test.if(requires("permission to mount"))(
   "a server that starts on a full disk answers reads, and says how much room it needs for deletes",
   async () => {
     const disk = smallDisk("80m");
@@ -106,35 +107,38 @@ test.skipIf(!isRoot)(
   },
 );
 
-test.skipIf(!isRoot)("the others know that a follower's disk is full, also after an election", async () => {
-  const disk = smallDisk("40m");
-  if (disk === undefined) throw new Error("the file system could not be mounted");
-  const { urls } = await startThreeNodes((at) => (at === 2 ? [`--raft-data-dir=${join(disk, "raft")}`] : []));
-  const [url] = urls;
-  Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', join(disk, "ballast")], { stderr: "ignore" });
-  const health = async (): Promise<string> => (await konsul(["cluster", "health"], { url })).out;
-  while (!(await health()).includes("node-2 has a full disk")) {
-    await fetch(`${url}/kv/a`, { method: "PUT", body: new Uint8Array(400_000) });
-  }
-  const told = async (): Promise<readonly unknown[]> => {
-    const { servers, failure_tolerance: tolerance } = await (await fetch(`${url}/cluster/health`)).json();
-    const { items } = await (await fetch(`${url}/cluster/attention`)).json();
-    const metrics = await Promise.all(urls.map(async (one) => (await fetch(`${one}/metrics`)).text()));
-    // Only the leader knows, the others say 0.
-    const voters = Math.max(...metrics.map((text) => Number(/^konsul_raft_healthy_voters (\d)/m.exec(text)?.[1])));
-    const kinds = items.flatMap(({ kind, subject }) => (subject.server === "node-2" ? [kind] : []));
-    return [tolerance, voters, servers.find(({ id }) => id === "node-2").reasons, kinds];
-  };
-  const full = [0, 2, [expect.stringContaining("its disk is full")], ["disk_full"]];
-  expect(await told()).toEqual(full);
+test.if(requires("permission to mount"))(
+  "the others know that a follower's disk is full, also after an election",
+  async () => {
+    const disk = smallDisk("40m");
+    if (disk === undefined) throw new Error("the file system could not be mounted");
+    const { urls } = await startThreeNodes((at) => (at === 2 ? [`--raft-data-dir=${join(disk, "raft")}`] : []));
+    const [url] = urls;
+    Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', join(disk, "ballast")], { stderr: "ignore" });
+    const health = async (): Promise<string> => (await konsul(["cluster", "health"], { url })).out;
+    while (!(await health()).includes("node-2 has a full disk")) {
+      await fetch(`${url}/kv/a`, { method: "PUT", body: new Uint8Array(400_000) });
+    }
+    const told = async (): Promise<readonly unknown[]> => {
+      const { servers, failure_tolerance: tolerance } = await (await fetch(`${url}/cluster/health`)).json();
+      const { items } = await (await fetch(`${url}/cluster/attention`)).json();
+      const metrics = await Promise.all(urls.map(async (one) => (await fetch(`${one}/metrics`)).text()));
+      // Only the leader knows, the others say 0.
+      const voters = Math.max(...metrics.map((text) => Number(/^konsul_raft_healthy_voters (\d)/m.exec(text)?.[1])));
+      const kinds = items.flatMap(({ kind, subject }) => (subject.server === "node-2" ? [kind] : []));
+      return [tolerance, voters, servers.find(({ id }) => id === "node-2").reasons, kinds];
+    };
+    const full = [0, 2, [expect.stringContaining("its disk is full")], ["disk_full"]];
+    expect(await told()).toEqual(full);
 
-  const leader = async (): Promise<string> => (await (await fetch(`${url}/cluster/leader`)).json()).id;
-  const before = await leader();
-  const next = before === "node-0" ? "node-1" : "node-0";
-  expect((await konsul(["cluster", "transfer", "--to", next], { url })).code).toBe(0);
-  await until("the chosen server leads", leader, { equals: next });
-  expect(await told()).toEqual(full);
-});
+    const leader = async (): Promise<string> => (await (await fetch(`${url}/cluster/leader`)).json()).id;
+    const before = await leader();
+    const next = before === "node-0" ? "node-1" : "node-0";
+    expect((await konsul(["cluster", "transfer", "--to", next], { url })).code).toBe(0);
+    await until("the chosen server leads", leader, { equals: next });
+    expect(await told()).toEqual(full);
+  },
+);
 
 /** Puts large values until the disks are full. Returns how many were stored. */
 async function fill(url: string): Promise<number> {
@@ -161,23 +165,26 @@ async function deleteAll(url: string): Promise<void> {
   });
 }
 
-test.skipIf(!isRoot)("a disk that is full of Konsul's own data takes deletes, and then data again", async () => {
-  const folder = smallDisk("48m");
-  if (folder === undefined) throw new Error("the file system could not be mounted");
-  const reserve = { KONSUL_LIMITS_DISK_RESERVE_BYTES: "16MiB" };
-  const agent = await startAgent(["--data-dir", join(folder, "data")], reserve);
-  const { url } = agent;
-  for (let round = 0; round < 2; round += 1) {
-    expect(await fill(url)).toBeGreaterThan(100);
-    await deleteAll(url);
-  }
-  await fill(url);
-  await agent.end("SIGKILL");
-  const again = await startAgent(["--data-dir", join(folder, "data")], reserve);
-  await deleteAll(again.url);
-});
+test.if(requires("permission to mount"))(
+  "a disk that is full of Konsul's own data takes deletes, and then data again",
+  async () => {
+    const folder = smallDisk("48m");
+    if (folder === undefined) throw new Error("the file system could not be mounted");
+    const reserve = { KONSUL_LIMITS_DISK_RESERVE_BYTES: "16MiB" };
+    const agent = await startAgent(["--data-dir", join(folder, "data")], reserve);
+    const { url } = agent;
+    for (let round = 0; round < 2; round += 1) {
+      expect(await fill(url)).toBeGreaterThan(100);
+      await deleteAll(url);
+    }
+    await fill(url);
+    await agent.end("SIGKILL");
+    const again = await startAgent(["--data-dir", join(folder, "data")], reserve);
+    await deleteAll(again.url);
+  },
+);
 
-test.skipIf(!isRoot)("so do three servers whose disks are full together", async () => {
+test.if(requires("permission to mount"))("so do three servers whose disks are full together", async () => {
   const disks = [0, 1, 2].map(() => smallDisk("48m") ?? "");
   const { urls } = await startThreeNodes(
     (at) => [`--raft-data-dir=${join(disks[at] ?? "", "raft")}`],

@@ -1,10 +1,11 @@
 import { afterEach, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { cleanUp } from "./agent-process.ts";
-import { canTrace, syncsBeforeAnswers } from "./sync-trace.ts";
+import { syncsBeforeAnswers } from "./sync-trace.ts";
 
 afterEach(cleanUp);
 
-test.skipIf(!canTrace())(
+test.if(requires("strace", "ptrace"))(
   "an acknowledged write was written to the log and synced on a quorum before its answer",
   async () => {
     for (const nodes of await syncsBeforeAnswers()) expect(nodes).toBeGreaterThanOrEqual(2);

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
@@ -42,11 +43,8 @@ async function freeze(node: AgentProcess): Promise<void> {
   node.child.kill("SIGSTOP");
 }
 
-const hasCurl = Bun.which("curl") !== null;
-if (!hasCurl) console.log("SKIP: what curl sees in an election: there is no curl");
-
 describe("answers to clients", () => {
-  test.skipIf(!hasCurl)(
+  test.if(requires("curl"))(
     "from a follower that knows its leader: 307, which curl and fetch follow with the body",
     async () => {
       const { leader, followers } = await startThreeNodes();
@@ -74,7 +72,7 @@ describe("answers to clients", () => {
     300_000,
   );
 
-  test.skipIf(!hasCurl)(
+  test.if(requires("curl"))(
     "without a leader: 503 with Retry-After for requests that need one, 200 for the others",
     async () => {
       const { leader, followers } = await startThreeNodes();
@@ -104,7 +102,7 @@ describe("answers to clients", () => {
     300_000,
   );
 
-  test.skipIf(!hasCurl)(
+  test.if(requires("curl"))(
     "for a write that was handed to a leader that says no more: 504, which does not say that it failed",
     async () => {
       const { leader, followers } = await startThreeNodes(["--follower-writes=forward", "--limit-request-timeout=1s"]);

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { cleanUp, startAgent, type AgentProcess } from "./agent-process.ts";
 
 afterEach(cleanUp);
@@ -16,7 +17,7 @@ function valueOf(text: string, series: string): number | undefined {
 }
 
 describe("/metrics", () => {
-  test.skipIf(Bun.which("prlimit") === null)("is answered also where no file can be opened", async () => {
+  test.if(requires("prlimit"))("is answered also where no file can be opened", async () => {
     const node = await startAgent(["--dev"]);
     await scrape(node);
     // From here on no new file can be opened, so all requests use the open connection.

@@ -1,9 +1,10 @@
 import { afterEach, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
 import { call } from "../api/agent.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
-import { buildReleased, hasReleasedSource, RELEASES } from "./released-build.ts";
+import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
@@ -63,7 +64,7 @@ async function namesTheUpgrade(url: string) {
   });
 }
 
-test.skipIf(!hasReleasedSource).each(RELEASES)(
+test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
   "nodes of $version and of this build work in one cluster, whichever of them leads",
   async (release) => {
     const patient = ["--heartbeat-timeout=3s", "--election-timeout=3s", "--leader-lease-timeout=2s"];

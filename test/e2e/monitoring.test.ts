@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp } from "./agent-process.ts";
 import { startPrometheus, type PrometheusServer } from "./prometheus-server.ts";
@@ -32,10 +33,6 @@ const QUERIES: readonly (readonly [string, string])[] = [
   ),
   ...dashboard.annotations.list.map(({ name, expr }) => [`annotation ${name}`, expr] as const),
 ];
-
-const hasPrometheus = Bun.which("prometheus") !== null;
-if (!hasPrometheus)
-  process.stderr.write("skip: the dashboard was not asked of a Prometheus, as there is none (Debian: prometheus)\n");
 
 let prometheus: PrometheusServer | undefined;
 afterEach(async () => {
@@ -73,7 +70,7 @@ async function unanswered(scraped: PrometheusServer, queries: typeof QUERIES): P
   );
 }
 
-describe.skipIf(!hasPrometheus)("a Prometheus that scrapes three nodes", () => {
+describe.if(requires("prometheus"))("a Prometheus that scrapes three nodes", () => {
   test("finds data for every query of the dashboard, and evaluates every alert", async () => {
     const cluster = await startThreeNodes(["--checks-allow=127.0.0.0/8"]);
     prometheus = await startPrometheus({ job: JOB, nodes: cluster.urls, ruleFiles: [RULES] });

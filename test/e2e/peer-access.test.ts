@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, KONSUL, launchAgent, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { site, statusOf, threeOf, untilPut, untilVoters, type Site } from "./site.ts";
@@ -76,9 +77,7 @@ describe("without a restart", () => {
     await untilVoters(one.urls.slice(0, 3), 3);
   }, 300_000);
 
-  const canNamespace = process.getuid?.() === 0 && Bun.which("unshare") !== null && Bun.which("mount") !== null;
-  if (!canNamespace) console.log("SKIP: names that come to mean another address need root, unshare and mount");
-  test.skipIf(!canNamespace)(
+  test.if(requires("permission to mount"))(
     "a name is resolved at every dial: its present address counts",
     async () => {
       const one = site(2);

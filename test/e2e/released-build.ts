@@ -18,7 +18,7 @@ export const RELEASES = [
 export const hasReleasedSource = RELEASES.every(
   ({ commit }) => Bun.spawnSync(["git", "cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT }).success,
 );
-if (!hasReleasedSource) console.log("SKIP: no upgrade from earlier releases: this clone has no history of them");
+export const RELEASE_HISTORY = ["a clone with the history of the releases", hasReleasedSource] as const;
 
 /** The executable of a release, built from the history with that release's own packages. */
 export function buildReleased({ commit }: Pick<(typeof RELEASES)[number], "commit"> = RELEASES[0]) {

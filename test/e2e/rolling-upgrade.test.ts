@@ -2,10 +2,11 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
-import { buildReleased, hasReleasedSource, RELEASES } from "./released-build.ts";
+import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
 import { startThreeNodes, type ThreeNodes } from "./three-nodes.ts";
 
@@ -118,7 +119,7 @@ async function refusesOlderReleases(
 }
 
 describe("scripts/rolling-upgrade.sh", () => {
-  test.skipIf(!hasReleasedSource).each(RELEASES)(
+  test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
     "under load: from $version to this build, back, here again, finalize; from then on there is no way back",
     async (release) => {
       const older = buildReleased(release);

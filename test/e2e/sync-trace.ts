@@ -7,17 +7,6 @@ const WRITES = 20;
 /** A follower that answers before its sync could look right by chance. Slow syncs reveal it every time. */
 const FOLLOWER_SYNC_DELAY_MS = 20;
 
-/** strace must be installed, and this user must be allowed to attach it to a running process. */
-export function canTrace(): boolean {
-  if (Bun.which("strace") === null) return false;
-  if (process.getuid?.() === 0) return true;
-  try {
-    return readFileSync("/proc/sys/kernel/yama/ptrace_scope", "utf8").trim() === "0";
-  } catch {
-    return true;
-  }
-}
-
 interface Tracer {
   /** Ends the trace. Returns the writes and syncs of every thread, in order. */
   stop(): Promise<readonly (readonly string[])[]>;

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { COMMANDS } from "../../src/cli/commands.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul, startAgent, type AgentProcess } from "./agent-process.ts";
 
@@ -8,10 +9,6 @@ beforeAll(async () => {
   agent = await startAgent(["--dev"]);
 });
 afterAll(cleanUp);
-
-const hasTerminal = Bun.which("script") !== null;
-if (!hasTerminal)
-  process.stderr.write("skip: nothing was tried in a terminal, as there is no script (Debian: bsdutils)\n");
 
 /** Every colour begins with these characters. */
 const COLOUR = "\u001B[";
@@ -26,7 +23,7 @@ async function inTerminal(command: string, environment: Readonly<Record<string, 
   return new Response(child.stdout).text();
 }
 
-describe.skipIf(!hasTerminal)("in a terminal", () => {
+describe.if(requires("script"))("in a terminal", () => {
   test("states have colours unless they are switched off", async () => {
     const status = `${KONSUL} cluster status`;
     const shown = await inTerminal(status);

@@ -3,12 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { make } from "../../src/transport/testing/make-certificate.ts";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, konsul, smallDisk, startAgent, temporaryFolder } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
-
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log("SKIP: a full disk is made with a small tmpfs, which needs root");
 
 afterEach(cleanUp);
 
@@ -98,7 +96,7 @@ describe("each way out works or says what to do", () => {
     await tryAll(1, { agent, data, backup });
   }, 300_000);
 
-  test.skipIf(!isRoot)(
+  test.if(requires("permission to mount"))(
     "without space",
     async () => {
       const data = join(smallDisk("40m") ?? "", "data");

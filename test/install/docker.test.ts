@@ -2,20 +2,25 @@
 import { afterAll, afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { cleanUp, temporaryFolder } from "../e2e/agent-process.ts";
-import { buildImage, importBaseImage, startDockerEngine, whyNoImage } from "../e2e/compose/docker-engine.ts";
+import {
+  buildImage,
+  importBaseImage,
+  engineStarted,
+  startDockerEngine,
+  IMAGE_NEEDS,
+} from "../e2e/compose/docker-engine.ts";
+import { requires, unmet } from "../requires.ts";
 import { until } from "../until.ts";
 
 const TOP = join(import.meta.dir, "..", "..");
 const BASE = "konsul-test-base:latest";
 
-const reason = whyNoImage();
-if (reason !== undefined) console.log(`SKIP: the image is not built: ${reason}`);
-const engine = reason === undefined ? await startDockerEngine() : undefined;
+const engine = unmet(...IMAGE_NEEDS).length === 0 ? await startDockerEngine() : undefined;
 
 afterEach(cleanUp);
 afterAll(async () => engine?.stop());
 
-test.skipIf(engine === undefined)(
+test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
   "the image builds from a fresh clone, and its container keeps a key",
   async () => {
     if (engine === undefined) return;

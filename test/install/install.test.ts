@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { cleanUp, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
+import { requires } from "../requires.ts";
 
 const TOP = join(import.meta.dir, "..", "..");
 /** Hides Bun, like a machine that does not have it. */
@@ -14,8 +15,7 @@ const PATH = (process.env["PATH"] ?? "")
   .join(delimiter);
 const { version } = await Bun.file(join(TOP, "package.json")).json();
 
-const missing = ["npm", "git", "dpkg-deb", "tar"].filter((tool) => Bun.which(tool, { PATH }) === null);
-if (missing.length > 0) console.log(`SKIP: installing needs ${missing.join(", ")}`);
+const TOOLS = ["npm", "git", "dpkg-deb", "tar"].map((tool) => [tool, Bun.which(tool, { PATH }) !== null] as const);
 
 function run(command: readonly string[], cwd: string) {
   const ran = Bun.spawnSync([...command], { cwd, env: { ...process.env, PATH }, stdout: "pipe", stderr: "pipe" });
@@ -42,7 +42,7 @@ afterEach(cleanUp);
 /** On a busy machine a build takes minutes. */
 const MS_MAX = 1_200_000;
 
-describe.skipIf(missing.length > 0)("installing", () => {
+describe.if(requires(...TOOLS))("installing", () => {
   // The clone has no history, as npm would copy it each time.
   let clone = "";
   beforeAll(() => {

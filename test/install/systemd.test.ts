@@ -4,16 +4,16 @@ import { join } from "node:path";
 import { versionOf } from "../../scripts/executable.ts";
 import { packDebian } from "../../scripts/packages.ts";
 import { cleanUp, KONSUL, temporaryFolder } from "../e2e/agent-process.ts";
-import { importBaseImage, startDockerEngine, whyNoDocker } from "../e2e/compose/docker-engine.ts";
+import { importBaseImage, engineStarted, startDockerEngine, DOCKER_NEEDS } from "../e2e/compose/docker-engine.ts";
+import { requires, unmet } from "../requires.ts";
 import { until } from "../until.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 const IMAGE = "konsul-test-systemd:latest";
 const ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
 
-const reason = whyNoDocker() ?? (Bun.which("dpkg-deb") === null ? "dpkg-deb is not installed" : undefined);
-if (reason !== undefined) console.log(`SKIP: the package is not run under systemd: ${reason}`);
-const engine = reason === undefined ? await startDockerEngine() : undefined;
+const needs = [...DOCKER_NEEDS, "dpkg-deb"];
+const engine = unmet(...needs).length === 0 ? await startDockerEngine() : undefined;
 
 /** What systemd needs to rule the container's own groups of processes, and nothing of this machine. */
 const MACHINE = `--network=none --cgroupns=private --cap-add=SYS_ADMIN --env=container=docker
@@ -39,7 +39,7 @@ async function passes(name, check) {
 
 afterAll(async () => engine?.stop());
 
-describe.skipIf(engine === undefined)("the Debian package under systemd", () => {
+describe.if(requires(...needs, engineStarted(engine)))("the Debian package under systemd", () => {
   beforeAll(async () => {
     await importBaseImage(engine, IMAGE, ["systemd-sysv", "adduser", "curl", "procps"]);
     await engine.run(["docker", "run", "--detach", "--name=machine", ...MACHINE, IMAGE, "sh", "-c", BOOT]);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { allowedCalls, allowedFamilies } from "./unit-filter.ts";
 
@@ -16,13 +17,8 @@ const libraries = Bun.spawnSync([
   "-c",
   "ls /usr/lib/*/libseccomp.so.2 /lib/*/libseccomp.so.2 2> /dev/null",
 ]).stdout;
-const missing = [
-  Bun.which("systemd-analyze") === null ? "systemd-analyze" : "",
-  libraries.length === 0 ? "libseccomp" : "",
-].filter((name) => name !== "");
-if (missing.length > 0) console.log(`SKIP: the unit's filter needs ${missing.join(" and ")}`);
 
-test.skipIf(missing.length > 0)(
+test.if(requires("systemd-analyze", ["libseccomp", libraries.length > 0]))(
   "an agent works under the unit's filter: writes, backups, checks of all kinds, reload and stop",
   async () => {
     const folder = temporaryFolder();

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "bun:test";
+import { requires } from "../requires.ts";
 
 /** Whether processes here may have DNS settings of their own. */
-const canMount = Bun.which("unshare") !== null && Bun.spawnSync(["unshare", "--mount", "true"]).success;
 
-test.skipIf(!canMount)(
+test.if(requires("permission to mount"))(
   "names whose DNS servers are silent delay neither other checks nor connections between servers",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "konsul-names-"));

@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
-import { findOutside } from "../conformance/outside-vectors.ts";
+import { findOutside, outsideData } from "../conformance/outside-vectors.ts";
+import { requires } from "../requires.ts";
 import { appendKv, casRegister, checkHistory } from "./index.ts";
 import { parseAppendLog, parseRegisterLog } from "./outside-histories.ts";
 
@@ -31,7 +32,7 @@ describe("outside histories", () => {
     }, 300_000);
   }
 
-  test.skipIf(folder === undefined)("the outside histories are 56, each with a verdict", () => {
+  test.if(requires(outsideData(folder)))("the outside histories are 56, each with a verdict", () => {
     const files = readdirSync(folder ?? "").filter((file) => file !== VERDICTS);
     expect(files.toSorted()).toEqual([...verdicts.keys()].toSorted());
     expect(files.length).toBe(56);

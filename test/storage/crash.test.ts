@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
 import { storePaths } from "../../src/storage/index.ts";
 import { inspectLog } from "../../src/storage/log-inspection.ts";
+import { requires } from "../requires.ts";
 import { bootstrapModel, differenceToHead, nextStep, type LogModel } from "./log-model.ts";
 
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
@@ -117,7 +118,7 @@ test("a killed process finds its last acknowledged transaction or the one in fli
   );
 }, 900_000);
 
-test.skipIf(Bun.which("strace") === null)(
+test.if(requires("strace"))(
   "a process killed at its n-th write, sync or rename finds the same, from the first step of creation on",
   async () => {
     const syscalls = ["pwrite64", "fsync"];

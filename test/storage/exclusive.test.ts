@@ -7,6 +7,7 @@ import { crc32, type Result } from "../../src/base/index.ts";
 import type { Persist } from "../../src/raft/index.ts";
 import { openLogStore, openStores, quarantine, readMembershipRecord, storePaths } from "../../src/storage/index.ts";
 import { Witness } from "../../src/storage/witness.ts";
+import { requires } from "../requires.ts";
 import { BOOT, bootstrapModel, IDENTITY, nextStep } from "./log-model.ts";
 
 let dataDir = "";
@@ -217,9 +218,7 @@ test("a data folder that cannot be made is the machine's fault, not a broken pro
 // Root may use every file, unless it gives that up.
 const WITHOUT_ROOT = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] : [];
 
-test
-  .skipIf(WITHOUT_ROOT.length > 0 && Bun.which("setpriv") === null)
-  .each(["witness", "database", "snapshots"] as const)(
+test.if(requires(...WITHOUT_ROOT.slice(0, 1))).each(["witness", "database", "snapshots"] as const)(
   "a %s that this user may not use is the machine's fault, and the folder is as good as before once that is mended",
   async (name) => {
     const stores = await openStores({ dataDir, boot: BOOT });

@@ -6,6 +6,7 @@ import type { Result } from "../../src/base/index.ts";
 import type { LogStore, PersistReceipt, StorageFailure } from "../../src/node/index.ts";
 import type { Persist } from "../../src/raft/index.ts";
 import { openLogStore } from "../../src/storage/index.ts";
+import { requires } from "../requires.ts";
 import { BOOT, bootstrapModel, difference, IDENTITY, nextStep, type LogModel } from "./log-model.ts";
 import { mountSmall } from "./small-disk.ts";
 
@@ -45,9 +46,8 @@ async function fillUp(
 }
 
 const small = mountSmall(1);
-if (small === undefined) process.stdout.write("full disk: SKIPPED, it needs root and tmpfs\n");
 
-test.skipIf(small === undefined)(
+test.if(requires(["a small tmpfs", small !== undefined]))(
   "a full disk refuses without damage, and the same transaction passes once there is space",
   async () => {
     if (small === undefined) throw new Error("no file system");
@@ -82,7 +82,7 @@ test.skipIf(small === undefined)(
   300_000,
 );
 
-test.skipIf(Bun.which("prlimit") === null)(
+test.if(requires("prlimit"))(
   "a limit on the size of files counts as a full disk, not as a broken one",
   async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "konsul-limit-"));

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
 import { storePaths } from "../../src/storage/index.ts";
 import { inspectLog } from "../../src/storage/log-inspection.ts";
+import { requires } from "../requires.ts";
 import { Island } from "./island.ts";
 import { bootstrapModel, differenceToHead, nextStep } from "./log-model.ts";
 
@@ -55,10 +56,7 @@ function recover(island: Island): number {
   return found.head.seq;
 }
 
-const isPossible = Island.isPossible();
-if (!isPossible) process.stdout.write("power cuts: SKIPPED, they need root, loop devices and ext4\n");
-
-test.skipIf(!isPossible)(
+test.if(requires("loop devices"))(
   "a power cut takes nothing acknowledged, and with synchronous=NORMAL it would",
   async () => {
     const island = new Island();

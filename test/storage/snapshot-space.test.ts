@@ -6,15 +6,15 @@ import { createPrng } from "../../src/base/index.ts";
 import { openSnapshotStore, storePaths } from "../../src/storage/index.ts";
 import type { SqliteSnapshotStore } from "../../src/storage/snapshot-store.ts";
 import { closeSnapshots, snapshotDraft } from "../contracts/snapshot-store.ts";
+import { requires } from "../requires.ts";
 import { mountSmall } from "./small-disk.ts";
 
 const MIB = 1024 * 1024;
 const RESERVE_BYTES = 4 * MIB;
 
 const small = mountSmall(24);
-if (small === undefined) process.stdout.write("space for snapshots: SKIPPED, it needs root and tmpfs\n");
 
-test.skipIf(small === undefined)(
+test.if(requires(["a small tmpfs", small !== undefined]))(
   "a snapshot that does not fit leaves the log its reserve, and smaller ones go on",
   async () => {
     const path = small?.path ?? "";

@@ -1,7 +1,8 @@
 import { source, type AxeResults } from "axe-core";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, hasBrowser, openTab, sees } from "./browser.ts";
+import { requires } from "../requires.ts";
+import { closeBrowser, BROWSER, openTab, sees } from "./browser.ts";
 
 /** Each page, with a text that is there once it has its data. */
 const PAGES = [
@@ -23,7 +24,7 @@ const PAGES = [
   ["backups", "Save a backup"],
 ] as const;
 
-describe.skipIf(!hasBrowser)("the page for people who cannot see it, or not well", () => {
+describe.if(requires(BROWSER))("the page for people who cannot see it, or not well", () => {
   let node: TestAgent;
   let secret = "";
   beforeAll(async () => {

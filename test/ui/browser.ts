@@ -6,7 +6,7 @@ const BROWSERS = ["chromium-headless-shell", "chromium", "google-chrome"];
 export const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) => Bun.which(name)).find(Boolean) ?? "";
 
 export const hasBrowser = EXECUTABLE !== "";
-if (!hasBrowser) console.log("SKIP: the page in a browser: install chromium, or name one in KONSUL_BROWSER");
+export const BROWSER = ["chromium, or a browser in KONSUL_BROWSER", hasBrowser] as const;
 
 let browser: Browser | undefined;
 const complaints: string[] = [];

@@ -1,10 +1,11 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, untilRegistered } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.skipIf(!hasBrowser)("the state of the cluster in the browser", () => {
+describe.if(requires(BROWSER))("the state of the cluster in the browser", () => {
   afterEach(async () => {
     expect(await closeTabs()).toEqual([]);
     await stopAgents();

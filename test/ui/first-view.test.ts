@@ -1,9 +1,10 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.skipIf(!hasBrowser)("the first view in the browser", () => {
+describe.if(requires(BROWSER))("the first view in the browser", () => {
   afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();

@@ -1,9 +1,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.skipIf(!hasBrowser)("keys in the browser", () => {
+describe.if(requires(BROWSER))("keys in the browser", () => {
   let node: TestAgent;
   beforeAll(async () => {
     node = await startAgent();

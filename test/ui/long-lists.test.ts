@@ -1,7 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { requires } from "../requires.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
 const SERVICES = 1000;
 const KEYS = 3840;
@@ -23,7 +24,7 @@ async function jumpTo(page: Page, share: number) {
   await page.evaluate((part) => scrollTo(0, document.documentElement.scrollHeight * part), share);
 }
 
-describe.skipIf(!hasBrowser)("long lists in the browser", () => {
+describe.if(requires(BROWSER))("long lists in the browser", () => {
   let node: TestAgent;
   beforeAll(async () => {
     node = await startAgent();

@@ -1,8 +1,9 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { requires } from "../requires.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.skipIf(!hasBrowser)("past outages in the browser", () => {
+describe.if(requires(BROWSER))("past outages in the browser", () => {
   afterEach(async () => expect(await closeTabs()).toEqual([]));
   afterAll(async () => {
     await closeBrowser();

@@ -1,8 +1,9 @@
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab, sees } from "./browser.ts";
+import { requires } from "../requires.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.skipIf(!hasBrowser)("services in the browser", () => {
+describe.if(requires(BROWSER))("services in the browser", () => {
   let node: TestAgent;
   beforeEach(async () => {
     node = await startAgent();

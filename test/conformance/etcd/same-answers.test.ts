@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { startAgent, stopAgents, temporaryFolder } from "../../api/agent.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
+import { requires } from "../../requires.ts";
 import { answersOf } from "./ask.ts";
 import { CASES, CLEAR } from "./requests.ts";
 import { ETCD, startEtcd } from "./server.ts";
@@ -22,15 +23,18 @@ afterAll(async () => {
   await stopAgents();
 });
 
-test.skipIf(ETCD === null).each(Object.entries(CASES))("Konsul answers as etcd does: %s", async (_, requests) => {
-  const [wanted, found] = await Promise.all(
-    [etcd.url, konsul].map(async (url) => {
-      await answersOf(url, [CLEAR]);
-      return answersOf(url, requests);
-    }),
-  );
-  for (const [at, request] of requests.entries()) expect([request, found[at]]).toEqual([request, wanted[at]]);
-});
+test.if(requires(["etcd", ETCD !== null])).each(Object.entries(CASES))(
+  "Konsul answers as etcd does: %s",
+  async (_, requests) => {
+    const [wanted, found] = await Promise.all(
+      [etcd.url, konsul].map(async (url) => {
+        await answersOf(url, [CLEAR]);
+        return answersOf(url, requests);
+      }),
+    );
+    for (const [at, request] of requests.entries()) expect([request, found[at]]).toEqual([request, wanted[at]]);
+  },
+);
 
 test("the table has 150 requests at least", () => {
   expect(Object.values(CASES).flat().length).toBeGreaterThan(150);

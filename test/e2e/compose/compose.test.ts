@@ -1,7 +1,15 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { requires, unmet } from "../../requires.ts";
 import { until } from "../../until.ts";
-import { buildImage, importBaseImage, startDockerEngine, whyNoImage, type DockerEngine } from "./docker-engine.ts";
+import {
+  buildImage,
+  importBaseImage,
+  engineStarted,
+  startDockerEngine,
+  IMAGE_NEEDS,
+  type DockerEngine,
+} from "./docker-engine.ts";
 
 const BASE = "konsul-test-base:latest";
 const URLS = [8881, 8882, 8883].map((port) => `http://127.0.0.1:${port}`);
@@ -11,10 +19,7 @@ const ENVIRONMENT = {
   COMPOSE_PROJECT_NAME: "konsultest",
 };
 
-const reason = whyNoImage();
-if (reason !== undefined) console.log(`SKIP: the compose file is not run: ${reason}`);
-
-const engine: DockerEngine | undefined = reason === undefined ? await startDockerEngine() : undefined;
+const engine: DockerEngine | undefined = unmet(...IMAGE_NEEDS).length === 0 ? await startDockerEngine() : undefined;
 
 async function compose(...words: readonly string[]): Promise<string> {
   if (engine === undefined) throw new Error("there is no engine");
@@ -63,7 +68,7 @@ afterAll(async () => {
   await engine.stop();
 });
 
-test.skipIf(engine === undefined)(
+test.if(requires(...IMAGE_NEEDS, engineStarted(engine)))(
   "the compose file forms a cluster that survives the death of its leader, and down and up again",
   async () => {
     await compose("up", "--build", "--detach");

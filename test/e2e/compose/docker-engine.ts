@@ -1,25 +1,22 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Requirement } from "../../requires.ts";
 
 const ROOT = join(import.meta.dir, "..", "..", "..");
 const START_TRIES = 150;
 
-/** The reason why no Docker engine can run here; undefined: one can. */
-export function whyNoDocker(): string | undefined {
-  if (process.platform !== "linux" || process.getuid?.() !== 0) return "it needs root on Linux";
-  for (const tool of ["dockerd", "docker", "debootstrap"]) {
-    if (Bun.which(tool) === null && !existsSync(join("/usr/sbin", tool))) return `${tool} is not installed`;
-  }
-  return undefined;
-}
+export const DOCKER_NEEDS: readonly Requirement[] = ["linux", "root", "dockerd", "docker", "debootstrap"];
 
-/** The reason why Konsul's own image cannot be built here; undefined: it can. */
-export function whyNoImage(): string | undefined {
-  // The build fetches packages, and plain Debian trusts public authorities only.
-  if (process.env["NODE_EXTRA_CA_CERTS"] !== undefined)
-    return "this machine reaches the package registry by a certificate authority of its own (NODE_EXTRA_CA_CERTS)";
-  return Bun.which("docker-compose") === null ? "docker-compose is not installed" : whyNoDocker();
+/** The build of the image fetches packages, and plain Debian trusts public authorities only. */
+export const IMAGE_NEEDS: readonly Requirement[] = [
+  ...DOCKER_NEEDS,
+  "docker-compose",
+  ["a package registry without NODE_EXTRA_CA_CERTS", process.env["NODE_EXTRA_CA_CERTS"] === undefined],
+];
+
+export function engineStarted(engine: DockerEngine | undefined): Requirement {
+  return ["a running Docker engine", engine !== undefined];
 }
 
 export interface DockerEngine {
@@ -87,7 +84,7 @@ export async function startDockerEngine(): Promise<DockerEngine | undefined> {
     await Bun.sleep(100);
   }
   console.log(
-    `SKIP: the Docker engine does not start here: ${readFileSync(log, "utf8").split("\n").slice(-3).join(" ")}`,
+    `NOTE: the Docker engine does not start here: ${readFileSync(log, "utf8").split("\n").slice(-3).join(" ")}`,
   );
   await stop();
   return undefined;

@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import Consul from "consul";
+import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { startThreeNodes } from "../three-nodes.ts";
 import { until } from "../../until.ts";
@@ -56,27 +57,30 @@ test("npm's client locks, watches and goes on when the leader is killed", async 
   expect(done.Results).toMatchObject([{ KV: { LockIndex: 2, Session: other.ID } }]);
 });
 
-test.skipIf(!hasPython)("Debian's python3-consul keeps its lock when the leader is killed", async () => {
-  const { leader, followers } = await startThreeNodes();
-  const { hostname, port } = new URL(followers[0].url);
-  const script = join(import.meta.dir, "python.py");
-  const client = Bun.spawn([PYTHON, script, hostname, port], { stdin: "pipe", stdout: "pipe", stderr: "pipe" });
-  const reader = client.stdout.getReader();
-  let said = "";
-  while (!said.includes("\n")) {
-    const part = await reader.read();
-    if (part.done) break;
-    said += new TextDecoder().decode(part.value);
-  }
-  expect(said).toBe("elected\n");
-  await leader.end("SIGKILL");
-  void client.stdin.write("\n");
-  await client.stdin.end();
-  expect([await new Response(client.stderr).text(), await client.exited]).toEqual(["", 0]);
-});
+test.if(requires(["python3-consul", hasPython]))(
+  "Debian's python3-consul keeps its lock when the leader is killed",
+  async () => {
+    const { leader, followers } = await startThreeNodes();
+    const { hostname, port } = new URL(followers[0].url);
+    const script = join(import.meta.dir, "python.py");
+    const client = Bun.spawn([PYTHON, script, hostname, port], { stdin: "pipe", stdout: "pipe", stderr: "pipe" });
+    const reader = client.stdout.getReader();
+    let said = "";
+    while (!said.includes("\n")) {
+      const part = await reader.read();
+      if (part.done) break;
+      said += new TextDecoder().decode(part.value);
+    }
+    expect(said).toBe("elected\n");
+    await leader.end("SIGKILL");
+    void client.stdin.write("\n");
+    await client.stdin.end();
+    expect([await new Response(client.stderr).text(), await client.exited]).toEqual(["", 0]);
+  },
+);
 
 /** A build of `go.go` with the module github.com/hashicorp/consul/api. */
-test.skipIf(GO === "")(
+test.if(requires(["KONSUL_CONSUL_GO_CLIENT", GO !== ""]))(
   "Consul's own Go client locks, takes part in semaphores, and reads the data for operators",
   async () => {
     const { followers } = await startThreeNodes();

@@ -1,11 +1,8 @@
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
-import { Island } from "../../storage/island.ts";
+import { requires } from "../../requires.ts";
 import { cleanUp, startAgent } from "../agent-process.ts";
 import { devicePlace, type DiskPlace } from "./places.ts";
-
-const hasDevices = Island.isPossible();
-if (!hasDevices) console.log("SKIP: failing devices need root, mkfs.ext4 and loop devices");
 
 let place: DiskPlace | undefined;
 afterEach(async () => {
@@ -13,16 +10,19 @@ afterEach(async () => {
   place?.remove();
 });
 
-test.skipIf(!hasDevices)("a node without others ends when its disk fails, and the next start finds all", async () => {
-  place = devicePlace();
-  const words = ["--data-dir", join(place.path, "data")];
-  const agent = await startAgent(words);
-  const put = async (key) => fetch(`${agent.url}/kv/${key}`, { method: "PUT", body: "1" });
-  expect((await put("before")).status).toBe(200);
-  place.cut?.();
-  void put("after").catch(() => undefined);
-  expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("the disk broke a promise")]);
-  place.mountAgain?.();
-  const again = await startAgent(words);
-  expect((await fetch(`${again.url}/kv/before`)).status).toBe(200);
-});
+test.if(requires("loop devices"))(
+  "a node without others ends when its disk fails, and the next start finds all",
+  async () => {
+    place = devicePlace();
+    const words = ["--data-dir", join(place.path, "data")];
+    const agent = await startAgent(words);
+    const put = async (key) => fetch(`${agent.url}/kv/${key}`, { method: "PUT", body: "1" });
+    expect((await put("before")).status).toBe(200);
+    place.cut?.();
+    void put("after").catch(() => undefined);
+    expect([await agent.child.exited, agent.log()]).toEqual([1, expect.stringContaining("the disk broke a promise")]);
+    place.mountAgain?.();
+    const again = await startAgent(words);
+    expect((await fetch(`${again.url}/kv/before`)).status).toBe(200);
+  },
+);

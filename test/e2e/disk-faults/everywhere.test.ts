@@ -3,15 +3,13 @@ import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { storePaths } from "../../../src/storage/index.ts";
 import { Witness } from "../../../src/storage/witness.ts";
+import { requires } from "../../requires.ts";
 import { cleanUp, konsul, startAgent } from "../agent-process.ts";
 import { digest } from "../folder-digest.ts";
 import { freePorts } from "../free-ports.ts";
 import { until, untilLogged } from "../../until.ts";
 import { startFaultyCluster, type FaultyCluster } from "./faulty-cluster.ts";
 import { fillUp, smallPlace } from "./places.ts";
-
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log("SKIP: a full disk is made with a small tmpfs, which needs root");
 
 afterEach(cleanUp);
 
@@ -113,25 +111,31 @@ describe("the same fault on all nodes at once makes no new cluster and deletes n
     expect(await clusterIds(cluster)).toEqual([]);
   });
 
-  test.skipIf(!isRoot)("full disks: nothing is acknowledged that is not kept, and space is all they need", async () => {
-    const places = ALL.map(() => smallPlace());
-    const cluster = await loaded(places.map(({ path }) => path));
-    const ids = await clusterIds(cluster);
-    for (const { path } of places) fillUp(join(path, "ballast"));
-    // On a full disk not even a vote can be stored. A cluster without a leader is as good a refusal.
-    const refusal = await until("a write is refused", async () => {
-      const answer = await fetch(`${cluster.urls[0]}/kv/big`, { method: "PUT", body: new Uint8Array(300_000).fill(1) });
-      const body: { readonly error?: string } = Object(await answer.json());
-      return answer.status === 503 ? body.error : undefined;
-    });
-    expect(["disk_full", "no_leader"]).toContain(refusal);
-    const [key] = cluster.load.acknowledged.keys();
-    expect((await fetch(`${cluster.urls[1]}/kv/${key}?raw`)).status).toBe(200);
-    for (const { path } of places) rmSync(join(path, "ballast"));
-    await cluster.load.more(100);
-    await cluster.load.stop();
-    await cluster.untilWhole();
-    for (const url of cluster.urls) expect(await cluster.load.missingAt(url)).toEqual([]);
-    expect(await clusterIds(cluster)).toEqual(ids);
-  });
+  test.if(requires("permission to mount"))(
+    "full disks: nothing is acknowledged that is not kept, and space is all they need",
+    async () => {
+      const places = ALL.map(() => smallPlace());
+      const cluster = await loaded(places.map(({ path }) => path));
+      const ids = await clusterIds(cluster);
+      for (const { path } of places) fillUp(join(path, "ballast"));
+      // On a full disk not even a vote can be stored. A cluster without a leader is as good a refusal.
+      const refusal = await until("a write is refused", async () => {
+        const answer = await fetch(`${cluster.urls[0]}/kv/big`, {
+          method: "PUT",
+          body: new Uint8Array(300_000).fill(1),
+        });
+        const body: { readonly error?: string } = Object(await answer.json());
+        return answer.status === 503 ? body.error : undefined;
+      });
+      expect(["disk_full", "no_leader"]).toContain(refusal);
+      const [key] = cluster.load.acknowledged.keys();
+      expect((await fetch(`${cluster.urls[1]}/kv/${key}?raw`)).status).toBe(200);
+      for (const { path } of places) rmSync(join(path, "ballast"));
+      await cluster.load.more(100);
+      await cluster.load.stop();
+      await cluster.untilWhole();
+      for (const url of cluster.urls) expect(await cluster.load.missingAt(url)).toEqual([]);
+      expect(await clusterIds(cluster)).toEqual(ids);
+    },
+  );
 });

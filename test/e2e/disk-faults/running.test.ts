@@ -1,25 +1,20 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { Island } from "../../storage/island.ts";
+import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { until, untilLogged } from "../../until.ts";
 import { startFaultyCluster } from "./faulty-cluster.ts";
 import { devicePlace, plainPlace, smallPlace, type DiskPlace } from "./places.ts";
 import { BROKEN, RUNNING_FAULTS, type RunningFault } from "./running-faults.ts";
-import { canTrace, injectIntoSyncs } from "./tracer.ts";
+import { injectIntoSyncs } from "./tracer.ts";
 import { TrialTable } from "./trial-table.ts";
 
 const TRIALS = process.env["KONSUL_LONG"] === "1" ? 5 : 1;
-const isRoot = process.getuid?.() === 0;
-const hasDevices = Island.isPossible();
-if (!canTrace()) console.log("SKIP: failing and slow syncs are made with strace, as root");
-if (!isRoot) console.log("SKIP: a full disk is made with a small tmpfs, which needs root");
-if (!hasDevices) console.log("SKIP: power cuts and failing devices need root, mkfs.ext4 and loop devices");
 
-const isPossible: Readonly<Record<RunningFault["needs"], boolean>> = {
-  nothing: true,
-  strace: canTrace(),
-  "small-disk": isRoot,
-  device: hasDevices,
+const REQUIREMENTS: Readonly<Record<RunningFault["needs"], readonly string[]>> = {
+  nothing: [],
+  strace: ["root", "strace"],
+  "small-disk": ["permission to mount"],
+  device: ["loop devices"],
 };
 const place: Readonly<Record<RunningFault["needs"], () => DiskPlace>> = {
   nothing: plainPlace,
@@ -50,7 +45,7 @@ afterAll(async () => {
 describe("a disk that fails under a running node loses nothing, and the others serve on", () => {
   for (const fault of RUNNING_FAULTS) {
     for (const role of ["follower", "leader"] as const) {
-      test.skipIf(!isPossible[fault.needs])(`${fault.name}, on a ${role}`, async () => {
+      test.if(requires(...REQUIREMENTS[fault.needs]))(`${fault.name}, on a ${role}`, async () => {
         places = [0, 1, 2].map(() => place[fault.needs]());
         const cluster = await startFaultyCluster(places.map(({ path }) => path));
         const { load } = cluster;
@@ -98,25 +93,28 @@ describe("a disk that fails under a running node loses nothing, and the others s
     }
   }
 
-  test.skipIf(!canTrace())("a sync that fails on all nodes at once, as on one storage pool that is full", async () => {
-    const cluster = await startFaultyCluster();
-    const { load } = cluster;
-    const all = [0, 1, 2];
-    load.start();
-    await load.more(50);
-    const undo = await Promise.all(all.map(async (at) => injectIntoSyncs(cluster.nodeAt(at), "error=EIO:when=1+")));
-    for (const at of all) await untilLogged(cluster.nodeAt(at), BROKEN);
-    await load.stop();
-    for (const end of undo) await end();
-    for (const at of all) await cluster.nodeAt(at).end("SIGTERM");
-    for (const at of all) await cluster.start(at);
-    await cluster.untilWhole();
-    const lost: string[] = [];
-    for (const url of cluster.urls) lost.push(...(await load.missingAt(url)));
-    expect({ lost, wrong: load.wrong }).toEqual({ lost: [], wrong: [] });
-  });
+  test.if(requires("root", "strace"))(
+    "a sync that fails on all nodes at once, as on one storage pool that is full",
+    async () => {
+      const cluster = await startFaultyCluster();
+      const { load } = cluster;
+      const all = [0, 1, 2];
+      load.start();
+      await load.more(50);
+      const undo = await Promise.all(all.map(async (at) => injectIntoSyncs(cluster.nodeAt(at), "error=EIO:when=1+")));
+      for (const at of all) await untilLogged(cluster.nodeAt(at), BROKEN);
+      await load.stop();
+      for (const end of undo) await end();
+      for (const at of all) await cluster.nodeAt(at).end("SIGTERM");
+      for (const at of all) await cluster.start(at);
+      await cluster.untilWhole();
+      const lost: string[] = [];
+      for (const url of cluster.urls) lost.push(...(await load.missingAt(url)));
+      expect({ lost, wrong: load.wrong }).toEqual({ lost: [], wrong: [] });
+    },
+  );
 
-  test.skipIf(!hasDevices)("a power cut of all nodes at once", async () => {
+  test.if(requires("loop devices"))("a power cut of all nodes at once", async () => {
     places = [0, 1, 2].map(() => devicePlace());
     const cluster = await startFaultyCluster(places.map(({ path }) => path));
     const { load } = cluster;

@@ -1,10 +1,6 @@
 import { readdirSync } from "node:fs";
 import type { AgentProcess } from "../agent-process.ts";
 
-export function canTrace(): boolean {
-  return Bun.which("strace") !== null && process.getuid?.() === 0;
-}
-
 /**
  * Changes the kernel's answers to a node's fsync calls by strace's `inject`, until the returned function is called.
  * Strace counts the calls of each thread. `present`: threads that start later are left alone, so that a node that starts

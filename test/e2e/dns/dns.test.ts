@@ -1,16 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { requires } from "../../requires.ts";
 import { cleanUp, launchAgent, startAgent, temporaryFolder, tracked } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
 import { startThreeNodes } from "../three-nodes.ts";
 import { until } from "../../until.ts";
-
-const missing = (tool: string): boolean => {
-  const isMissing = Bun.which(tool) === null;
-  if (isMissing) console.log(`skip: ${tool} is not installed`);
-  return isMissing;
-};
 
 let dnsPorts: readonly number[] = [];
 let cluster: Awaited<ReturnType<typeof startThreeNodes>>;
@@ -46,7 +41,7 @@ beforeAll(async () => {
 
 afterAll(cleanUp);
 
-describe.skipIf(missing("dig"))("dig", () => {
+describe.if(requires("dig"))("dig", () => {
   test("finds instances over UDP and TCP, by name, tag and RFC 2782 name, on every server", async () => {
     for (const port of dnsPorts) {
       const both = ["127.0.0.11", "127.0.0.12"];
@@ -77,7 +72,7 @@ describe.skipIf(missing("dig"))("dig", () => {
   });
 });
 
-describe.skipIf(missing("dnsmasq") || missing("dig"))("dnsmasq", () => {
+describe.if(requires("dnsmasq", "dig"))("dnsmasq", () => {
   test("hands names below consul to an agent, as docs/dns.md says", async () => {
     const [port = 0] = freePorts(1);
     const words = [
@@ -98,7 +93,7 @@ describe.skipIf(missing("dnsmasq") || missing("dig"))("dnsmasq", () => {
   });
 });
 
-describe.skipIf(missing("unbound") || missing("dig"))("unbound", () => {
+describe.if(requires("unbound", "dig"))("unbound", () => {
   test("asks for the parts of a name from its end, and still finds the service", async () => {
     const [port = 0] = freePorts(1);
     const file = join(temporaryFolder(), "unbound.conf");
@@ -126,7 +121,7 @@ stub-zone:
   });
 });
 
-describe.skipIf(missing("haproxy"))("HAProxy", () => {
+describe.if(requires("haproxy"))("HAProxy", () => {
   test("sends requests to the instances that SRV records name, and follows a change", async () => {
     const [port = 0] = freePorts(1);
     using one = Bun.serve({ hostname: "127.0.0.21", port: 0, fetch: () => new Response("one") });
@@ -160,7 +155,7 @@ backend shop
   });
 });
 
-describe.skipIf(missing("dig"))("the death of nodes", () => {
+describe.if(requires("dig"))("the death of nodes", () => {
   test("stops no answer: not without a leader, and not without any other node", async () => {
     await Promise.all(cluster.followers.map(async (node) => node.end("SIGKILL")));
     const left = cluster.nodes.indexOf(cluster.leader);

@@ -1,7 +1,7 @@
 // What each failure does to a fleet: three servers and twenty machines, each on a host of its own.
 import { afterAll, afterEach, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
+import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
-import { whyNoNamespaces } from "../network.ts";
 import { until } from "../../until.ts";
 import { Fleet, type Host } from "./fleet.ts";
 import { Witness } from "./witness.ts";
@@ -9,10 +9,7 @@ import { Witness } from "./witness.ts";
 const MACHINES = 20;
 setDefaultTimeout(300_000);
 
-const missing = whyNoNamespaces();
-if (missing !== undefined) console.log(`SKIP: a fleet of machines while everything fails: ${missing}`);
-
-describe.skipIf(missing !== undefined)("twenty machines go on", () => {
+describe.if(requires("network namespaces"))("twenty machines go on", () => {
   let fleet: Fleet;
   /** On the host that is left. */
   let guest: Host | undefined;

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
+import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { createNamespaces, type Namespaces } from "../three-namespaces.ts";
-import { whyNoNamespaces } from "../network.ts";
 import { empty, runFaults, untilReady } from "./run-faults.ts";
 
 const isLong = process.env["KONSUL_LONG"] === "1";
@@ -12,16 +12,13 @@ const FAULT_MS = Number(process.env["KONSUL_FAULT_MS"] ?? (isLong ? 8000 : 2500)
 const CALM_MS = isLong ? 4000 : 1000;
 const SEED = Number(process.env["KONSUL_SEED"] ?? Math.floor(Math.random() * 1e6));
 
-const missing = whyNoNamespaces();
 let network: Namespaces | undefined;
 afterEach(async () => {
   await network?.remove();
   await cleanUp();
 });
 
-if (missing !== undefined) console.log(`SKIP: the network is cut between namespaces: ${missing}`);
-
-test.skipIf(missing !== undefined)(
+test.if(requires("network namespaces"))(
   `ten clients see one copy while the network is cut in every way (seed ${SEED})`,
   async () => {
     const prng = createPrng(SEED);

@@ -1,21 +1,14 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
-import { Island } from "../../storage/island.ts";
+import { requires } from "../../requires.ts";
 import { cleanUp, KONSUL } from "../agent-process.ts";
 import { startFaultyCluster } from "../disk-faults/faulty-cluster.ts";
 import { devicePlace, type DiskPlace } from "../disk-faults/places.ts";
 import { runFaults, untilReady } from "../network-faults/run-faults.ts";
-import { canTrace, syncsBeforeAnswers } from "../sync-trace.ts";
+import { syncsBeforeAnswers } from "../sync-trace.ts";
 import { createNamespaces, type Namespaces } from "../three-namespaces.ts";
-import { whyNoNamespaces } from "../network.ts";
 import { identityIn, playMember } from "./puppet.ts";
 import { buildSabotaged, SABOTAGES } from "./sabotaged-build.ts";
-
-const noNamespaces = whyNoNamespaces();
-const hasDevices = Island.isPossible();
-if (noNamespaces !== undefined) console.log(`SKIP: reads without a quorum: ${noNamespaces}`);
-if (!canTrace()) console.log("SKIP: syncs and answers need strace, and the right to use it on other processes");
-if (!hasDevices) console.log("SKIP: power cuts need root, mkfs.ext4 and loop devices");
 
 const TERM = 1000;
 const RUNS_MAX = 5;
@@ -70,7 +63,7 @@ async function lostInPowerCut(executable: string): Promise<number> {
 }
 
 describe("the tests of the real build reject a broken one", () => {
-  test.skipIf(noNamespaces !== undefined)("reads that ask no quorum are no linearizable history", async () => {
+  test.if(requires("network namespaces"))("reads that ask no quorum are no linearizable history", async () => {
     network = createNamespaces(["--follower-writes=forward"], buildSabotaged(SABOTAGES.readsWithoutQuorum));
     await untilReady(network);
     const prng = createPrng(7);
@@ -87,11 +80,11 @@ describe("the tests of the real build reject a broken one", () => {
     expect(await grantsTwice(buildSabotaged(SABOTAGES.voteNotPersisted))).toBe(true);
   });
 
-  test.skipIf(!hasDevices)("without fsync a power cut of all nodes loses acknowledged writes", async () => {
+  test.if(requires("loop devices"))("without fsync a power cut of all nodes loses acknowledged writes", async () => {
     expect(await lostInPowerCut(buildSabotaged(SABOTAGES.noSync))).toBeGreaterThan(0);
   });
 
-  test.skipIf(!canTrace())(
+  test.if(requires("strace", "ptrace"))(
     "a trace shows followers that answer before their sync, and nodes that never sync",
     async () => {
       for (const sabotage of [SABOTAGES.answerBeforeSync, SABOTAGES.noSync]) {

@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { stopAgents } from "../../api/agent.ts";
-import { closeBrowser, closeTabs, hasBrowser, openTab } from "../browser.ts";
+import { requires } from "../../requires.ts";
+import { closeBrowser, closeTabs, BROWSER, openTab } from "../browser.ts";
 
 export interface JobTerms {
   /** The most clicks that the job may take. */
@@ -12,7 +13,7 @@ export interface JobTerms {
 }
 
 export function testJob(name: string, { clicksMax = Infinity, work }: JobTerms): void {
-  test.skipIf(!hasBrowser)(name, async () => {
+  test.if(requires(BROWSER))(name, async () => {
     let clicks = 0;
     const open = async (address: string): Promise<Page> => {
       const page = await openTab({ width: 1440, height: 900 });
