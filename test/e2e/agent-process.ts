@@ -7,6 +7,19 @@ import { reportLog, until } from "../until.ts";
 
 export { KONSUL };
 
+/**
+ * The default of clusters in tests, so that a busy machine's slow leader is not taken for dead. A leader whose process
+ * ends is still replaced at once.
+ */
+const PATIENT = {
+  KONSUL_RAFT_HEARTBEAT_TIMEOUT: "5s",
+  KONSUL_RAFT_ELECTION_TIMEOUT: "5s",
+  KONSUL_RAFT_LEADER_LEASE_TIMEOUT: "5s",
+};
+
+/** The product's defaults, for tests whose subject is a timeout. `scripts/parts.ts` runs their files without the others. */
+export const SHORT_TIMEOUTS = ["--heartbeat-timeout=1s", "--election-timeout=1s", "--leader-lease-timeout=500ms"];
+
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
@@ -79,6 +92,13 @@ export function launchAgent(flags: readonly string[], inside: readonly string[] 
   return launch(["agent", ...flags], { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0" }, KONSUL, inside);
 }
 
+/** Benchmarks use this module too, and measure the product's defaults. */
+function timeoutsOf(command: readonly string[]): Readonly<Record<string, string>> {
+  const has = (flag: RegExp): boolean => command.some((word) => flag.test(word));
+  const isPatient = process.env["NODE_ENV"] === "test" && has(/^--raft-bind-addr/) && !has(/^--heartbeat-timeout/);
+  return isPatient ? PATIENT : {};
+}
+
 function launch(
   command: readonly string[],
   environment: Readonly<Record<string, string>>,
@@ -87,7 +107,7 @@ function launch(
 ): Omit<AgentProcess, "url"> {
   const child = Bun.spawn([...inside, executable, ...command], {
     cwd: tmpdir(),
-    env: { PATH: process.env["PATH"] ?? "", HOME: tmpdir(), ...environment },
+    env: { PATH: process.env["PATH"] ?? "", HOME: tmpdir(), ...timeoutsOf(command), ...environment },
     stdin: "ignore",
     stdout: "ignore",
     stderr: "pipe",
