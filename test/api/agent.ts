@@ -9,6 +9,7 @@ import { createLogger } from "../../src/telemetry/index.ts";
 import { afterTests } from "../clean-up.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { reportLog, until } from "../until.ts";
+import { untilWorkersClosed, useBundledWorkers } from "./workers.ts";
 
 /** For an agent on a machine whose clock is ahead by so much. */
 export interface WrongClock {
@@ -45,6 +46,7 @@ const clock = createSystemClock();
 const reportedLogs: (() => void)[] = [];
 
 afterTests(stopAgents);
+await useBundledWorkers();
 
 /** A folder that `stopAgents` removes. */
 export function temporaryFolder() {
@@ -206,6 +208,7 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     stop: async () => {
       running.delete(agent);
       await started.value.stop(clock.now());
+      await untilWorkersClosed();
     },
   };
   running.add(agent);

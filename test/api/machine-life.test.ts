@@ -4,7 +4,6 @@ import { startCluster, startMachine, stopAgents, temporaryFolder, untilBody } fr
 
 afterEach(stopAgents);
 
-/** Asks again until the answer is as wanted. */
 const stateOf = (name) => (body) => body.machines?.find((machine) => machine.name === name)?.state;
 
 test("a machine is in the registry as soon as it is there, and gone as soon as it leaves", async () => {

@@ -1,8 +1,6 @@
-// Runs `konsul` from the sources, as a process of its own.
+// Runs the executable, which starts in a third of the time that the sources take.
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-
-const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
+import { KONSUL } from "../executable.ts";
 
 interface More {
   readonly url?: string;
@@ -14,8 +12,11 @@ interface More {
 }
 
 /** The command line of a process that a test ends itself. */
-export function startCommand(words: readonly string[], { url, environment, cwd = tmpdir(), argv0 = "bun" }: More = {}) {
-  return Bun.spawn([process.execPath, MAIN, ...words], {
+export function startCommand(
+  words: readonly string[],
+  { url, environment, cwd = tmpdir(), argv0 = "konsul" }: More = {},
+) {
+  return Bun.spawn([KONSUL, ...words], {
     argv0,
     cwd,
     env: { PATH: process.env["PATH"] ?? "", ...(url === undefined ? {} : { KONSUL_HTTP_ADDR: url }), ...environment },

@@ -4,9 +4,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../e2e/free-ports.ts";
+import { KONSUL } from "../executable.ts";
 import { until } from "../until.ts";
 
-const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
 const folder = mkdtempSync(join(tmpdir(), "konsul-consul-agent-"));
 const running = new Set<Bun.Subprocess>();
 
@@ -18,8 +18,6 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Waits for a value that is not false or undefined. */
-
 /** Starts an agent with these settings in JSON, and waits until it answers; with `isLed`, until it has a leader. */
 async function start(settings: object, flags: readonly string[] = ["-dev"], isLed = true) {
   const [http = 0, dns = 0, server = 0] = freePorts(3);
@@ -27,7 +25,7 @@ async function start(settings: object, flags: readonly string[] = ["-dev"], isLe
   const file = join(folder, `${http}.json`);
   const write = (now: object) => writeFileSync(file, JSON.stringify({ ports: { http, dns, ...peer }, ...now }));
   write(settings);
-  const child = Bun.spawn([process.execPath, MAIN, "agent", ...flags, `-config-file=${file}`], {
+  const child = Bun.spawn([KONSUL, "agent", ...flags, `-config-file=${file}`], {
     argv0: "consul",
     cwd: folder,
     env: { PATH: process.env["PATH"] ?? "" },

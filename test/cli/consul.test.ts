@@ -5,15 +5,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePorts } from "../e2e/free-ports.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
+import { KONSUL } from "../executable.ts";
 import { until } from "../until.ts";
 
-const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
 const folder = mkdtempSync(join(tmpdir(), "konsul-consul-"));
 const ANY = expect.any(String);
 let url = "";
 
 function start(words: readonly string[], at = url, more: Readonly<Record<string, string>> = {}) {
-  return Bun.spawn([process.execPath, MAIN, ...words], {
+  return Bun.spawn([KONSUL, ...words], {
     argv0: "consul",
     cwd: folder,
     env: { PATH: process.env["PATH"] ?? "", CONSUL_HTTP_ADDR: at, ...more },

@@ -85,7 +85,7 @@ describe("without a restart", () => {
       const hosts = join(temporaryFolder(), "hosts");
       mkdirSync(join(one.folder, "n1"), { recursive: true });
       writeFileSync(hosts, "127.0.0.1 localhost\n127.66.66.66 konsul-peer.test\n");
-      const script = `mount --bind ${hosts} /etc/hosts && exec ${KONSUL} agent ${one
+      const script = `mount --bind ${hosts} /etc/hosts && exec '${KONSUL}' agent ${one
         .flags(1, `--join=konsul-peer.test:${one.peer[0]}`)
         .join(" ")}`;
       const child = Bun.spawn(["unshare", "--mount", "sh", "-c", script], { stdio: ["ignore", "ignore", "pipe"] });

@@ -25,13 +25,13 @@ async function inTerminal(command: string, environment: Readonly<Record<string, 
 
 describe.if(requires("script"))("in a terminal", () => {
   test("states have colours unless they are switched off", async () => {
-    const status = `${KONSUL} cluster status`;
+    const status = `'${KONSUL}' cluster status`;
     const shown = await inTerminal(status);
     expect(shown).toContain("\u001B[32mhealthy\u001B[0m: 1 voter, quorum 1");
     expect(shown).toContain("\u001B[1mID");
     for (const plain of [
       await inTerminal(`${status} --no-color`),
-      await inTerminal(`${KONSUL} --no-color cluster status`),
+      await inTerminal(`'${KONSUL}' --no-color cluster status`),
       await inTerminal(status, { NO_COLOR: "1" }),
       await inTerminal(status, { TERM: "dumb" }),
       await inTerminal(`${status} | cat`),
@@ -44,7 +44,7 @@ describe.if(requires("script"))("in a terminal", () => {
   });
 
   test("--watch draws in place until Ctrl-C, and gives the cursor back", async () => {
-    const command = `exec ${KONSUL} cluster status --watch --interval 100ms`;
+    const command = `exec '${KONSUL}' cluster status --watch --interval 100ms`;
     const child = Bun.spawn(["script", "-qec", command, "/dev/null"], {
       env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", KONSUL_HTTP_ADDR: agent.url },
       stdin: "pipe",
@@ -64,7 +64,7 @@ describe.if(requires("script"))("in a terminal", () => {
   test("each Ctrl-C reaches the command of konsul lock once", async () => {
     const script = "set -- $(seq 60); trap 'echo told' INT; echo ready; for i; do sleep 0.05; done";
     const child = Bun.spawn(
-      ["script", "-qec", `exec ${KONSUL} lock ctrl-c -- sh -c "${script.replace("$", "\\$")}"`, "/dev/null"],
+      ["script", "-qec", `exec '${KONSUL}' lock ctrl-c -- sh -c "${script.replace("$", "\\$")}"`, "/dev/null"],
       {
         env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", KONSUL_HTTP_ADDR: agent.url },
         stdin: "pipe",

@@ -27,8 +27,6 @@ const TRACE = "0af7651916cd43dd8448eb211c80319c";
 /** A client that traces, with the sampled flag set. */
 const TRACED = { traceparent: `00-${TRACE}-${CLIENT_SPAN}-01` };
 
-/** Waits until `find` returns a value. */
-
 async function untilSpan(
   receiver: OtlpReceiver,
   name: string,

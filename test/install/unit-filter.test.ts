@@ -1,5 +1,5 @@
 // The agent and its checks under the system calls and address families that the systemd unit allows, on any Linux.
-import { chownSync, writeFileSync } from "node:fs";
+import { chownSync, copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
@@ -24,15 +24,20 @@ test.if(requires("systemd-analyze", ["libseccomp", libraries.length > 0]))(
     const folder = temporaryFolder();
     const [port] = freePorts(1);
     if (process.getuid?.() === 0) chownSync(folder, NOBODY, NOBODY);
+    // The unit's user may not be able to reach the clone.
+    const executable = join(folder, "konsul");
+    copyFileSync(KONSUL, executable);
     const confined = join(folder, "confined");
     const launcher = [
       process.execPath,
       join(import.meta.dir, "confined.ts"),
       allowedCalls(),
       allowedFamilies(),
-      KONSUL,
+      executable,
     ];
-    writeFileSync(confined, `#!/bin/sh\nexec ${launcher.join(" ")} "$@"\n`, { mode: 0o755 });
+    writeFileSync(confined, `#!/bin/sh\nexec ${launcher.map((word) => Bun.$.escape(word)).join(" ")} "$@"\n`, {
+      mode: 0o755,
+    });
     const flags = ["--data-dir", join(folder, "data"), "--checks-scripts", "--checks-allow", "127.0.0.0/8", "--raft"];
     const agent = await startAgent(
       [...flags, "--raft-bind-addr", `127.0.0.1:${port}`, "--bootstrap", "--dns-port", "0"],

@@ -74,17 +74,14 @@ class Collector {
 /** A worker that dies before it reports its end fails the sweep. */
 async function runInProcess(share: Share, collected: Collector): Promise<void> {
   let isDone = false;
-  const child = Bun.spawn(
-    [process.execPath, new URL("main.ts", import.meta.url).pathname, "--share", shareText(share)],
-    {
-      stdout: "ignore",
-      stderr: "inherit",
-      ipc: (message: { readonly result: RunResult } | "done") => {
-        if (message === "done") isDone = true;
-        else collected.add(message.result);
-      },
+  const child = Bun.spawn([process.execPath, `${import.meta.dir}/main.ts`, "--share", shareText(share)], {
+    stdout: "ignore",
+    stderr: "inherit",
+    ipc: (message: { readonly result: RunResult } | "done") => {
+      if (message === "done") isDone = true;
+      else collected.add(message.result);
     },
-  );
+  });
   const code = await child.exited;
   if (!isDone || code !== 0) throw new Error(`A worker of the sweep ended with code ${code} before its share was done`);
 }

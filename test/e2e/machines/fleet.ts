@@ -157,5 +157,3 @@ export class Fleet {
     return new Map(own.map(({ Node, ModifyIndex }) => [Node, ModifyIndex]));
   }
 }
-
-/** Asks again until it is so. */

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Bug } from "./bugs.ts";
 
-const ROOT = new URL("../../../", import.meta.url).pathname;
+const ROOT = join(import.meta.dir, "..", "..", "..");
 
 /** Runs `use` with a copy of the sources that has this bug. */
 export async function inBrokenTree<T>(bug: Bug, use: (folder: string) => Promise<T>): Promise<T> {

@@ -2,8 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { ATTACKS, ELSEWHERE } from "./elsewhere.ts";
 import { SCENARIOS } from "./table.ts";
 
-const textOf = async (path: string): Promise<string> =>
-  Bun.file(new URL(`../../../${path}`, import.meta.url).pathname).text();
+const textOf = async (path: string): Promise<string> => Bun.file(new URL(`../../../${path}`, import.meta.url)).text();
 
 describe("schedules that break a careless design", () => {
   test("each has a scenario here, or a test elsewhere", () => {
