@@ -139,7 +139,12 @@ test("without server = true it is the agent of a machine, with the services of i
   const nodesOf = async (name: string) =>
     (await (await server.call(`health/service/${name}?passing`)).json()).map(({ Node }) => Node.Node).join();
   await until("the service is in the catalog", async () => (await nodesOf("web")) === "m1");
-  const { Config, Member } = await (await client.call("agent/self")).json();
+  // The client agent's cache follows the server a moment later.
+  const { Config, Member } = await until(
+    "the client agent knows its own node",
+    async () => (await client.call("agent/self")).json(),
+    { is: (self) => self.Member !== null },
+  );
   expect([Config.NodeName, Config.Server, Member.Tags.role]).toEqual(["m1", false, "node"]);
   client.write({ ...own, data_dir: "client", service: { ...web, name: "db" } });
   expect((await client.call("agent/reload", { method: "PUT" })).status).toBe(200);
