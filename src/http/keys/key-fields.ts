@@ -1,5 +1,6 @@
 import { exactNumber, fromUtf8 } from "../../base/index.ts";
 import type { KonsulFsm, KvRow, OutputGate } from "../../fsm/index.ts";
+import { formatDuration } from "../duration.ts";
 
 /**
  * The fields of a key in answers and events. The value is text if it is UTF-8, else base64. Each case is one object
@@ -17,11 +18,16 @@ export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields 
   return lock === undefined ? fields : { ...fields, ...lockFields(lock) };
 }
 
-/** When a key with a lease is deleted at the earliest, unless somebody renews it. */
+/**
+ * When a key with a lease is deleted at the earliest, unless somebody renews it. `ttl`: the lease is the
+ * key's own. `leased`: an etcd client holds it.
+ */
 export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease }: KvRow): KeyFields {
   const row = lease === undefined ? undefined : fsm.leases.get(lease);
-  const date = row && fsm.dateOf(row.endsAt);
-  return row === undefined ? {} : { expires: date === undefined ? null : new Date(date).toISOString() };
+  if (row === undefined) return {};
+  const date = fsm.dateOf(row.endsAt);
+  const expires = date === undefined ? null : new Date(date).toISOString();
+  return row.isOfKey ? { expires, ttl: formatDuration(row.ttlMs) } : { expires, leased: true };
 }
 
 export type KeyFields = Readonly<Record<string, unknown>>;

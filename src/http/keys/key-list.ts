@@ -1,12 +1,12 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import type { KvRange, OutputGate } from "../../fsm/index.ts";
+import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../fsm/index.ts";
 import type { Caller, Reach } from "../caller.ts";
 import type { HttpDeps } from "../deps.ts";
 import { badRequest } from "../errors.ts";
 import { ageMsMaxOf, type FieldsInSteps, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
-import { keyFields } from "./key-fields.ts";
+import { expiryFields, keyFields, type KeyFields } from "./key-fields.ts";
 import { checkPrefix } from "./key-path.ts";
 import { ending, folders, rows, search } from "./kv-browse.ts";
 import { seenKeys, type SeenKeys } from "./seen-keys.ts";
@@ -92,7 +92,7 @@ function* pageOf({ replica, kvMoments }: HttpDeps, { hasValues, at, ...range }: 
     let step = page.next();
     for (; step.done !== true; step = page.next()) {
       const { value } = step;
-      yield value instanceof Uint8Array ? gate.keyName(value) : keyFields(fromUtf8(value.key), value.row, gate);
+      yield value instanceof Uint8Array ? gate.keyName(value) : entryFields(fsm, value, gate);
     }
     next = step.value;
   };
@@ -102,4 +102,12 @@ function* pageOf({ replica, kvMoments }: HttpDeps, { hasValues, at, ...range }: 
   yield ["at", index];
   // A list that fits one page needs no moment.
   if (at === 0 && next !== undefined) kvMoments.keep(index, moment);
+}
+
+function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {
+  const fields = keyFields(fromUtf8(key), row, gate);
+  if (row.lease === undefined) return fields;
+  // A later page may show a row whose lease has expired since, or was replaced by a new write of the key.
+  const current = fsm.leases.get(row.lease) === undefined ? fsm.kv.get(key) : row;
+  return { ...fields, expires: null, ...(current && expiryFields(fsm, current)) };
 }

@@ -7,6 +7,10 @@ import { ApiError, badRequest } from "../errors.ts";
 import { parseFlags } from "../keys/flags.ts";
 import { keyFields } from "../keys/key-fields.ts";
 import { checkKey, checkWrittenKey } from "../keys/key-path.ts";
+import { previewOf } from "../keys/txn-preview.ts";
+import { parameter } from "../parameters.ts";
+import { untilReadable } from "../prepare-read.ts";
+import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { namesOf, refuseUnknown, unknownField } from "../bodies/schema.ts";
@@ -18,6 +22,13 @@ export function transactionRoute(router: Router): void {
   router.post("/kv/txn", transact, {
     needs: { askedByHandler: { resource: "kv", capability: "write" } },
     summary: "Up to 128 operations, all or nothing",
+    query: [
+      parameter(
+        "dry_run",
+        "boolean",
+        "writes nothing, and gives the effect of each set and delete: created, changed, unchanged or deleted",
+      ),
+    ],
     body: jsonBody(TXN_BODY),
     idempotencyKey: "taken",
     answers: { 200: "all were done", 409: "nothing was done", ...WRITE_FAILURES },
@@ -27,7 +38,7 @@ export function transactionRoute(router: Router): void {
 const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index": "read" } as const;
 
 /** Up to 128 operations, all or nothing. */
-export async function transact(deps: HttpDeps, call: Call): Promise<Response> {
+export async function transact(deps: HttpDeps, call: Call, query: Query): Promise<Response> {
   const bytesMax = deps.limits.txnBytesMax;
   if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
   const body = parseJson(await readBytes(call.request, JSON_GROWTH * bytesMax + 65_536));
@@ -50,6 +61,10 @@ export async function transact(deps: HttpDeps, call: Call): Promise<Response> {
       "too_large",
       `The transaction has ${size} bytes of keys and values, where at most ${bytesMax} are allowed`,
     );
+  if (query.flag("dry_run")) {
+    await untilReadable(deps.replica, { isConsistent: true, signal: call.request.signal });
+    return call.respond.json({ results: previewOf(deps.replica.fsm, call.caller, operations) });
+  }
   refuseLargeRead(deps, operations);
   const command: KvCommand = { kind: "kv-txn", operations };
   const isReading = operations.every(({ op }) => op === "get" || op === "check-index");
