@@ -4,7 +4,8 @@ const FAILED_RUN = /^seed \d+ broke|^SURVIVED/;
 const REPEATED = /^\d+ tests? failed:$/;
 const FILE = /^\S+\.test\.tsx?:$/;
 const FAILURES_MAX = 20;
-const REASON_LINES_MAX = 40;
+/** A wait that fails prints the end of each agent's log. */
+const REASON_LINES_MAX = 250;
 const LAST_LINES_MAX = 100;
 
 /** The lines that say what failed in a part, one line for each test or run. */

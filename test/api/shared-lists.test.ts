@@ -1,6 +1,6 @@
 // Thousands of clients may wait for one list, and each change wakes all of them. So a list is made once for all, and in
 // small steps. Counts rows that are read, for each route of both APIs.
-import { afterAll, beforeAll, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { PageCursor } from "../../src/fsm/table/page-cursor.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
@@ -34,8 +34,13 @@ let agent: TestAgent;
 let token = "";
 /** Lists below `/v1/agent/` show the services of this node alone. */
 let node = "";
-const reads = spyOn(PageCursor.prototype, "next");
-let [readBefore, rowsInTurnMax] = [0, 0];
+let [reads, readBefore, rowsInTurnMax] = [0, 0, 0];
+// A spy would record each of millions of calls.
+const { value: next } = Object.getOwnPropertyDescriptor(PageCursor.prototype, "next")!;
+PageCursor.prototype.next = function () {
+  reads += 1;
+  return next.call(this);
+};
 
 const call = async (request, body = undefined) => {
   const answer = await agent.call(request, body, { "x-konsul-token": token });
@@ -62,14 +67,13 @@ const setService = (at) => ({
 });
 
 function afterTurn() {
-  rowsInTurnMax = Math.max(rowsInTurnMax, reads.mock.calls.length - readBefore);
-  readBefore = reads.mock.calls.length;
+  rowsInTurnMax = Math.max(rowsInTurnMax, reads - readBefore);
+  readBefore = reads;
   if (token !== "") setImmediate(afterTurn);
 }
 
 function countAnew() {
-  reads.mockClear();
-  [readBefore, rowsInTurnMax] = [0, 0];
+  [reads, readBefore, rowsInTurnMax] = [0, 0, 0];
 }
 
 beforeAll(async () => {
@@ -107,7 +111,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  reads.mockRestore();
+  PageCursor.prototype.next = next;
   token = "";
   await stopAgents();
 });
@@ -122,7 +126,7 @@ async function change(path) {
 async function result() {
   // The last turn ends with the next one.
   for (const _ of [1, 2]) await new Promise((resolve) => setImmediate(resolve));
-  return { rows: reads.mock.calls.length, rowsInTurnMax };
+  return { rows: reads, rowsInTurnMax };
 }
 
 /** Rows that are read for so many clients that ask at once, or wait for one change. */
