@@ -10,7 +10,7 @@ afterEach(cleanUp);
 /** Any node may be asked: the command goes to the leader. */
 async function untilShown(url: string, text: string): Promise<void> {
   await until(`the state shows "${text}"`, () => konsul(["cluster", "autopilot", "state"], { url }), {
-    is: ({ out }) => out.replaceAll(/^(\w+) +(leader|voter) +/gm, "$1 voter ").includes(text),
+    is: ({ out }) => out.replaceAll(/^(\w+) +(leader|voter) +/gm, "$1  voter      ").includes(text),
     everyMs: 100,
   });
 }
