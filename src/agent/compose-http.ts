@@ -22,6 +22,7 @@ import {
   type HttpDeps,
   type RequestMetrics,
   type Waiting,
+  reportingNames,
 } from "../http/index.ts";
 import { followerWrites } from "./follower-writes.ts";
 import type { HeldMachines } from "./hold-machines.ts";
@@ -70,13 +71,13 @@ export function composeHttp(
   // Requests that other nodes forward go to this application. It never forwards them again.
   // They may come from a server or a machine that answers etcd's clients, while this one does not.
   const inner = config.etcd.port === 0 ? new RouteTable([...apis, etcdApiOf(config)], requests) : table;
-  const served = createApp(deps, inner, requests);
+  const served = reportingNames(createApp(deps, inner, requests));
   forwarding.serve(async (request) => answerForwarded((forwarded) => served.fetch(forwarded), request));
   const facing = { ...deps, askLeader: forwarding.forward.bind(forwarding) };
   // Clients of a machine cannot be sent to another server. What they say of "this node" means their machine.
   const ofMachine = { ...facing, handsOver: () => true };
   machines?.hub?.serveRequests(
-    (name) => noted(createApp({ ...ofMachine, ownNodeName: () => name }, inner, requests), name).fetch,
+    (name) => reportingNames(noted(createApp({ ...ofMachine, ownNodeName: () => name }, inner, requests), name)).fetch,
     async (secret, command) => registrationDenial(ofMachine, secret, command),
   );
   const handsOver = followerWrites({ config, logger, status: replica.status.bind(replica) });

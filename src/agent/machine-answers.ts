@@ -1,4 +1,13 @@
-import { ApiError, Caller, Failure, hashSecret, type Asked, type Endpoint } from "../http/index.ts";
+import {
+  ApiError,
+  Caller,
+  Failure,
+  hashSecret,
+  type Asked,
+  type Endpoint,
+  AUDIT_HEADER,
+  AuditTrail,
+} from "../http/index.ts";
 import { commandSince } from "../fsm/index.ts";
 import { handOn, type Copy, type HandOnOptions, type Rights } from "../machine/index.ts";
 import type { ClusterTerms } from "./cluster-terms.ts";
@@ -79,7 +88,9 @@ export class MachineAnswers {
     const body = await request.bytes();
     const again = (): Asked => {
       const given = body.length === 0 ? {} : { body };
-      return { ...asked, request: new Request(request.url, { method, headers, ...given }) };
+      const copy = new Request(request.url, { method, headers, ...given });
+      AuditTrail.of(request)?.follow(copy);
+      return { ...asked, request: copy };
     };
     // Without an id, all instances of the name are meant: here and elsewhere. The servers come first, as a refusal says
     // that nothing was done.
@@ -110,7 +121,8 @@ export class MachineAnswers {
   async #byServer({ request, requestId, caller }: Asked): Promise<Response> {
     // The server decides about the client's rights.
     caller.open();
-    const headers = [...request.headers].filter(([name]) => name !== "x-request-id");
+    const headers = [...request.headers].filter(([name]) => name !== "x-request-id" && name !== AUDIT_HEADER);
+    if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
     const outcome = await handOn(this.#options, request, [...headers, ["x-request-id", requestId]]);
     if (outcome.kind === "answer") {
       if (request.method !== "GET") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);

@@ -1,4 +1,4 @@
-import { ApiError, isDenial, isWithoutLeader, leadersAnswer, patiently } from "../http/index.ts";
+import { ApiError, isDenial, isWithoutLeader, leadersAnswer, patiently, AUDIT_HEADER } from "../http/index.ts";
 import type { Answer } from "./answer.ts";
 import { serverError } from "./consul-error.ts";
 import type { Call } from "./route.ts";
@@ -23,7 +23,11 @@ export async function atLeader(call: Call, answer: () => Promise<Answer>, body?:
     // The leader has decided about the caller's rights.
     caller.open();
     const type = headers.find(([name]) => name === "content-type")?.[1] ?? "text/plain";
-    return { status, body: { bytes, type } };
+    return {
+      status,
+      body: { bytes, type },
+      headers: Object.fromEntries(headers.filter(([name]) => name === AUDIT_HEADER)),
+    };
   });
   return operate(asked);
 }

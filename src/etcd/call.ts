@@ -15,6 +15,7 @@ import {
   type Asked,
   type Caller,
   type HttpDeps,
+  unrepeated,
 } from "../http/index.ts";
 import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { GivenOf } from "./message.ts";
@@ -92,8 +93,8 @@ export class Call {
 
   /** Writes any command. @throws Failure if the write did not happen, or may not have happened */
   async command<C extends Command>(command: C): Promise<ResultOf<C>> {
-    const { caller, deps } = this;
-    const terms = { handsOver: true, by: caller.accessor, confirm: () => caller.confirm() };
+    const { deps } = this;
+    const terms = { ...unrepeated(deps, this), handsOver: true };
     return this.patiently(async () => resultOf(await deps.replica.write(command, terms)));
   }
 

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, isObject } from "../base/index.ts";
 import type { ForwardedAnswer, ForwardedRequest, HeaderList } from "../cluster/index.ts";
+import { AUDIT_HEADER, AuditTrail } from "./audit/trail.ts";
 import type { HttpDeps } from "./deps.ts";
 import type { Asked } from "./endpoint.ts";
 import { ApiError, isErrorCode } from "./errors.ts";
@@ -37,14 +38,15 @@ interface Handed {
  * A request for another server in the name of this client, whose rights that server checks itself. `path` has its query.
  */
 export function forwarded(
-  { headers }: Request,
+  request: Request,
   path: string,
   { method = "GET", body = EMPTY_BYTES, own = {} }: Handed = {},
 ): ForwardedRequest {
   const sent = FORWARDED_HEADERS.flatMap((name): [string, string][] => {
-    const value = own[name] ?? headers.get(name);
+    const value = own[name] ?? request.headers.get(name);
     return value === null ? [] : [[name, value]];
   });
+  if (AuditTrail.of(request) !== undefined) sent.push([AUDIT_HEADER, "names"]);
   return { method, path, headers: sent, body };
 }
 

@@ -20,7 +20,8 @@ export { isHeard, readFailure, refuseIfUntrusted, writeFailure } from "./failure
 export { answerForwarded, leadersAnswer } from "./forward.ts";
 export { fullSession } from "./full-session.ts";
 export { Cors } from "./guard/browser.ts";
-export { audited, type AuditLine } from "./audit.ts";
+export { audited, reportingNames, type AuditLine } from "./audit/audit.ts";
+export { AUDIT_HEADER, AuditTrail } from "./audit/trail.ts";
 export { allowOrigins, guard } from "./guard/guard.ts";
 export { refuseForeignHosts } from "./guard/known-hosts.ts";
 export { RateLimit } from "./guard/rate-limit.ts";

@@ -1,5 +1,6 @@
 import type { Command, FsmResult, ResultOf } from "../fsm/index.ts";
 import type { WriteOutcome, WriteTerms } from "../replica/index.ts";
+import { AuditTrail } from "./audit/trail.ts";
 import type { HttpDeps } from "./deps.ts";
 import type { Asked } from "./endpoint.ts";
 import { ApiError } from "./errors.ts";
@@ -53,5 +54,6 @@ export function unrepeated(deps: HttpDeps, { request, caller }: WriteCall): Writ
     by: caller.accessor,
     secret: caller.secret ?? "",
     confirm: () => caller.confirm(),
+    onWrite: AuditTrail.of(request)?.noteFor(deps.replica.fsm, caller),
   };
 }

@@ -214,7 +214,8 @@ export class MachineHub {
     const removed = new Set(nodes.filter((name) => replica.fsm.registry.node(name) === undefined));
     if (removed.size === 0) return;
     for (const [connection, session] of this.#sessions) {
-      if (!removed.has(asciiLower(session.name))) continue;
+      // One that was rejected under this name may have it now.
+      if (!removed.has(asciiLower(session.name)) || (session.refusal?.text ?? "") !== "") continue;
       [session.hello, session.isLive] = [undefined, false];
       clock.at(clock.now() + REMOVED_MS, () => connection.close());
     }

@@ -1,5 +1,6 @@
 import { answered } from "../answering.ts";
 import type { Target } from "../api.ts";
+import { AuditTrail } from "../audit/trail.ts";
 import { hintOf, isJson } from "../bodies/body.ts";
 import type { HttpDeps } from "../deps.ts";
 import { refusal } from "../dispatch.ts";
@@ -54,7 +55,7 @@ export class PlainWrites {
         // The lead may have moved while the body came.
         return replica.write(
           { kind: "kv-set", key, value, flags: 0n },
-          { handsOver: () => isHandedOver(this.#deps, request) },
+          { handsOver: () => isHandedOver(this.#deps, request), onWrite: AuditTrail.of(request)?.noteFor(replica.fsm) },
         );
       })
       .then((outcome) => stored(this.#deps, { respond, keyText, hint }, resultOf(outcome)))

@@ -1,12 +1,13 @@
-import type { Clock } from "../base/index.ts";
-import { apiOf, type Api } from "./api.ts";
-import type { App } from "./app.ts";
-import { Caller, type AccessDeps } from "./caller.ts";
-import { isRead } from "./dispatch.ts";
-import { isSignOfLife } from "./probe.ts";
+import type { Clock } from "../../base/index.ts";
+import { apiOf, type Api } from "../api.ts";
+import type { App } from "../app.ts";
+import { Caller, type AccessDeps } from "../caller.ts";
+import { isRead } from "../dispatch.ts";
+import { isSignOfLife } from "../probe.ts";
+import { AUDIT_HEADER, AuditTrail, type AuditNames } from "./trail.ts";
 
-/** A request that changed something, or was denied. */
-export interface AuditLine {
+/** A request that may have changed something, with the names of what it asked to change; or one that was denied. */
+export interface AuditLine extends AuditNames {
   readonly time: string;
   /** The accessor id of the token; `anybody`: access control is off. */
   readonly actor: string;
@@ -26,23 +27,51 @@ export interface AuditDeps extends AccessDeps {
 
 /** Parameters of the query that hold a secret. */
 const SECRETS = ["token"];
+/** Longer than any key in percent-encoding. */
+const PATH_CHARACTERS_MAX = 4096;
 
 /** Writes a line for each answered request that may have changed something, and for each denied one. */
 export function audited(app: App, deps: AuditDeps): App {
   return {
     fetch: (request, clients) => {
+      if (!isRead(request.method)) new AuditTrail().follow(request);
       const answer = app.fetch(request, clients);
       const note = (response: Response): Response => {
         const { status } = response;
         if (isRead(request.method) && status !== 401 && status !== 403) return response;
         const address = clients?.requestIP(request)?.address ?? "";
+        const names = trailAfter(request, response)?.names();
         const line = lineOf(deps, request, response);
-        if (line !== undefined) deps.write({ ...line, address });
+        if (line !== undefined) deps.write({ ...line, address, ...names });
         return response;
       };
       return answer instanceof Response ? note(answer) : answer.then(note);
     },
   };
+}
+
+/** For requests that another node has forwarded: tells it the names for its own audit line, if it asks for them. */
+export function reportingNames(app: App): App {
+  return {
+    fetch: (request, clients) => {
+      if (isRead(request.method) || !request.headers.has(AUDIT_HEADER)) return app.fetch(request, clients);
+      new AuditTrail().follow(request);
+      return Promise.resolve(app.fetch(request, clients)).then((response) => {
+        const trail = trailAfter(request, response);
+        if (trail !== undefined) response.headers.set(AUDIT_HEADER, trail.header());
+        return response;
+      });
+    },
+  };
+}
+
+/** With the names of the server to which the request was forwarded. */
+function trailAfter(request: Request, { headers }: Response): AuditTrail | undefined {
+  const [trail, reported] = [AuditTrail.of(request), headers.get(AUDIT_HEADER)];
+  if (reported === null) return trail;
+  headers.delete(AUDIT_HEADER);
+  trail?.merge(reported);
+  return trail;
 }
 
 function lineOf(
@@ -61,7 +90,7 @@ function lineOf(
     actor: new Caller(deps, secret).actor,
     request_id: headers.get("x-request-id") ?? "",
     method,
-    path: `${url.pathname}${url.search}`,
+    path: `${url.pathname}${url.search}`.slice(0, PATH_CHARACTERS_MAX),
     status,
   };
 }
