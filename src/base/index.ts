@@ -21,6 +21,7 @@ export * from "./repeat.ts";
 export * from "./request-body.ts";
 export * from "./result.ts";
 export * from "./ring.ts";
+export * from "./shell-word.ts";
 export * from "./spare-writer.ts";
 export * from "./steady-time.ts";
 export * from "./steps.ts";

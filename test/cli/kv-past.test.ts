@@ -29,7 +29,7 @@ describe("the past of keys", () => {
     const shown = await run("history", "a");
     expect(shown.out).toMatch(/^TIME +INDEX +KIND +BY +VALUE\n.* set +- +"2"\n.* set +- +"1"\n$/);
     expect((await run("get", "a", "--at", first)).out).toStartWith("1");
-    expect(await run("revert", "a")).toMatchObject({ code: 0, problems: "a is what it was\n" });
+    expect(await run("revert", "a")).toMatchObject({ code: 0, problems: expect.stringContaining("Reverted 1 key") });
     expect(await under("a")).toEqual({ a: "1" });
     expect(await run("revert", "a", "--to", "0")).toMatchObject({
       code: 0,
@@ -38,7 +38,7 @@ describe("the past of keys", () => {
     expect(await run("revert")).toMatchObject({ code: 2 });
     // A folder is no key, and each command says what does the same for one.
     expect((await run("history", "app/")).problems).toContain("No changes of app/ are known");
-    expect((await run("revert", "app/")).problems).toContain("konsul kv revert --prefix app/");
+    expect((await run("revert", "app/")).problems).toEndWith("konsul kv history --prefix app/\n");
     expect(await run("get", "a", "--at", "soon")).toMatchObject({ code: 2, problems: expect.stringContaining("--at") });
   });
 
@@ -62,7 +62,10 @@ describe("a folder", () => {
   test("is copied and moved whole, and replaces nothing unless that is wanted", async () => {
     const entries = Object.fromEntries(Array.from({ length: 70 }, (_, at) => [`from/${at}`, String(at)]));
     await put(entries);
-    expect(await run("copy", "from/", "to/")).toMatchObject({ code: 0, problems: "Copied 70 keys\n" });
+    expect(await run("copy", "from/", "to/")).toMatchObject({
+      code: 0,
+      problems: expect.stringContaining("Copied 70 keys:"),
+    });
     const copied = Object.fromEntries(
       Object.entries(entries).map(([key, value]) => [key.replace("from", "to"), value]),
     );
@@ -73,7 +76,10 @@ describe("a folder", () => {
     });
     expect(await run("move", "from/", "to/", "--overwrite")).toMatchObject({ code: 0 });
     expect(await under("from/")).toEqual({});
-    expect(await run("move", "to/1", "one")).toMatchObject({ code: 0, problems: "Moved 1 key\n" });
+    expect(await run("move", "to/1", "one")).toMatchObject({
+      code: 0,
+      problems: expect.stringContaining("Moved 1 key:"),
+    });
     expect(await under("one")).toEqual({ one: "1" });
     for (const [from, to] of [
       ["to/", "one"],

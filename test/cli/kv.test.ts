@@ -32,7 +32,7 @@ describe("kv import", () => {
 
   test("stores the same values from an export that was made into a list", async () => {
     const list = '[{"key":"q/a","value":"test","flags":0},\n{"key":"q/b","value_base64":"AAH/","flags":7}]';
-    expect(await importing(list)).toMatchObject({ code: 0, problems: "Imported 2 keys\n" });
+    expect(await importing(list)).toMatchObject({ code: 0, problems: expect.stringContaining("Imported 2 keys:") });
     expect(await stored()).toEqual({ "q/a": "test", "q/b": "base64 AAH/" });
   });
 
@@ -97,7 +97,7 @@ test("kv import goes on after a change of leader, and misses no key", async () =
     { is: (latest) => latest !== 0, everyMs: 1 },
   );
   await leader.stop();
-  expect(await running).toMatchObject({ code: 0, problems: `Imported ${count} keys\n` });
+  expect(await running).toMatchObject({ code: 0, problems: expect.stringContaining(`Imported ${count} keys:`) });
   const [left] = nodes.filter((node) => node !== leader);
   expect((await left.call(`GET /kv/?prefix=led/&keys&consistent&limit=${count}`)).body.keys).toHaveLength(count);
 }, 300_000);
@@ -184,10 +184,12 @@ describe("kv delete --recurse", () => {
     for (let at = 0; at < 12; at += 1) await agent.call(`PUT /kv/many/${at}`, "");
     await agent.call("PUT /kv/other", "");
     const limited = await konsul(["kv", "delete", "many/", "--recurse", "--limit", "2"], { url: agent.url });
-    expect(limited.problems).toBe("Deleted 2 keys. More are left\n");
+    expect(limited.problems).toStartWith("Deleted 2 keys\nMore keys are left\n");
     const rest = await konsul(["kv", "delete", "many/", "--recurse"], { url: agent.url });
-    expect([rest.code, rest.problems]).toEqual([0, "Deleted 10 keys\n"]);
+    expect([rest.code, rest.problems]).toEqual([0, expect.stringContaining("Deleted 10 keys\n")]);
     expect(await stored()).toEqual({ other: "" });
-    expect((await konsul(["kv", "delete", "", "--recurse"], { url: agent.url })).problems).toBe("Deleted 1 key\n");
+    expect((await konsul(["kv", "delete", "", "--recurse"], { url: agent.url })).problems).toStartWith(
+      "Deleted 1 key\n",
+    );
   });
 });

@@ -362,6 +362,11 @@ export function isPassing({ status }: { readonly status: number }): boolean {
   return status >= 500 || status === 429;
 }
 
+/** The server is older than a parameter of the request, and has done nothing. */
+export function isUnknownParameter({ status, bytes }: Answer): boolean {
+  return status === 400 && String(toRecord(bytes)["message"]).includes("is no parameter of this route");
+}
+
 export function failure(answer: Answer): CommandFailed {
   const { message, error } = toRecord(answer.bytes);
   if (typeof message !== "string") return new CommandFailed(`The agent answered with status ${answer.status}`);

@@ -15,3 +15,9 @@ export function toRecord(bytes: Uint8Array): Readonly<Record<string, unknown>> {
 export function toFields(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null ? Object.fromEntries(Object.entries(value)) : {};
 }
+
+/** The objects in a field that is a list; none for any other value. */
+export function listIn(body: Readonly<Record<string, unknown>>, name: string): Readonly<Record<string, unknown>>[] {
+  const list = body[name];
+  return Array.isArray(list) ? list.map(toFields) : [];
+}

@@ -1,4 +1,4 @@
-import { MOMENT_HELP } from "../kv/moment.ts";
+import { POINT_IN_TIME_FORMS } from "../../base/index.ts";
 import { CONSISTENT_FLAG, agentCommand, type Command, type Flag, type Position } from "../command.ts";
 
 const KEY: Position = { name: "KEY", help: "1 to 1024 bytes of UTF-8" };
@@ -8,9 +8,14 @@ const CAS: Flag = {
   help: "only if the key's modify_index is this; 0: only if it is absent",
 };
 
-const AT: Flag = { name: "at", value: "MOMENT", help: `as it was then: ${MOMENT_HELP}` };
+const AT: Flag = { name: "at", value: "TIME", help: `as it was then: ${POINT_IN_TIME_FORMS}` };
+const PREFIX: Flag = { name: "prefix", value: "PREFIX", help: "all keys that start with it, instead of KEY" };
+const DRY_RUN: Flag = { name: "dry-run", help: "count what would be created, changed and deleted, and change nothing" };
+const YES: Flag = { name: "yes", help: "on a terminal, do not ask for confirmation" };
+const TTL_NOTE =
+  "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named.";
 const COPIED: readonly Position[] = [
-  { name: "FROM", help: "a key, or a folder, which ends with /" },
+  { name: "FROM", help: "a key, or a prefix that ends with /" },
   { name: "TO", help: "its new name" },
 ];
 const OVERWRITE: Flag = { name: "overwrite", help: "also replace keys that are there already" };
@@ -41,8 +46,10 @@ export const KV_COMMANDS: readonly Command[] = [
       CAS,
       { name: "recurse", help: "all keys that start with KEY" },
       { name: "limit", value: "NUMBER", help: "with --recurse: at most this many" },
+      { ...DRY_RUN, help: "with --recurse: count the keys, and delete none" },
+      YES,
     ],
-    load: async () => (await import("../kv/keys.ts")).remove,
+    load: async () => (await import("../kv/delete.ts")).remove,
   }),
   agentCommand("kv list", "lists keys in byte order", {
     positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
@@ -54,40 +61,47 @@ export const KV_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../kv/keys.ts")).list,
   }),
-  agentCommand("kv history", "shows the versions of a key: when, by whom, and what it was", {
-    positions: [KEY],
-    flags: [{ name: "limit", value: "NUMBER", help: "at most this many, newest first (default: 20)" }],
+  agentCommand("kv history", "shows the versions of a key, or the recent changes under a prefix", {
+    positions: [{ ...KEY, isOptional: true }],
+    flags: [PREFIX, { name: "limit", value: "NUMBER", help: "at most this many, newest first (default: 20)" }],
     load: async () => (await import("../kv/past.ts")).history,
   }),
-  agentCommand("kv revert", "puts a key back to its version before, or to what it was at a moment", {
+  agentCommand("kv revert", "reverts a key to its previous version, or keys to a point in time", {
     positions: [{ ...KEY, isOptional: true }],
     flags: [
-      { name: "to", value: "MOMENT", help: MOMENT_HELP },
-      { name: "prefix", value: "PREFIX", help: "all keys that start with it; needs --to" },
-      {
-        name: "keep-since",
-        value: "MOMENT",
-        help: "with --prefix: keys that changed after this moment stay as they are",
-      },
+      { name: "to", value: "TIME", help: POINT_IN_TIME_FORMS },
+      { ...PREFIX, help: `${PREFIX.help}; needs --to` },
+      { name: "keep-since", value: "TIME", help: "keys that changed after this time stay as they are" },
+      DRY_RUN,
+      YES,
     ],
-    load: async () => (await import("../kv/past.ts")).revert,
+    note: `Keys that did not exist at that time are deleted. ${TTL_NOTE}`,
+    load: async () => (await import("../kv/revert.ts")).revert,
   }),
-  agentCommand("kv diff", "shows which keys differ between two moments", {
+  agentCommand("kv erase", "erases the past values of a key from the history of all servers", {
+    positions: [{ ...KEY, isOptional: true }],
+    flags: [PREFIX, YES],
+    note: "For a secret that was written by mistake. The current value stays, so overwrite or delete it first. This cannot be undone.",
+    load: async () => (await import("../kv/erase.ts")).erase,
+  }),
+  agentCommand("kv diff", "shows which keys differ between two points in time", {
     positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
     flags: [
-      { name: "from", value: "MOMENT", help: MOMENT_HELP },
-      { name: "to", value: "MOMENT", help: "the same (default: now)" },
+      { name: "from", value: "TIME", help: POINT_IN_TIME_FORMS },
+      { name: "to", value: "TIME", help: "the same (default: now)" },
     ],
     load: async () => (await import("../kv/past.ts")).diff,
   }),
-  agentCommand("kv copy", "copies a key or a folder", {
+  agentCommand("kv copy", "copies a key, or all keys under a prefix", {
     positions: COPIED,
-    flags: [OVERWRITE],
+    flags: [OVERWRITE, DRY_RUN],
+    note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).copy,
   }),
-  agentCommand("kv move", "gives a key or a folder another name", {
+  agentCommand("kv move", "renames a key, or all keys under a prefix", {
     positions: COPIED,
-    flags: [OVERWRITE],
+    flags: [OVERWRITE, DRY_RUN, YES],
+    note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).move,
   }),
   agentCommand("kv watch", "prints every change of a key, or under a prefix", {
@@ -97,7 +111,8 @@ export const KV_COMMANDS: readonly Command[] = [
   }),
   agentCommand("kv export", "prints all keys under a prefix as JSON lines", {
     positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
-    flags: [{ name: "consul", help: "in Consul's format" }, CONSISTENT_FLAG],
+    flags: [{ name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" }, CONSISTENT_FLAG],
+    note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
   }),
   agentCommand("kv import", "sets keys from JSON lines, or from Consul's export", {
@@ -107,7 +122,9 @@ export const KV_COMMANDS: readonly Command[] = [
         name: "consul",
         help: "read all values as base64, as in Consul's export; default: the file shows their format",
       },
+      DRY_RUN,
     ],
+    note: TTL_NOTE,
     load: async () => (await import("../kv/import.ts")).importKeys,
   }),
   agentCommand("watch", "runs a command with the present state of keys or services, and again after each change", {

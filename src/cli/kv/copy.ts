@@ -1,92 +1,70 @@
-import { batches } from "../../base/index.ts";
-import { Client, failure } from "../agent-api/client.ts";
-import { toFields } from "../agent-api/json-record.ts";
+import { batches, printable } from "../../base/index.ts";
+import { Client } from "../agent-api/client.ts";
 import type { Call } from "../command.ts";
 import { CommandFailed, UsageError } from "../failures.ts";
-import { answer, counted } from "../terminal/output.ts";
-import { toEntry } from "./entry.ts";
-import { KeyPages } from "./key-pages.ts";
+import { counted } from "../terminal/output.ts";
+import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import { BulkChange, tellSkipped, type Skipped } from "./bulk-change.ts";
+import { sizeOf } from "./entry.ts";
+import { KeyWriter, type KeyWrite } from "./key-writer.ts";
+import { portableKeys } from "./portable-keys.ts";
 
 /** Each key takes up to four operations, and a transaction has room for 128. */
-const BATCH = { countMax: 32, sizeMax: 256 * 1024, sizeOf: ({ size }: Copied): number => size };
-const PAGE = 1000;
+const BATCH = { countMax: 32, sizeMax: 256 * 1024, sizeOf: ({ entry }: KeyWrite): number => sizeOf(entry) };
 
-interface Copied {
-  readonly key: string;
-  readonly operations: readonly object[];
-  readonly size: number;
-}
+type Verb = "copy" | "move";
 
 export async function copy(call: Call): Promise<number> {
-  return transfer(call, false);
+  return transfer(call, "copy");
 }
 
 export async function move(call: Call): Promise<number> {
-  return transfer(call, true);
+  return transfer(call, "move");
 }
 
-/** A folder ends with a slash, and so does the place that it goes to. A few keys go in one transaction. */
-async function transfer(call: Call, isMove: boolean): Promise<number> {
+/** A dry run comes first, so that a key in the way stops the command before its first write. */
+async function transfer(call: Call, verb: Verb): Promise<number> {
   const [from = "", to = ""] = call.positions;
-  const isFolder = from.endsWith("/");
-  if (isFolder !== to.endsWith("/"))
-    throw new UsageError("FROM and TO are both keys, or both folders, whose names end with /");
+  const isPrefix = from.endsWith("/");
+  if (isPrefix !== to.endsWith("/"))
+    throw new UsageError("FROM and TO are both keys, or both prefixes that end with /");
   if (from === to) throw new UsageError("FROM and TO are the same");
-  if (isFolder && to.startsWith(from)) throw new UsageError(`${to} lies within ${from}`);
+  if (isPrefix && to.startsWith(from)) throw new UsageError(`${to} lies within ${from}`);
   const client = new Client(call);
-  let done = 0;
-  for await (const batch of batches(keysOf(client, call, { isMove, isFolder }), BATCH)) {
-    const reply = await client.write(
-      "POST",
-      "/kv/txn",
-      JSON.stringify({ operations: batch.flatMap((one) => one.operations) }),
-    );
-    if (reply.status === 409) throw new CommandFailed(stopped(call, { isMove, done, key: batch[0]?.key ?? "" }));
-    if (reply.status >= 300) throw failure(reply);
-    done += batch.length;
+  const pass = async (change: BulkChange, total?: number): Promise<BulkChange> => {
+    const writer = new KeyWriter(async (...request) => client.write(...request), change);
+    for (const name of verb === "move" ? [from, to] : [to])
+      change.undo.covers(isPrefix ? { prefix: name } : { key: name }, name);
+    await change.run(async () => {
+      for await (const batch of batches(writesOf(client, call, verb, change), BATCH)) await writer.write(batch);
+    }, total);
+    return change;
+  };
+  const plan = await pass(new BulkChange(call, verb, true));
+  if (plan.keyCount === 0) {
+    plan.skipped.forEach(tellSkipped);
+    throw new CommandFailed(printable(`There is nothing ${plan.skipped.length > 0 ? `to ${verb} ` : ""}at ${from}`));
   }
-  if (done === 0) throw new CommandFailed(`There is nothing at ${from}`);
-  return answer(
-    call,
-    { [isMove ? "moved" : "copied"]: done },
-    { note: `${isMove ? "Moved" : "Copied"} ${counted(done, "key")}` },
-  );
+  if (verb === "move" && isPrefix && mustAsk(call))
+    await askToGoOn(printable(`${plan.summary()}. Delete ${counted(plan.keyCount, "key")} under ${from} for that?`));
+  const done = call.has("dry-run") ? plan : await pass(new BulkChange(call, verb), plan.keyCount);
+  return done.report(client, { [verb === "move" ? "moved" : "copied"]: done.keyCount });
 }
 
-function stopped(
-  call: Call,
-  { isMove, done, key }: { readonly isMove: boolean; readonly done: number; readonly key: string },
-): string {
-  const why = call.has("overwrite") ? "" : ", or a key is there already: --overwrite replaces it";
-  return `${done} keys were ${isMove ? "moved" : "copied"}, and none from ${key} on: somebody changes them${why}`;
-}
-
-async function* keysOf(
-  client: Client,
-  call: Call,
-  { isMove, isFolder }: { readonly isMove: boolean; readonly isFolder: boolean },
-): AsyncGenerator<Copied> {
+async function* writesOf(client: Client, call: Call, verb: Verb, change: BulkChange): AsyncGenerator<KeyWrite> {
   const [from = "", to = ""] = call.positions;
-  const pages = new KeyPages(client);
-  for (let after: string | undefined = ""; after !== undefined;) {
-    const query = new URLSearchParams({ prefix: from, limit: String(PAGE), ...(after === "" ? {} : { after }) });
-    const page = await pages.read(query);
-    for (const item of Array.isArray(page["entries"]) ? page["entries"] : []) {
-      const { key, ...rest } = toEntry(item);
-      // As a prefix, a key also finds its neighbours.
-      if (!isFolder && key !== from) return;
-      const target = to + key.slice(from.length);
-      const free = call.has("overwrite") ? [] : [{ op: "check-index", key: target, index: 0 }];
-      const index = Number(toFields(item)["modify_index"]);
-      const gone = isMove
-        ? [
-            { op: "check-index", key, index },
-            { op: "delete", key },
-          ]
-        : [];
-      const size = (rest.value ?? rest.value_base64 ?? "").length;
-      yield { key, size, operations: [...free, { op: "set", key: target, ...rest }, ...gone] };
+  const isPrefix = from.endsWith("/");
+  // As a prefix, a key also finds its neighbours.
+  const isMeant = (key: string): boolean => isPrefix || key === from;
+  const onSkip = (skipped: Skipped): void => void (isMeant(skipped.key) && change.skipped.push(skipped));
+  const reading = { prefix: from, isConsistent: true, limit: isPrefix ? Infinity : 1, onSkip };
+  for await (const page of portableKeys(client, reading)) {
+    for (const { entry, index } of page.filter((one) => isMeant(one.entry.key))) {
+      const key = to + entry.key.slice(from.length);
+      // In a move from a/b/ to a/, a target under a/b/ may be free by the time that it is written.
+      const mayBeFreed = change.isDryRun && verb === "move" && isPrefix && key.startsWith(from) && key < entry.key;
+      const source = verb === "move" ? { key: entry.key, index } : undefined;
+      yield { entry: { ...entry, key }, mustBeNew: !call.has("overwrite") && !mayBeFreed, source };
     }
-    after = typeof page["next"] === "string" ? page["next"] : undefined;
   }
 }

@@ -1,4 +1,4 @@
-import { isBase64, parseExact, messageOf } from "../../base/index.ts";
+import { isBase64, parseDuration, parseExact, messageOf } from "../../base/index.ts";
 import { suggestion } from "../../config/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../failures.ts";
@@ -11,21 +11,24 @@ export interface Entry {
   readonly value_base64?: string;
   /** Decimal digits: up to 2^64-1. */
   readonly flags: string;
+  /** Such as `60s`. It starts again when the key is written. */
+  readonly ttl?: string;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const OWN_FIELDS = ["key", "value", "value_base64", "flags"];
+const OWN_FIELDS = ["key", "value", "value_base64", "flags", "ttl"];
 /** Fields of the API that an import ignores, as it gives keys new ones. */
-const PASSED_OVER = ["create_index", "modify_index", "lock_index", "session"];
+const PASSED_OVER = ["create_index", "modify_index", "lock_index", "session", "leased"];
+const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
 const CONSUL_FIELDS = ["key", "flags", "value", "namespace", "partition"];
 const FLAGS_MAX = 2n ** 64n - 1n;
 
-/** @throws CommandFailed that names line, key and field */
+/** `holder`: as `holderOf` gives it. @throws CommandFailed that names line, key and field */
 export function readEntry(
   object: JsonObject,
   { file, isConsul }: { readonly file: string; readonly isConsul: boolean },
-): Entry {
+): Entry & { readonly holder?: string } {
   const place = `Line ${object.line} of ${file}`;
   let fields: Fields;
   try {
@@ -39,11 +42,29 @@ export function readEntry(
   if (typeof key !== "string" || key === "") throw new CommandFailed(`${place} has no key`);
   const named = `${place}, key ${JSON.stringify(key)}`;
   if (!key.isWellFormed()) throw new CommandFailed(`${named}: the key is no Unicode text`);
-  if (isConsul || consul !== fields || isFromConsul(fields, object, named)) return consulEntry(consul, key, named);
-  const unknown = Object.keys(fields).find((name) => !OWN_FIELDS.includes(name) && !PASSED_OVER.includes(name));
+  const holder = holderOf(consul);
+  const held = holder === undefined ? {} : { holder };
+  if (isConsul || consul !== fields || isFromConsul(fields, object, named))
+    return { ...consulEntry(consul, key, named), ...held };
+  // Alone, `expires` would be a TTL that is lost.
+  const known = [...OWN_FIELDS, ...PASSED_OVER, ...("ttl" in fields || holder !== undefined ? ["expires"] : [])];
+  const unknown = Object.keys(fields).find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new CommandFailed(`${named}: "${unknown}" is no field${suggestion(unknown, OWN_FIELDS)}`);
-  return entryOf(fields, key, named);
+  return { ...entryOf(fields, key, named), ...ttlOf(fields, named), ...held };
+}
+
+/** Why a key, as the API lists it, must not be written elsewhere: its copy would outlive the holder. */
+export function holderOf({ session, leased }: Fields): "locked" | "leased" | undefined {
+  if (typeof session === "string" && session !== "") return "locked";
+  return leased === true ? "leased" : undefined;
+}
+
+function ttlOf({ ttl }: Fields, named: string): Pick<Entry, "ttl"> {
+  if (ttl === undefined) return {};
+  const ms = typeof ttl === "string" ? (parseDuration(ttl) ?? 0) : 0;
+  if (typeof ttl === "string" && ms >= TTL_MS.min && ms <= TTL_MS.max) return { ttl };
+  throw new CommandFailed(`${named}: ttl must be a duration from "1s" to "8784h": it is ${JSON.stringify(ttl)}`);
 }
 
 /**
@@ -51,7 +72,7 @@ export function readEntry(
  * Only the order of the fields tells them apart. @throws CommandFailed if the order does not decide it
  */
 function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string): boolean {
-  if (!isListed || "value_base64" in fields) return false;
+  if (!isListed || ["value_base64", "ttl", "leased"].some((name) => name in fields)) return false;
   if ("namespace" in fields || "partition" in fields || fields["value"] === null) return true;
   const order = Object.keys(fields)
     .filter((name) => !PASSED_OVER.includes(name))
@@ -106,8 +127,13 @@ export function toEntry(answered: unknown): Entry {
 }
 
 /** An entry as a line of an export. */
-export function lineOf({ flags, ...rest }: Entry): string {
-  return `${JSON.stringify(rest).slice(0, -1)},"flags":${flags}}`;
+export function lineOf({ flags, ttl, ...rest }: Entry): string {
+  return `${JSON.stringify(rest).slice(0, -1)},"flags":${flags}${ttl === undefined ? "" : `,"ttl":"${ttl}"`}}`;
+}
+
+/** About the bytes that it takes in a request. */
+export function sizeOf({ value, value_base64: base64 = "" }: Entry): number {
+  return (value ?? base64).length;
 }
 
 /** An entry as an element of Consul's list. */

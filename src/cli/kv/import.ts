@@ -5,15 +5,16 @@ import { toRecord } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
 import { CommandFailed, Unreachable } from "../failures.ts";
 import { fileNamed, keptInput, streamOf } from "../given.ts";
-import { answer, counted } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { readEntry, type Entry } from "./entry.ts";
+import { BulkChange } from "./bulk-change.ts";
+import { readEntry, sizeOf, type Entry } from "./entry.ts";
 import { jsonObjects } from "./json-values.ts";
+import { KeyWriter, operationsOf } from "./key-writer.ts";
 
 const BATCH = {
   countMax: 64,
   sizeMax: 256 * 1024,
-  sizeOf: ({ entry }: Placed): number => (entry.value ?? entry.value_base64 ?? "").length,
+  sizeOf: ({ entry }: Placed): number => sizeOf(entry),
 };
 /** How long an import waits for a cluster that does not answer. */
 const PATIENCE_MS = 60_000;
@@ -26,6 +27,7 @@ const [KEY_BYTES, VALUE_BYTES] = [1024, 512 * 1024];
 interface Placed {
   readonly entry: Entry;
   readonly line: number;
+  readonly holder: string | undefined;
 }
 
 /**
@@ -39,7 +41,9 @@ export async function importKeys(call: Call): Promise<number> {
   const name = given === "-" ? "standard input" : fileNamed(given);
   const read = (): AsyncGenerator<Placed> => entriesOf(call, { file: input.file, name });
   const client = new Client(call);
-  let [total, done] = [0, 0];
+  const change = new BulkChange(call, "import");
+  const writer = new KeyWriter(async (...request) => patiently(async () => client.request(...request)), change);
+  let total = 0;
   try {
     await withProgress(
       () => `Checking: ${total} keys`,
@@ -50,23 +54,25 @@ export async function importKeys(call: Call): Promise<number> {
         }
       },
     );
-    await withProgress(
-      () => `Importing: ${done} of ${total} keys`,
-      async () => {
-        for await (const batch of batches(read(), BATCH)) {
-          await store(client, batch).catch((cause: unknown) => {
-            throw cause instanceof CommandFailed
-              ? new CommandFailed(`${done} of ${total} keys are imported, then: ${name}, ${cause.message}`)
-              : cause;
-          });
-          done += batch.length;
-        }
-      },
-    );
+    await change.run(async () => {
+      for await (const batch of batches(unheld(read(), change), BATCH)) {
+        await store(writer, change, batch).catch((cause: unknown) => {
+          const done = `${change.keyCount} of ${total} keys are ${change.isDryRun ? "checked" : "imported"}`;
+          throw cause instanceof CommandFailed ? new CommandFailed(`${done}, then: ${name}, ${cause.message}`) : cause;
+        });
+      }
+    }, total);
   } finally {
     input.remove();
   }
-  return answer(call, { imported: done }, { note: `Imported ${counted(done, "key")}` });
+  return change.report(client, { imported: change.keyCount });
+}
+
+async function* unheld(all: AsyncIterable<Placed>, change: BulkChange): AsyncGenerator<Placed> {
+  for await (const placed of all) {
+    if (placed.holder === undefined) yield placed;
+    else change.skipped.push({ key: placed.entry.key, reason: placed.holder });
+  }
 }
 
 async function* entriesOf(
@@ -74,7 +80,8 @@ async function* entriesOf(
   { file, name }: { readonly file: string; readonly name: string },
 ): AsyncGenerator<Placed> {
   for await (const object of jsonObjects(streamOf(file), name)) {
-    yield { entry: readEntry(object, { file: name, isConsul: call.has("consul") }), line: object.line };
+    const { holder, ...entry } = readEntry(object, { file: name, isConsul: call.has("consul") });
+    yield { entry, holder, line: object.line };
   }
 }
 
@@ -88,8 +95,8 @@ function isLarge({ key, value, value_base64: base64 = "" }: Entry): boolean {
  * is written.
  */
 async function checkAtAgent(client: Client, { entry, line }: Placed, name: string): Promise<void> {
-  const never = JSON.stringify({ op: "check-index", key: entry.key, index: Number.MAX_SAFE_INTEGER });
-  const reply = await client.request("POST", "/kv/txn", `{"operations":[${operationOf(entry)},${never}]}`);
+  const never = { op: "check-index", key: entry.key, index: Number.MAX_SAFE_INTEGER };
+  const reply = await client.request("POST", "/kv/txn", { operations: [...operationsOf({ entry }), never] });
   if (reply.status === 400 || reply.status === 413)
     throw new CommandFailed(`Line ${line} of ${name}, key ${shortened(entry.key)}: ${failure(reply).message}`);
 }
@@ -99,16 +106,22 @@ function shortened(key: string): string {
 }
 
 /** @throws CommandFailed that names the first line which the agent refuses */
-async function store(client: Client, batch: readonly Placed[]): Promise<void> {
-  const reply = await patiently(async () =>
-    client.request("POST", "/kv/txn", `{"operations":[${batch.map(({ entry }) => operationOf(entry)).join(",")}]}`),
-  );
-  if (reply.status < 300) return;
-  const [first, ...more] = batch;
-  if (first === undefined || more.length === 0) {
-    throw new CommandFailed(`line ${first?.line}, key ${shortened(first?.entry.key ?? "")}: ${failure(reply).message}`);
+async function store(writer: KeyWriter, change: BulkChange, batch: readonly Placed[]): Promise<void> {
+  const [{ keyCount, skipped }, counts] = [change, { ...change.counts }];
+  const skippedCount = skipped.length;
+  for (const { entry } of batch) change.undo.covers({ key: entry.key });
+  try {
+    await writer.write(batch);
+  } catch (cause) {
+    if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
+    const [first, ...more] = batch;
+    if (more.length === 0)
+      throw new CommandFailed(`line ${first?.line}, key ${shortened(first?.entry.key ?? "")}: ${cause.message}`);
+    // The batch is counted again, key by key.
+    [change.keyCount, skipped.length] = [keyCount, skippedCount];
+    Object.assign(change.counts, counts);
+    for (const one of batch) await store(writer, change, [one]);
   }
-  for (const one of batch) await store(client, [one]);
 }
 
 /** The same keys may be set once more, so that an unknown outcome does no harm. */
@@ -123,8 +136,4 @@ async function patiently(send: () => Promise<Answer>): Promise<Answer> {
     }
     await Bun.sleep(RETRY_MS);
   }
-}
-
-function operationOf(entry: Entry): string {
-  return `{"op":"set",${JSON.stringify(entry).slice(1)}`;
 }

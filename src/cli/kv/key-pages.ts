@@ -1,9 +1,11 @@
 import { parseExact } from "../../base/index.ts";
 import { failure, type Client } from "../agent-api/client.ts";
 import { toFields } from "../agent-api/json-record.ts";
+import { CommandFailed } from "../failures.ts";
 
 /** An agent forgets a moment that nobody has read for a minute. */
 const KEEP_MS = 20_000;
+const PAGE = 1000;
 
 /**
  * Reads a list of keys page by page. All pages show the moment of the first one; an agent of release 0.1.0 gives each
@@ -27,6 +29,24 @@ export class KeyPages {
     this.#keepMs = keepMs;
     this.#isPast = at !== undefined;
     this.#at = at ?? "0";
+  }
+
+  /** The entries of each page, or with `keys` its names; `limit` in all. @throws CommandFailed */
+  async *all(terms: Readonly<Record<string, string>>, limit = Infinity): AsyncGenerator<readonly unknown[]> {
+    const query = new URLSearchParams(terms);
+    try {
+      for (let left = limit; left > 0;) {
+        query.set("limit", String(Math.min(PAGE, left)));
+        const { keys, entries = keys, next } = await this.read(new URLSearchParams(query));
+        if (!Array.isArray(entries)) throw new CommandFailed("The agent answered without keys: is it a Konsul agent?");
+        yield entries;
+        if (typeof next !== "string") return;
+        query.set("after", next);
+        left -= entries.length;
+      }
+    } finally {
+      clearInterval(this.#keeping);
+    }
   }
 
   /** @throws CommandFailed */

@@ -1,22 +1,26 @@
 import { Client, failure } from "../agent-api/client.ts";
-import { toRecord } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
 import { UsageError } from "../failures.ts";
 import { readBytes } from "../given.ts";
-import { answer, counted, print } from "../terminal/output.ts";
-import { withProgress } from "../terminal/progress.ts";
+import { answer, print } from "../terminal/output.ts";
 import { write } from "../terminal/standard-output.ts";
+import type { Scope } from "./command-text.ts";
 import { KeyPages } from "./key-pages.ts";
-import { momentIn } from "./moment.ts";
+import { timeFlag } from "./time-flag.ts";
 
-const PAGE = 1000;
-/** Number of keys that one write deletes, if there are too many for a single write. */
-const SLICE = 10_000;
+/** The path of a key; without one, of the routes for many keys. */
+export function pathOf(key: string | undefined, parameters: Readonly<Record<string, string | undefined>>): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries({ key, ...parameters })) if (value !== undefined) query.set(name, value);
+  return `/kv${key === undefined ? "/" : ""}?${query.toString()}`;
+}
 
-function pathOf(key: string, parameters: Readonly<Record<string, string | undefined>>): string {
-  const query = new URLSearchParams({ key });
-  for (const [name, value] of Object.entries(parameters)) if (value !== undefined) query.set(name, value);
-  return `/kv?${query.toString()}`;
+/** KEY or --prefix. @throws UsageError */
+export function scopeOf(call: Call): Scope {
+  const [[key], prefix] = [call.positions, call.one("prefix")];
+  if (key !== undefined && prefix === undefined) return { key };
+  if (key === undefined && prefix !== undefined) return { prefix };
+  throw new UsageError("Name a KEY or a --prefix, and not both");
 }
 
 export async function get(call: Call): Promise<number> {
@@ -24,7 +28,7 @@ export async function get(call: Call): Promise<number> {
   const raw = call.has("json") ? undefined : "true";
   const found = await new Client(call).request(
     "GET",
-    pathOf(key, { raw, consistent: call.one("consistent"), at: momentIn(call, "at") }),
+    pathOf(key, { raw, consistent: call.one("consistent"), at: timeFlag(call, "at")?.parameter() }),
   );
   if (found.status >= 300) throw failure(found);
   if (raw === undefined) return answer(call, found.bytes, {});
@@ -42,48 +46,8 @@ export async function put(call: Call): Promise<number> {
   return answer(call, stored.bytes, { note: `Stored ${key}` });
 }
 
-export async function remove(call: Call): Promise<number> {
-  const [key = ""] = call.positions;
-  if (call.has("recurse")) return removeTree(call, key);
-  const parameters = { cas: call.one("cas"), limit: call.one("limit") };
-  const deleted = await new Client(call).write("DELETE", pathOf(key, parameters));
-  if (deleted.status >= 300) throw failure(deleted);
-  return answer(call, deleted.bytes, { note: `Deleted ${key}` });
-}
-
-/** Deletes all keys under a prefix: in one write if the agent allows so many, else in slices. */
-async function removeTree(call: Call, prefix: string): Promise<number> {
-  const client = new Client(call);
-  const path = (limit?: number): string => {
-    const query = new URLSearchParams({ recurse: "true", ...(prefix === "" ? {} : { key: prefix }) });
-    for (const [name, value] of Object.entries({ cas: call.one("cas"), limit: limit?.toString() }))
-      if (value !== undefined) query.set(name, value);
-    return `/kv${prefix === "" ? "/" : ""}?${query.toString()}`;
-  };
-  const wanted = limitOf(call);
-  if (wanted === Infinity) {
-    const whole = await client.request("DELETE", path());
-    if (whole.status < 300) return showDeleted(call, toRecord(whole.bytes));
-    if (whole.status !== 413) throw failure(whole);
-  }
-  let [deleted, slice]: [number, Readonly<Record<string, unknown>>] = [0, {}];
-  const removeSlices = async (): Promise<void> => {
-    do {
-      slice = await client.json("DELETE", path(Math.min(SLICE, wanted - deleted)));
-      deleted += Number(slice["deleted"]);
-    } while (slice["more"] === true && deleted < wanted);
-  };
-  await withProgress(() => `Deleting: ${deleted} keys`, removeSlices);
-  return showDeleted(call, { ...slice, deleted });
-}
-
-function showDeleted(call: Call, body: Readonly<Record<string, unknown>>): number {
-  const more = body["more"] === true ? ". More are left" : "";
-  return answer(call, body, { note: `Deleted ${counted(body["deleted"], "key")}${more}` });
-}
-
 /** @throws UsageError */
-function limitOf(call: Call): number {
+export function limitOf(call: Call): number {
   const limit = Number(call.one("limit") ?? Infinity);
   if (limit >= 1 && (limit === Infinity || Number.isSafeInteger(limit))) return limit;
   throw new UsageError(`--limit must be a whole number from 1: it is "${call.one("limit") ?? ""}"`);
@@ -100,23 +64,11 @@ export async function list(call: Call): Promise<number> {
   return call.has("json") ? answer(call, found, {}) : 0;
 }
 
-async function* pages(call: Call, limit: number): AsyncGenerator<readonly unknown[]> {
-  const all = new KeyPages(new Client(call), { at: momentIn(call, "at") });
+function pages(call: Call, limit: number): AsyncGenerator<readonly unknown[]> {
   const [prefix = ""] = call.positions;
   const withValues = call.has("json") && !call.has("keys");
-  let [after, left]: [string | undefined, number] = [undefined, limit];
-  do {
-    const query = new URLSearchParams({ prefix, limit: String(Math.min(PAGE, left)) });
-    if (!withValues) query.set("keys", "true");
-    if (call.has("consistent")) query.set("consistent", "true");
-    if (after !== undefined) query.set("after", after);
-    const page = await all.read(query);
-    const items: unknown = withValues ? page["entries"] : page["keys"];
-    const some: readonly unknown[] = Array.isArray(items) ? items : [];
-    yield some;
-    left -= some.length;
-    after = typeof page["next"] === "string" ? page["next"] : undefined;
-  } while (after !== undefined && left > 0);
+  const query = { prefix, ...(!withValues && { keys: "true" }), ...(call.has("consistent") && { consistent: "true" }) };
+  return new KeyPages(new Client(call), { at: timeFlag(call, "at")?.parameter() }).all(query, limit);
 }
 
 function valueOf(given: string): Uint8Array {

@@ -1,98 +1,78 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure } from "../agent-api/client.ts";
-import { toFields, toRecord } from "../agent-api/json-record.ts";
+import { Client } from "../agent-api/client.ts";
+import { listIn, toFields } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { answer, counted, table, text } from "../terminal/output.ts";
-import { momentIn } from "./moment.ts";
+import { UsageError } from "../failures.ts";
+import { answer, table, text } from "../terminal/output.ts";
+import { withProgress } from "../terminal/progress.ts";
+import { commandText } from "./command-text.ts";
+import { limitOf, pathOf, scopeOf } from "./keys.ts";
+import { localTime, timeFlag } from "./time-flag.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 const VALUE_MAX = 60;
+const CHANGES = { usual: 20, page: 1000 };
 
 export async function history(call: Call): Promise<number> {
-  const body = await versionsOf(call);
+  const scope = scopeOf(call);
+  return "key" in scope ? versions(call, scope.key) : changes(call, scope.prefix);
+}
+
+async function versions(call: Call, key: string): Promise<number> {
+  const body = await new Client(call).json("GET", pathOf(key, { versions: "true", limit: call.one("limit") }));
   const rows = listIn(body, "versions").map((version) => [
-    shortTime(version),
-    String(version["modify_index"]),
-    String(version["kind"]),
-    text(version["by_name"] ?? version["by"]),
+    ...columnsOf(version),
     version["kind"] === "delete" ? "" : valueText(version),
   ]);
-  if (rows.length === 0) return answer(call, body, { note: noVersions(call) });
-  return answer(call, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows) });
+  if (rows.length === 0) {
+    const hint = key.endsWith("/") ? `.${prefixHint(call, key)}` : "";
+    return answer(call, body, { note: `No changes of ${printable(key)} are known${hint}` });
+  }
+  const unknown = body["complete"] === false ? ["Older versions are not known"] : [];
+  const note = body["more"] === true ? ["--limit shows older versions"] : unknown;
+  return answer(call, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
 }
 
-function noVersions({ positions: [key = ""] }: Call): string {
-  const folder = key.endsWith("/") ? `. For the keys below it: konsul kv diff ${key} --from 1h` : "";
-  return `No changes of ${key} are known${folder}`;
+/** The newest changes under a prefix. */
+async function changes(call: Call, prefix: string): Promise<number> {
+  const [client, limit] = [new Client(call), call.has("limit") ? limitOf(call) : CHANGES.usual];
+  const found: Fields[] = [];
+  let until: unknown;
+  do {
+    const query = new URLSearchParams({ prefix, limit: String(Math.min(CHANGES.page, limit + 1 - found.length)) });
+    if (typeof until === "number") query.set("until", String(until));
+    const page = await client.json("GET", `/changes?kind=keys&${query.toString()}`);
+    for (const change of listIn(page, "changes")) found.push(change);
+    until = page["next"];
+  } while (typeof until === "number" && found.length <= limit);
+  const [shown, more] = [found.slice(0, limit), found.length > limit];
+  const json = { prefix, changes: shown, more };
+  if (found[0] === undefined) return answer(call, json, { note: `No changes under "${printable(prefix)}" are known` });
+  const rows = shown.map((change) => [...columnsOf(change), String(change["name"]), changeText(change)]);
+  const flags = ["--to", String(Number(found[0]["modify_index"]) - 1), "--dry-run"];
+  const note = [
+    ...(more ? ["--limit shows older changes"] : []),
+    printable(`To preview a revert to before the newest change: ${commandText(call, "revert", { prefix }, flags)}`),
+  ];
+  return answer(call, json, { text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows), note });
 }
 
-async function versionsOf(call: Call): Promise<Fields> {
-  const [key = ""] = call.positions;
-  const query = new URLSearchParams({ key, versions: "true" });
-  const limit = call.one("limit");
-  if (limit !== undefined) query.set("limit", limit);
-  return new Client(call).json("GET", `/kv?${query.toString()}`);
-}
-
-/** Puts a key, or with --prefix all keys under it, back to what they were. */
-export async function revert(call: Call): Promise<number> {
-  const [key] = call.positions;
-  const [prefix, to] = [call.one("prefix"), momentIn(call, "to")];
-  if ((key === undefined) === (prefix === undefined)) throw new UsageError("Name a KEY or a --prefix, and not both");
-  if (prefix !== undefined) return revertAll(call, prefix, to);
-  if (call.has("keep-since")) throw new UsageError("--keep-since goes with --prefix");
-  const moment = to ?? String(await versionBefore(call));
-  const reverted = await new Client(call).write(
-    "PUT",
-    `/kv?${new URLSearchParams({ key: key ?? "", revert: moment }).toString()}`,
-  );
-  if (reverted.status >= 300) throw failure(reverted);
-  const isGone = toRecord(reverted.bytes)["message"] === "Deleted";
-  return answer(call, reverted.bytes, {
-    note: isGone ? `${key} was not there then, and is deleted` : `${key} is what it was`,
-  });
-}
-
-async function revertAll(call: Call, prefix: string, to: string | undefined): Promise<number> {
-  if (to === undefined) throw new UsageError("--prefix needs --to, the moment to go back to");
-  const until = momentIn(call, "keep-since");
-  const query = new URLSearchParams({ prefix, revert: to, ...(until === undefined ? {} : { until }) });
-  const body = await new Client(call).json("PUT", `/kv/?${query.toString()}`);
-  const left: readonly unknown[] = Array.isArray(body["left"]) ? body["left"] : [];
-  const kept =
-    left.length === 0
-      ? ""
-      : `. Left as they are, because they are locked or were changed meanwhile: ${left.join(", ")}`;
-  return answer(call, body, {
-    note: `${counted(body["reverted"], "key is what it was", "keys are what they were")}${kept}`,
-  });
-}
-
-/** The index of the version before the present one. @throws CommandFailed */
-async function versionBefore(call: Call): Promise<number> {
-  const [key = ""] = call.positions;
-  const [, before] = listIn(await versionsOf(call), "versions");
-  if (before !== undefined) return Number(before["modify_index"]);
-  const folder = key.endsWith("/") ? `. For the keys below it: konsul kv revert --prefix ${key} --to 1h` : "";
-  throw new CommandFailed(`There is no earlier version of ${key}${folder}`);
+/** A sentence for whoever means the keys under a prefix. Its command only reads. */
+export function prefixHint(call: Call, prefix: string): string {
+  return printable(` To list the changes under the prefix: ${commandText(call, "history", { prefix })}`);
 }
 
 export async function diff(call: Call): Promise<number> {
   const [prefix = ""] = call.positions;
-  const [since, until] = [momentIn(call, "from"), momentIn(call, "to")];
+  const [since, until] = [timeFlag(call, "from"), timeFlag(call, "to")];
   if (since === undefined) throw new UsageError("Say with --from since when");
-  const client = new Client(call);
+  const query = { prefix, since: since.parameter(), ...(until && { until: until.parameter() }) };
   const found: Fields[] = [];
-  for (let from: string | undefined = ""; from !== undefined;) {
-    const query = new URLSearchParams({ differences: "true", prefix, since, limit: "1000" });
-    if (until !== undefined) query.set("until", until);
-    if (from !== "") query.set("from", from);
-    const page = await client.json("GET", `/changes?${query.toString()}`);
-    found.push(...listIn(page, "differences"));
-    from = typeof page["next"] === "string" ? page["next"] : undefined;
-  }
+  const read = async (): Promise<void> => {
+    for await (const page of differencePages(new Client(call), query)) found.push(...listIn(page, "differences"));
+  };
+  await withProgress(() => `Comparing: ${found.length} keys differ`, read);
   const lines = found.flatMap(({ key, before, after }) => [
     ...(before === null ? [] : [`- ${printable(String(key))} ${valueText(toFields(before))}`]),
     ...(after === null ? [] : [`+ ${printable(String(key))} ${valueText(toFields(after))}`]),
@@ -100,17 +80,40 @@ export async function diff(call: Call): Promise<number> {
   return answer(call, found, lines.length === 0 ? { note: "Nothing differs" } : { text: lines.join("\n") });
 }
 
-function listIn(body: Fields, name: string): readonly Fields[] {
-  const list = body[name];
-  return Array.isArray(list) ? list.map(toFields) : [];
+/** All pages compare the two indexes of the first. @throws CommandFailed */
+export async function* differencePages(client: Client, terms: Record<string, string>): AsyncGenerator<Fields> {
+  const query = new URLSearchParams({ differences: "true", limit: "1000", ...terms });
+  for (;;) {
+    const page = await client.json("GET", `/changes?${query.toString()}`);
+    yield page;
+    if (typeof page["next"] !== "string") return;
+    query.set("from", page["next"]);
+    for (const name of ["since", "until"]) query.set(name, String(page[name]));
+  }
 }
 
-function shortTime({ time }: Fields): string {
-  return new Date(String(time)).toLocaleString("sv-SE");
+/** Time, index, kind and author. */
+function columnsOf({ time, before, modify_index: index, kind, by, by_name: name }: Fields): readonly string[] {
+  const bound = typeof before === "string" ? `before ${shortTime(before)}` : "unknown";
+  return [typeof time === "string" ? shortTime(time) : bound, String(index), String(kind), text(name ?? by)];
+}
+
+function shortTime(iso: string): string {
+  return localTime(Date.parse(iso)).slice(0, 19);
 }
 
 /** One line of it. JSON shows the whole value. */
-function valueText({ value, value_base64: base64 }: Fields): string {
+function valueText({ value, value_base64: base64, erased }: Fields): string {
+  if (erased === true) return "(erased)";
   const shown = typeof value === "string" ? JSON.stringify(value) : `base64 ${String(base64)}`;
   return shown.length > VALUE_MAX ? `${shown.slice(0, VALUE_MAX)}…` : shown;
+}
+
+/** The first line that differs. */
+function changeText({ was, now, binary, lines, erased }: Fields): string {
+  if (erased === true) return "(erased)";
+  if (binary === true) return "(binary)";
+  if (lines === 0 && was !== null && now !== null) return "(same value)";
+  const [old, young] = [was, now].map((value) => (typeof value === "string" ? valueText({ value }) : "(none)"));
+  return `${old} -> ${young}`;
 }

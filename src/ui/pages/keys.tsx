@@ -15,7 +15,7 @@ import { useRights } from "../state/rights.ts";
 import { useSettled } from "../state/settled.ts";
 import { useWholeSearch } from "../state/whole-search.ts";
 import { Digits } from "../text/numbers.tsx";
-import { shellWord } from "../text/shell-word.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import { ImportQuestion, KeysHead } from "./keys-head.tsx";
 
 const Selection = later(async () => (await import("../components/key-transfer.tsx")).Selection, true);

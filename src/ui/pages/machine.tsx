@@ -14,7 +14,7 @@ import { query, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { useRights } from "../state/rights.ts";
 import { many } from "../text/numbers.tsx";
-import { shellWord } from "../text/shell-word.ts";
+import { shellWord } from "../../base/shell-word.ts";
 import { when } from "../text/times.tsx";
 
 /** What runs on one machine, and what happened there. Its address leads here as well. */

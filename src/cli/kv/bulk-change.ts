@@ -1,0 +1,121 @@
+import { printable } from "../../base/index.ts";
+import type { Client } from "../agent-api/client.ts";
+import type { Call } from "../command.ts";
+import { say } from "../terminal/messages.ts";
+import { answer, counted } from "../terminal/output.ts";
+import { withProgress } from "../terminal/progress.ts";
+import { Undo } from "./undo.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface Skipped {
+  readonly key: string;
+  readonly reason: string;
+}
+
+const VERBS = {
+  copy: ["Copying", "Copied"],
+  delete: ["Deleting", "Deleted"],
+  import: ["Importing", "Imported"],
+  move: ["Moving", "Moved"],
+  revert: ["Reverting", "Reverted"],
+} as const;
+
+const REASONS: Readonly<Record<string, string>> = {
+  locked: "it is or was a lock of a session",
+  leased: "it is or was attached to an etcd lease",
+  changed: "it has changed since",
+  erased: "its old value was erased",
+  unknown_ttl: "it has a TTL or lease that has just expired, or that a server before 0.4.0 does not report",
+  consul_ttl: "it has a TTL, which Consul's format cannot hold",
+  left: "it is locked or has changed since",
+};
+
+export function tellSkipped({ key, reason }: Skipped): void {
+  say.warn(`Skipped ${printable(key)}: ${REASONS[reason] ?? printable(reason)}`);
+}
+
+/** What a command that changes many keys has done, or would do: its counts, its progress and its undo. */
+export class BulkChange {
+  readonly isDryRun: boolean;
+  readonly counts = { created: 0, changed: 0, unchanged: 0, deleted: 0 };
+  readonly skipped: Skipped[] = [];
+  readonly undo = new Undo();
+  /** Keys that were handled. A moved key is one, although it is created and deleted. */
+  keyCount = 0;
+  /** False: the server does not say which keys existed. */
+  hasCounts = true;
+  readonly #call: Call;
+  readonly #verb: keyof typeof VERBS;
+
+  constructor(call: Call, verb: keyof typeof VERBS, isDryRun = call.has("dry-run")) {
+    this.#call = call;
+    this.#verb = verb;
+    this.isDryRun = isDryRun;
+  }
+
+  /** Shows the progress of `work`. If that fails or is interrupted, says what was done so far, and how to undo it. */
+  async run(work: () => Promise<void>, total?: number): Promise<void> {
+    const tellPart = (): void => {
+      const lines = this.#undoLines();
+      if (lines.length > 0) say.warn([`Stopped early. ${this.summary()}`, ...lines].join("\n"));
+    };
+    const interrupted = (): void => {
+      tellPart();
+      process.kill(process.pid, "SIGINT");
+    };
+    const doing = this.isDryRun ? "Checking" : VERBS[this.#verb][0];
+    process.once("SIGINT", interrupted);
+    try {
+      await withProgress(() => `${doing}: ${this.keyCount}${total === undefined ? "" : ` of ${total}`} keys`, work);
+    } catch (cause) {
+      tellPart();
+      throw cause;
+    } finally {
+      process.off("SIGINT", interrupted);
+    }
+  }
+
+  /** `Moved 3 keys: 2 created, 1 changed, 3 deleted` */
+  summary(): string {
+    const head = `${this.isDryRun ? `Would ${this.#verb}` : VERBS[this.#verb][1]} ${counted(this.keyCount, "key")}`;
+    if (this.#verb === "delete" || !this.hasCounts) return head;
+    const { created, changed, unchanged, deleted } = this.counts;
+    const [same, skipped] = [`, ${unchanged} unchanged`, `; ${this.skipped.length} skipped`];
+    const rest = `${unchanged > 0 ? same : ""}${this.skipped.length > 0 ? skipped : ""}`;
+    return `${head}: ${created} created, ${changed} changed, ${deleted} deleted${rest}`;
+  }
+
+  /** Prints the result. `fields` are added to the JSON, and `notes` follow the summary. Returns the exit code. */
+  async report(client: Client, fields: Fields, notes: readonly string[] = []): Promise<number> {
+    const command = this.undo.command(this.#call);
+    const canUndo = command !== undefined && (await hasHistory(client));
+    const json = {
+      ...fields,
+      ...(this.hasCounts ? this.counts : {}),
+      skipped: this.skipped,
+      ...(this.isDryRun ? { dry_run: true } : {}),
+      ...(canUndo ? { undo_command: command } : {}),
+    };
+    if (!this.#call.has("json")) for (const one of this.skipped) tellSkipped(one);
+    const noUndo = command === undefined ? [] : ["This cannot be undone: the server retains no history"];
+    const end = this.isDryRun ? ["Dry run: nothing was changed"] : canUndo ? this.#undoLines() : noUndo;
+    return answer(this.#call, json, { note: [this.summary(), ...notes, ...end] });
+  }
+
+  #undoLines(): readonly string[] {
+    const command = this.undo.command(this.#call);
+    if (command === undefined) return [];
+    const warning = "The undo also reverts what other clients wrote to its prefix while this command ran";
+    return [
+      ...(this.undo.isInterleaved && command.includes("--prefix") ? [warning] : []),
+      ...(this.#call.has("token") ? ["The undo needs your --token, too"] : []),
+      `Undo: ${command}`,
+    ];
+  }
+}
+
+async function hasHistory(client: Client): Promise<boolean> {
+  const response = await client.attempt("GET", "/changes?counts=true&since=1s").catch(() => undefined);
+  return response?.status !== 410;
+}

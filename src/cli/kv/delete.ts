@@ -1,0 +1,60 @@
+import { printable } from "../../base/index.ts";
+import { Client, failure, type Answer } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
+import type { Call } from "../command.ts";
+import { UsageError } from "../failures.ts";
+import { answer, counted } from "../terminal/output.ts";
+import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import { BulkChange } from "./bulk-change.ts";
+import { limitOf, pathOf } from "./keys.ts";
+import { survey, surveyIfAllowed } from "./prefix-survey.ts";
+
+/** Keys that one write deletes, if there are too many for a single write. It holds up no node. */
+const SLICE = 2500;
+
+export async function remove(call: Call): Promise<number> {
+  const [key = ""] = call.positions;
+  if (call.has("recurse")) return removeTree(call, key);
+  if (call.has("dry-run")) throw new UsageError("--dry-run goes with --recurse");
+  const parameters = { cas: call.one("cas"), limit: call.one("limit") };
+  const deleted = await new Client(call).write("DELETE", pathOf(key, parameters));
+  if (deleted.status >= 300) throw failure(deleted);
+  return answer(call, deleted.bytes, { note: `Deleted ${key}` });
+}
+
+/** Deletes all keys under a prefix: in one write if the agent allows so many, else in slices. */
+async function removeTree(call: Call, prefix: string): Promise<number> {
+  const [client, change, wanted] = [new Client(call), new BulkChange(call, "delete"), limitOf(call)];
+  const path = (limit?: number): string =>
+    pathOf(prefix === "" ? undefined : prefix, { recurse: "true", cas: call.one("cas"), limit: limit?.toString() });
+  if (change.isDryRun) {
+    const { count, notes } = await survey(client, prefix, wanted);
+    change.keyCount = change.counts.deleted = count;
+    return change.report(client, {}, notes);
+  }
+  const total = mustAsk(call) ? await askToDelete(client, prefix, wanted) : undefined;
+  let last: Readonly<Record<string, unknown>> = {};
+  const take = (response: Answer): void => {
+    if (response.status >= 300) throw failure(response);
+    last = toRecord(response.bytes);
+    change.keyCount = change.counts.deleted += Number(last["deleted"]);
+    if (last["deleted"] !== 0) change.undo.wrote(Number(last["modify_index"]));
+  };
+  change.undo.covers({ prefix });
+  await change.run(async () => {
+    const whole = wanted === Infinity ? await client.request("DELETE", path()) : undefined;
+    if (whole !== undefined && whole.status !== 413) return take(whole);
+    // With its Idempotency-Key, a slice is one log entry, so its index says where the undo begins.
+    do take(await client.write("DELETE", path(Math.min(SLICE, wanted - change.keyCount))));
+    while (last["more"] === true && change.keyCount < wanted);
+  }, total);
+  return change.report(client, last, last["more"] === true ? ["More keys are left"] : []);
+}
+
+/** Returns the number of keys, if it is known. @throws CommandFailed if the user declines */
+async function askToDelete(client: Client, prefix: string, limit: number): Promise<number | undefined> {
+  const { count, notes = [] } = (await surveyIfAllowed(client, prefix, limit)) ?? {};
+  const keys = count === undefined ? "all keys" : counted(count, "key");
+  if (count !== 0) await askToGoOn([...notes, `Delete ${keys} with the prefix "${printable(prefix)}"?`].join("\n"));
+  return count;
+}

@@ -1,0 +1,33 @@
+import { printable } from "../../base/index.ts";
+import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
+import type { Call } from "../command.ts";
+import { CommandFailed, UsageError } from "../failures.ts";
+import { answer } from "../terminal/output.ts";
+import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import { commandText } from "./command-text.ts";
+import { pathOf, scopeOf } from "./keys.ts";
+import { surveyIfAllowed } from "./prefix-survey.ts";
+
+/** Erases the past values of a key, or of all keys under a prefix, on all servers. */
+export async function erase(call: Call): Promise<number> {
+  const [client, scope] = [new Client(call), scopeOf(call)];
+  const isPrefix = "prefix" in scope;
+  const name = isPrefix ? scope.prefix : scope.key;
+  if (name === "" && !isPrefix) throw new UsageError("KEY is empty");
+  const what = printable(isPrefix ? `all keys with the prefix "${name}"` : name);
+  if (mustAsk(call)) {
+    const notes = isPrefix ? ((await surveyIfAllowed(client, name))?.notes ?? []) : [];
+    await askToGoOn([...notes, `Erase the past values of ${what} on all servers? This cannot be undone.`].join("\n"));
+  }
+  const parameters = { history: "true", recurse: isPrefix ? "true" : undefined };
+  const response = await client.request("DELETE", pathOf(name === "" ? undefined : name, parameters));
+  if (isUnknownParameter(response)) throw new CommandFailed("Nothing was erased: this needs servers of 0.4.0 or later");
+  if (response.status >= 300) throw failure(response);
+  const notes = [`Erased the past values of ${what}`];
+  if (toRecord(response.bytes)["current"] === true)
+    notes.push("A current value remains. If it is the secret, overwrite or delete it, then erase again");
+  if (!isPrefix && name.endsWith("/"))
+    notes.push(printable(`The keys under it keep their history: ${commandText(call, "history", { prefix: name })}`));
+  return answer(call, response.bytes, { note: notes });
+}

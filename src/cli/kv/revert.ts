@@ -1,0 +1,175 @@
+import { printable } from "../../base/index.ts";
+import { Client, failure, isUnknownParameter, type Answer } from "../agent-api/client.ts";
+import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
+import type { Call } from "../command.ts";
+import { CommandFailed, UsageError } from "../failures.ts";
+import { counted } from "../terminal/output.ts";
+import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import { BulkChange } from "./bulk-change.ts";
+import { commandText } from "./command-text.ts";
+import { pathOf, scopeOf } from "./keys.ts";
+import { differencePages, prefixHint } from "./past.ts";
+import { surveyIfAllowed } from "./prefix-survey.ts";
+import { timeFlag, type TimeFlag } from "./time-flag.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Keys of one request, which stays well below the timeout. */
+const PAGE = "2000";
+
+interface Times {
+  readonly to: TimeFlag | undefined;
+  readonly until: TimeFlag | undefined;
+}
+
+interface Range extends Times {
+  readonly prefix: string;
+  readonly to: TimeFlag;
+}
+
+/** Reverts a key, or with --prefix all keys under it. */
+export async function revert(call: Call): Promise<number> {
+  const scope = scopeOf(call);
+  const [to, until] = [timeFlag(call, "to"), timeFlag(call, "keep-since")];
+  if ("key" in scope) return revertKey(call, scope.key, { to, until });
+  if (to === undefined) throw new UsageError(`--prefix needs --to.${prefixHint(call, scope.prefix)}`);
+  return revertPrefix(call, { prefix: scope.prefix, to, until });
+}
+
+async function revertKey(call: Call, key: string, times: Times): Promise<number> {
+  const [client, change] = [new Client(call), new BulkChange(call, "revert")];
+  let terms = await termsOf(call, client, key, times);
+  if (terms === undefined) {
+    change.skipped.push({ key, reason: "changed" });
+    return change.report(client, { key, ...fieldsOf(change) });
+  }
+  const bodyOf = (response: Answer): Fields => {
+    if (response.status < 300) return toRecord(response.bytes);
+    if (isUnknownParameter(response)) throw new CommandFailed("--dry-run of a key needs servers of 0.4.0 or later");
+    const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(call, key)}` : "";
+    throw new CommandFailed(`${failure(response).message}${hint}`);
+  };
+  const preview = async (): Promise<Answer> => client.request("PUT", pathOf(key, { ...terms, dry_run: "true" }));
+  if (mustAsk(call)) {
+    const response = await preview();
+    const plan = isUnknownParameter(response) ? {} : bodyOf(response);
+    if (plan["deleted"] === 1) await askToGoOn(`${printable(key)} did not exist then. Delete it?`);
+    if (typeof plan["to"] === "number") terms = { ...terms, revert: String(plan["to"]) };
+  }
+  const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, terms)));
+  change.undo.covers({ key });
+  if ("deleted" in body) add(change, body);
+  else {
+    [change.keyCount, change.hasCounts] = [1, false];
+    change.undo.wrote(Number(body["modify_index"]));
+  }
+  const isGone = body["deleted"] === 1 || body["message"] === "Deleted";
+  return change.report(client, body, [
+    ...(isGone ? [`${printable(key)} did not exist then, so it ${change.isDryRun ? "would be" : "is"} deleted`] : []),
+    ...(typeof body["ttl"] === "string" ? [`Its TTL of ${body["ttl"]} starts again`] : []),
+  ]);
+}
+
+/** The parameters of a key's revert. Undefined: the key changed after `until`. @throws CommandFailed */
+async function termsOf(
+  call: Call,
+  client: Client,
+  key: string,
+  { to, until }: Times,
+): Promise<Record<string, string> | undefined> {
+  if (to !== undefined && until === undefined) return { revert: to.parameter() };
+  const body = await client.json("GET", pathOf(key, { versions: "true", limit: "2", consistent: "true" }));
+  const [newest, previous] = listIn(body, "versions");
+  if (to === undefined && previous === undefined) {
+    const hint = key.endsWith("/") ? `.${prefixHint(call, key)}` : "";
+    throw new CommandFailed(`No earlier version of ${printable(key)} is known${hint}`);
+  }
+  const index = Number(newest?.["modify_index"]);
+  const revertTo = to?.parameter() ?? String(index - 1);
+  if (newest === undefined) return { revert: revertTo };
+  // A version whose time is not even bounded may be of any time.
+  const timeMs = Date.parse(String(newest["time"] ?? newest["before"]));
+  if (until?.includes({ index, timeMs }) === false) return undefined;
+  return { revert: revertTo, cas: String(newest["kind"] === "delete" ? 0 : index) };
+}
+
+async function revertPrefix(call: Call, range: Range): Promise<number> {
+  const [client, { prefix }] = [new Client(call), range];
+  const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Fields> => {
+    let fields: Fields = {};
+    change.undo.covers({ prefix });
+    await change.run(async () => void (fields = await revertPages(client, change, range, to)), total);
+    return fields;
+  };
+  let start: { to: string; total?: number } = { to: range.to.parameter() };
+  if (call.has("dry-run") || mustAsk(call)) {
+    const plan = new BulkChange(call, "revert", true);
+    const fields = await pass(plan, start);
+    start = { to: String(fields["to"]), total: plan.keyCount };
+    const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
+    const diff = printable(`The differences: ${commandText(call, "diff", { key: prefix }, ["--from", start.to])}`);
+    if (call.has("dry-run")) return plan.report(client, fields, plan.keyCount === 0 ? notes : [...notes, diff]);
+    const question = `Delete ${counted(plan.counts.deleted, "key")} that did not exist then?`;
+    if (plan.counts.deleted > 0) await askToGoOn([...notes, plan.summary(), question].join("\n"));
+  }
+  const change = new BulkChange(call, "revert");
+  return change.report(client, await pass(change, start));
+}
+
+/** Gives the fields of the API's response, for all pages together. @throws CommandFailed */
+async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Fields> {
+  let [to, from]: [unknown, string | undefined] = [start, undefined];
+  let undo: Fields | undefined;
+  do {
+    const terms = { prefix: range.prefix, revert: String(to), until: range.until?.parameter(), limit: PAGE, from };
+    const path = pathOf(undefined, { ...terms, dry_run: change.isDryRun ? "true" : undefined });
+    const response = await client.request("PUT", path);
+    if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, String(to));
+    if (response.status >= 300) throw failure(response);
+    const page = toRecord(response.bytes);
+    add(change, page);
+    if ("undo" in page) {
+      const written = toFields(page["undo"]);
+      undo = { to: written["to"], ...undo, until: written["until"] };
+    }
+    [to, from] = [page["to"], typeof page["next"] === "string" ? page["next"] : undefined];
+  } while (from !== undefined);
+  return { ...fieldsOf(change), to, undo };
+}
+
+function fieldsOf({ keyCount, skipped }: BulkChange): Fields {
+  return { message: "Reverted", reverted: keyCount, left: skipped.map(({ key }) => key) };
+}
+
+function add(change: BulkChange, body: Fields): void {
+  for (const effect of ["created", "changed", "deleted"] as const) {
+    change.counts[effect] += Number(body[effect]);
+    change.keyCount += Number(body[effect]);
+  }
+  for (const { key, reason } of listIn(body, "skipped"))
+    change.skipped.push({ key: String(key), reason: String(reason) });
+  const { to, until } = toFields(body["undo"]);
+  if (typeof to === "number" && typeof until === "number") change.undo.wrote(until, to);
+}
+
+/** A server of 0.3.0 has no dry run, no pages and no counts. Its differences are an upper limit of what it reverts. */
+async function revertAtOldServer(client: Client, change: BulkChange, range: Range, since: string): Promise<Fields> {
+  let [to, before] = [0, 0];
+  for await (const page of differencePages(client, { prefix: range.prefix, since, brief: "true" })) {
+    [to, before] = [Number(page["since"]), Number(page["until"])];
+    // It takes a time before its history for an empty store, and would delete every key.
+    if (to === 0 && !range.to.isIndex) throw new CommandFailed("The history begins after --to: nothing was changed");
+    if (!change.isDryRun) break;
+    for (const { was, now } of listIn(page, "differences"))
+      add(change, { created: now === null, deleted: was === null, changed: was !== null && now !== null });
+  }
+  if (change.isDryRun) return { ...fieldsOf(change), to };
+  const terms = { prefix: range.prefix, revert: String(to), until: range.until?.parameter() };
+  const response = await client.request("PUT", pathOf(undefined, terms));
+  if (response.status >= 300) throw failure(response);
+  const { reverted, left } = toRecord(response.bytes);
+  [change.keyCount, change.hasCounts] = [Number(reverted), false];
+  for (const key of Array.isArray(left) ? left : []) change.skipped.push({ key: String(key), reason: "left" });
+  if (change.keyCount > 0) change.undo.wrote(Number(response.headers.get("x-konsul-index")), before);
+  return { ...fieldsOf(change), to };
+}

@@ -1,0 +1,66 @@
+import { formatPointInTime, parsePointInTime, printable, timeLookalike } from "../../base/index.ts";
+import type { Call } from "../command.ts";
+import { UsageError } from "../failures.ts";
+import { say } from "../terminal/messages.ts";
+
+/** A point in time that a flag names. */
+export interface TimeFlag {
+  readonly isIndex: boolean;
+  /** For a query. A time ago stays relative, so that the server's clock decides, but it does not drift. */
+  parameter(): string;
+  /** Whether a change had happened by then. */
+  includes(change: { readonly index: number; readonly timeMs: number }): boolean;
+}
+
+/** Reads the flag, and prints the time that it understood. @throws UsageError */
+export function timeFlag(call: Call, flag: string): TimeFlag | undefined {
+  const text = call.one(flag);
+  if (text === undefined) return undefined;
+  const [now, begun] = [Date.now(), performance.now()];
+  const parsed = parsePointInTime(text, { now, timeZone: localZone() });
+  if (!parsed.ok)
+    throw new UsageError(printable(`--${flag} "${text.slice(0, 128)}" is not a point in time: ${parsed.error}`));
+  const point = parsed.value;
+  if (point.kind === "index") {
+    const advice = timeLookalike(point.index, now);
+    if (advice !== undefined) say.warn(`--${flag} is the log index ${point.index}; ${advice}`);
+    return { isIndex: true, parameter: () => String(point.index), includes: ({ index }) => index <= point.index };
+  }
+  const { timeMs, agoMs } = point;
+  say.info(`--${flag} is ${localTime(timeMs)} (${distanceText(now - timeMs)})`);
+  return {
+    isIndex: false,
+    includes: (change) => change.timeMs <= timeMs,
+    parameter: () =>
+      agoMs === undefined ? new Date(timeMs).toISOString() : `${agoMs + Math.floor(performance.now() - begun)}ms`,
+  };
+}
+
+/** To the second, with its offset: a flag takes it back. */
+export function localTime(timeMs: number): string {
+  const whole = Math.floor(timeMs / 1000) * 1000;
+  try {
+    return formatPointInTime(whole, localZone());
+  } catch {
+    return formatPointInTime(whole, "UTC");
+  }
+}
+
+/** The runtime silently uses UTC for a `TZ` that it does not understand, such as `CET-1CEST`. The grammar names it. */
+function localZone(): string {
+  const name = (process.env["TZ"] ?? "").replace(/^:?(.*\/zoneinfo\/(posix\/)?)?/, "");
+  if (/^(UTC|GMT)0?$/.test(name)) return "UTC";
+  return name === "" || name === "/etc/localtime" ? Intl.DateTimeFormat().resolvedOptions().timeZone : name;
+}
+
+function distanceText(ms: number): string {
+  const seconds = Math.round(Math.abs(ms) / 1000);
+  const parts = [
+    `${Math.floor(seconds / 86_400)}d`,
+    `${Math.floor(seconds / 3600) % 24}h`,
+    `${Math.floor(seconds / 60) % 60}m`,
+    `${seconds % 60}s`,
+  ].filter((part) => !part.startsWith("0"));
+  if (parts.length === 0) return "now";
+  return `${parts.slice(0, 2).join(" ")} ${ms > 0 ? "ago" : "in the future"}`;
+}

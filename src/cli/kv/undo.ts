@@ -1,0 +1,69 @@
+import type { Call } from "../command.ts";
+import { commandText, type Scope } from "./command-text.ts";
+
+/** With keys in more top-level prefixes than this, one command covers all of them. */
+const SCOPES_MAX = 8;
+
+/** Collects the writes of a command, and gives the command that undoes them. */
+export class Undo {
+  /** By the first segment of their keys, unless the caller says otherwise; undefined: all in one. */
+  readonly #scopes = new Map<string | undefined, Scope>();
+  #to = Infinity;
+  #until = 0;
+  #writeCount = 0;
+
+  /** Names keys that may be written. Scopes stay narrow, so that the undo needs few permissions and hits little else. */
+  covers(scope: Scope, mergedBy = nameOf(scope).split("/", 1)[0]): void {
+    const group = this.#scopes.has(undefined) ? undefined : mergedBy;
+    this.#scopes.set(group, merged(this.#scopes.get(group) ?? scope, scope));
+    if (this.#scopes.size <= SCOPES_MAX) return;
+    const all = [...this.#scopes.values()].reduce((one, other) => merged(one, other));
+    this.#scopes.clear();
+    this.#scopes.set(undefined, all);
+  }
+
+  /** Writes happened after index `to`, up to `until`. */
+  wrote(until: number, to = until - 1): void {
+    [this.#to, this.#until] = [Math.min(this.#to, to), Math.max(this.#until, until)];
+    this.#writeCount += 1;
+  }
+
+  /** Whether other clients may have written between the first and the last write. */
+  get isInterleaved(): boolean {
+    return this.#until - this.#to > this.#writeCount;
+  }
+
+  /** Undefined: nothing was written. */
+  command(call: Call): string | undefined {
+    if (this.#writeCount === 0) return undefined;
+    const scopes = [...this.#scopes.values()].map(printableScope);
+    const isCovered = (scope: Scope): boolean =>
+      scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
+    const flags = ["--to", String(this.#to), "--keep-since", String(this.#until)];
+    const texts = scopes.filter((scope) => !isCovered(scope)).map((scope) => commandText(call, "revert", scope, flags));
+    return [...new Set(texts)].join(" && ");
+  }
+}
+
+function nameOf(scope: Scope): string {
+  return "key" in scope ? scope.key : scope.prefix;
+}
+
+function isWithin(scope: Scope, prefix: string): boolean {
+  return nameOf(scope).startsWith(prefix) && ("key" in scope || scope.prefix !== prefix);
+}
+
+function merged(one: Scope, other: Scope): Scope {
+  const [a, b] = [nameOf(one), nameOf(other)];
+  if (a === b && "key" in one) return other;
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length += 1;
+  // Half of a surrogate pair is no text.
+  return { prefix: a.slice(0, length).replace(/\p{Surrogate}$/u, "") };
+}
+
+/** No quoting of control characters works in every shell and on one line. The indexes keep the wider prefix exact. */
+function printableScope(scope: Scope): Scope {
+  const at = nameOf(scope).search(/\p{Cc}/u);
+  return at === -1 ? scope : { prefix: nameOf(scope).slice(0, at) };
+}

@@ -1,0 +1,20 @@
+import { createInterface } from "node:readline";
+import type { Call } from "../command.ts";
+import { CommandFailed } from "../failures.ts";
+
+/** Whether to ask before destroying data. A redirected stream is the sign of a script, which must not be held up. */
+export function mustAsk(call: Call): boolean {
+  const isTerminal = process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
+  return isTerminal && !call.has("yes") && !call.has("dry-run");
+}
+
+/** Returns if the user agrees. @throws CommandFailed */
+export async function askToGoOn(question: string): Promise<void> {
+  process.stderr.write(`${question} [y/N] `);
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const first = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (first.done === true) process.stderr.write("\n");
+  else if (/^y(es)?$/i.test(first.value.trim())) return;
+  throw new CommandFailed("Cancelled: nothing was changed");
+}
