@@ -21,7 +21,7 @@ for (const [at, [name, own]] of [...runbooks].entries()) {
   test(
     `the runbook ${name} works as it is printed (${own[0]?.place})`,
     async () => {
-      const runbook = new Runbook(at);
+      const runbook = new Runbook(at, own);
       try {
         for (const block of own) await runbook.run(block);
       } finally {
