@@ -165,6 +165,75 @@ describe("pages link only to what is there:", () => {
   });
 });
 
+describe("required content:", () => {
+  /** The text below a heading of the second level, with its subsections. */
+  const section = (page: string, title: string): string =>
+    read(page)
+      .split(/^## /m)
+      .find((text) => text.startsWith(`${title}\n`))
+      ?.slice(title.length)
+      .trim() ?? "";
+  const DIAGRAM = /```text\n[^`]*[─│]/;
+  const EXAMPLE = /```sh run=/;
+
+  /** For each page its sections, with what each must contain. */
+  const REQUIRED: Record<string, Record<string, (string | RegExp)[]>> = {
+    "README.md": {
+      "Install, run and test": ["npm install -g .", "konsul agent", "scripts/test", "scripts/konsul"],
+      Features: ["](docs/page.png)"],
+      "Quick start": [EXAMPLE],
+      "High Availability": ["Raft", DIAGRAM, EXAMPLE, "--bootstrap-expect 3", "](docs/clustering.md)"],
+      "Performance and limits": [/\d\/s/, "Failover", "](docs/limits.md)"],
+      "Compared with Consul and etcd": ["Not supported"],
+      Documentation: ["](docs/index.md)"],
+    },
+    "docs/clustering.md": {
+      "Overview and concepts": ["Raft", DIAGRAM],
+      Configuration: [],
+      "Deployment patterns": ["### Three servers", "### Five servers", EXAMPLE],
+      "Cluster operations": [/join/i, /leave/i, /upgrade/i],
+      "Monitoring and alerting": [],
+      Troubleshooting: [],
+      "Performance tuning": [],
+    },
+    "docs/rolling-upgrades.md": {
+      "Pre-upgrade checklist": [],
+      "Version compatibility matrix": [JSON.parse(read("package.json")).version.replace(/\.\d+$/, "")],
+      Steps: [],
+      "Examples for 3 and 5 servers": ["### Three servers", "### Five servers", EXAMPLE],
+      Rollback: [],
+      "Common issues": [],
+    },
+  };
+
+  test.each(Object.keys(REQUIRED))("%s has its sections", (page) => {
+    for (const [title, wanted] of Object.entries(REQUIRED[page])) {
+      const text = section(page, title);
+      expect(text, `the section "${title}"`).not.toBe("");
+      for (const one of wanted) expect(text, `the section "${title}"`).toMatch(one);
+    }
+  });
+
+  test("the README is short, and says on its first screen how to install, run and test", () => {
+    const lines = read("README.md").trimEnd().split("\n");
+    expect(lines.length).toBeLessThanOrEqual(150);
+    expect(lines.slice(0, 20).join("\n")).toContain(section("README.md", "Install, run and test"));
+  });
+
+  test("the index and the README's table link every page", () => {
+    const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md") && name !== "index.md");
+    const links = [...pages, "../CHANGELOG.md"];
+    const table = section("README.md", "Documentation");
+    expect(
+      missingIn(
+        "index.md",
+        links.map((name) => `](${name})`),
+      ),
+    ).toEqual([]);
+    expect(links.filter((name) => !table.includes(`](${join("docs", name)})`))).toEqual([]);
+  });
+});
+
 describe("commands in pages", () => {
   test("each block belongs to a runbook that a test executes, or says why it does not", () => {
     const blocks = readPages();
