@@ -78,7 +78,7 @@ describe("konsul kv export and import", () => {
       await Bun.write(file, exported.out);
       const other = await startAgent(["--dev"]);
       const imported = await konsul(["kv", "import", file], { url: other.url });
-      expect([imported.code, imported.problems]).toEqual([0, "Imported 153 keys\n"]);
+      expect([imported.code, imported.problems]).toEqual([0, expect.stringContaining("Imported 153 keys:")]);
       expect((await konsul(["kv", "export", "t/"], { url: other.url })).out).toBe(
         (await konsul(["kv", "export", "t/"], { url })).out,
       );
