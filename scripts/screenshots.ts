@@ -1,4 +1,5 @@
-// Takes pictures of every page of dist/konsul: `bun scripts/screenshots.ts FOLDER [much|none|errors|access]`.
+// Takes screenshots of dist/konsul: `bun scripts/screenshots.ts FOLDER [much|none|errors|access] [PICTURE]`.
+// docs/page.png is the picture overview-1440-light of the scene much.
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
@@ -6,7 +7,7 @@ import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
 import { fill, fillAccess } from "./screenshots/fill.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
 
-const [folder = "screenshots", only] = process.argv.slice(2);
+const [folder = "screenshots", only, onlyPicture] = process.argv.slice(2);
 const WIDTHS = [1440, 1000, 390];
 const COLOURS = ["light", "dark"] as const;
 const HEIGHT = 900;
@@ -102,6 +103,8 @@ async function takeAll(browser: Browser, name: string, { nodes, views }: Scene):
   for (const colorScheme of COLOURS) {
     for (const width of WIDTHS) {
       for (const [view, { path, token = "", act }] of Object.entries(views)) {
+        const picture = `${view}-${width}-${colorScheme}`;
+        if (onlyPicture !== undefined && onlyPicture !== picture) continue;
         const context = await browser.newContext({ viewport: { width, height: HEIGHT }, colorScheme });
         await context.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), token);
         const page = await context.newPage();
@@ -110,7 +113,7 @@ async function takeAll(browser: Browser, name: string, { nodes, views }: Scene):
         await page.waitForTimeout(SETTLED_MS);
         await page.getByText("Loading", { exact: true }).waitFor({ state: "detached" });
         await act?.(page);
-        await page.screenshot({ path: join(folder, `${name}-${view}-${width}-${colorScheme}.png`) });
+        await page.screenshot({ path: join(folder, `${name}-${picture}.png`) });
         await context.close();
       }
     }
