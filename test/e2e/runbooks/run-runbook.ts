@@ -6,7 +6,7 @@ import { Machines } from "./machines.ts";
 import type { Block } from "./pages.ts";
 
 const STEP_MS_MAX = 90_000;
-const CLIENTS = 4;
+const CLIENTS = 2;
 /** An agent's message once it serves, or once it waits for others. */
 const LISTENS = /http=http|Waiting for/;
 

@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { requires } from "../../requires.ts";
 import { cleanUp } from "../agent-process.ts";
 import { readPages, type Block } from "./pages.ts";
 import { Runbook } from "./run-runbook.ts";
@@ -17,8 +18,14 @@ function steps(of: readonly Block[]): number {
   return of.filter(({ language, tags }) => language === "sh" && !tags.has("file")).length;
 }
 
+/** The programs that these blocks call and that a machine may lack. */
+function programsOf(own: readonly Block[]): readonly string[] {
+  const commands = own.filter(({ language }) => language === "sh").map(({ text }) => text);
+  return ["dig", "jq"].filter((program) => commands.some((text) => new RegExp(`\\b${program} `).test(text)));
+}
+
 for (const [at, [name, own]] of [...runbooks].entries()) {
-  test(
+  test.if(requires(...programsOf(own)))(
     `the runbook ${name} works as it is printed (${own[0]?.place})`,
     async () => {
       const runbook = new Runbook(at, own);
