@@ -46,7 +46,7 @@ export const MAINTENANCE_COMMANDS: readonly Command[] = [
       { name: "from-token", value: "TOKEN", help: "a token that may read everything there (CONSUL_HTTP_TOKEN)" },
       { name: "from-etcd", value: "URL", help: "a server of etcd instead; ETCDCTL_CACERT and its like hold for it" },
       { name: "from-user", value: "NAME:PASSWORD", help: "a user who may read all keys there (ETCDCTL_USER)" },
-      { name: "overwrite", help: "copy also what was changed in Konsul since the last copy" },
+      { name: "overwrite", help: "copy also what was changed or deleted in Konsul since it was copied" },
     ],
     note: "It can run again until the switch, and then writes only changed data.",
     load: async () => (await import("../migrate/migrate.ts")).migrate,

@@ -1,4 +1,7 @@
-import { attempt, isChangedHere, noteAll, type Move } from "./move.ts";
+import { Unreachable } from "../failures.ts";
+import type { Identity, OwnRow } from "./copy-record.ts";
+import { attempt, type Move } from "./move.ts";
+import { Skipped } from "./skipped.ts";
 
 interface Policy {
   readonly ID: string;
@@ -21,6 +24,14 @@ interface Token {
   readonly ModifyIndex?: number;
 }
 
+/** A policy or token to be written. */
+interface Write {
+  readonly identity: Identity;
+  readonly what: string;
+  readonly path: string;
+  readonly body: object;
+}
+
 const BUILT_IN = "00000000-0000-0000-0000-";
 /** The status of both while access control is off. */
 const OFF = 401;
@@ -35,62 +46,79 @@ export async function copyAccess(move: Move): Promise<{ readonly policies: numbe
     differences.push("Access control is off in Konsul, so policies and tokens were not copied: see acl.enabled");
     return { policies: 0, tokens: 0 };
   }
-  const policies = await copyPolicies(move);
-  return { policies, tokens: await copyTokens(move) };
+  // All is decided before the first write, which raises the index of ACLs.
+  const { writes: policies, deleted } = await planPolicies(move);
+  const tokens = await planTokens(move, deleted);
+  await move.record.announce([...policies, ...tokens].map(({ identity }) => identity));
+  return { policies: await writeAll(move, policies), tokens: await writeAll(move, tokens) };
 }
 
-async function copyPolicies(move: Move): Promise<number> {
+/** `deleted`: names of the policies that Konsul will not have. */
+async function planPolicies(move: Move): Promise<{ readonly writes: Write[]; readonly deleted: Set<string> }> {
   const { from, to } = move;
   const known = new Map((await to.json<readonly Policy[]>("acl/policies")).map((policy) => [policy.Name, policy]));
   const all = (await from.json<readonly Policy[]>("acl/policies")).filter(({ ID }) => !ID.startsWith(BUILT_IN));
-  const kept: string[] = [];
-  let copied = 0;
+  const skipped = new Skipped(move, "policies");
+  const [writes, deleted]: [Write[], Set<string>] = [[], new Set()];
   for (const { ID } of all) {
     const { Name, Description, Rules } = await from.json<Policy>(`acl/policy/${ID}`);
     const own = known.get(Name);
-    if (own !== undefined && isChangedHere(move, own)) {
-      const { Rules: here } = await to.json<Policy>(`acl/policy/${own.ID}`);
-      if (here !== Rules) kept.push(Name);
-      continue;
-    }
-    const body = JSON.stringify({ ...(own === undefined ? {} : { ID: own.ID }), Name, Description, Rules });
-    const put = async (): Promise<unknown> =>
-      to.ask(own === undefined ? "acl/policy" : `acl/policy/${own.ID}`, { method: "PUT", body });
-    if (await attempt(move, `The policy ${JSON.stringify(Name)}`, put)) copied += 1;
+    const identity = ["policy", Name] as const;
+    const path = own === undefined ? "acl/policy" : `acl/policy/${own.ID}`;
+    const differs = async (): Promise<boolean> => (await to.json<Policy>(path)).Rules !== Rules;
+    if ((await skipped.reason({ identity, name: Name, own, path: "acl/policies", differs })) === undefined) {
+      const body = { ...(own === undefined ? {} : { ID: own.ID }), Name, Description, Rules };
+      writes.push({ identity, what: `The policy ${JSON.stringify(Name)}`, path, body });
+    } else if (own === undefined) deleted.add(Name);
   }
-  noteAll(move, kept, "policies were changed in Konsul since the last copy, and stay");
-  return copied;
+  skipped.report();
+  return { writes, deleted };
 }
 
-async function copyTokens(move: Move): Promise<number> {
+async function planTokens(move: Move, deletedPolicies: ReadonlySet<string>): Promise<Write[]> {
   const { from, to, differences } = move;
   const known = new Map((await to.json<readonly Token[]>("acl/tokens")).map((token) => [token.AccessorID, token]));
-  const kept: string[] = [];
-  let [copied, withoutSecret, withRoles] = [0, 0, 0];
+  const skipped = new Skipped(move, "tokens");
+  const writes: Write[] = [];
+  let [withoutSecret, withRoles] = [0, 0];
   for (const { AccessorID } of await from.json<readonly Token[]>("acl/tokens")) {
-    const token = await from.json<Token>(`acl/token/${AccessorID}`);
-    if (token.SecretID === "<hidden>") {
+    const { SecretID, Policies, Roles, ...rest } = await from.json<Token>(`acl/token/${AccessorID}`);
+    const own = known.get(AccessorID);
+    const identity = ["token", AccessorID] as const;
+    const differs = (): boolean => namesOf(own?.Policies) !== namesOf(Policies);
+    if ((await skipped.reason({ identity, name: AccessorID, own, path: "acl/tokens", differs })) !== undefined)
+      continue;
+    if (SecretID === "<hidden>") {
       withoutSecret += 1;
       continue;
     }
-    const own = known.get(AccessorID);
-    const { SecretID, Policies, Roles, ...rest } = token;
-    const links = (Policies ?? []).map(({ Name }) => ({ Name }));
-    if (own !== undefined && isChangedHere(move, own)) {
-      if (namesOf(own.Policies) !== namesOf(links)) kept.push(AccessorID);
-      continue;
-    }
     if ((Roles ?? []).length > 0) withRoles += 1;
-    const body = JSON.stringify({ ...rest, ...(own === undefined ? { SecretID } : {}), Policies: links });
-    const put = async (): Promise<unknown> =>
-      to.ask(own === undefined ? "acl/token" : `acl/token/${AccessorID}`, { method: "PUT", body });
-    if (await attempt(move, `The token ${AccessorID}`, put)) copied += 1;
+    const links = (Policies ?? []).filter(({ Name }) => !deletedPolicies.has(Name)).map(({ Name }) => ({ Name }));
+    const body = { ...rest, ...(own === undefined ? { SecretID } : {}), Policies: links };
+    const path = own === undefined ? "acl/token" : `acl/token/${AccessorID}`;
+    writes.push({ identity, what: `The token ${AccessorID}`, path, body });
   }
-  noteAll(move, kept, "tokens were changed in Konsul since the last copy, and stay");
+  skipped.report();
   if (withoutSecret > 0)
     differences.push(`${withoutSecret} tokens were not copied: --from-token needs acl:write to read their secrets`);
   if (withRoles > 0)
     differences.push(`${withRoles} tokens have roles, which Konsul has not: give them the policies of those roles`);
+  return writes;
+}
+
+async function writeAll(move: Move, writes: readonly Write[]): Promise<number> {
+  let copied = 0;
+  for (const { identity, what, path, body } of writes) {
+    const put = async (): Promise<void> => {
+      const request = { method: "PUT", body: JSON.stringify(body) } as const;
+      const written = await move.to.json<OwnRow>(path, request).catch((cause: unknown) => {
+        if (cause instanceof Unreachable) move.record.noteUnknown(identity);
+        throw cause;
+      });
+      move.record.noteCopied(identity, written);
+    };
+    if (await attempt(move, what, put)) copied += 1;
+  }
   return copied;
 }
 

@@ -1,9 +1,12 @@
 import { batches } from "../../base/index.ts";
+import { toFields } from "../agent-api/json-record.ts";
 import { isExact, keyPath, type ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../failures.ts";
-import { LAST_COPY } from "./last-copy.ts";
-import { attempt, isChangedHere, noteAll, type Copying } from "./move.ts";
+import type { OwnRow } from "./copy-record.ts";
+import { attempt, noteAll, type Copying } from "./move.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
+import { isRecordKey } from "./record-keys.ts";
+import { Skipped } from "./skipped.ts";
 
 /** Keys that are read at a time, and written in one transaction. */
 const BATCH = 32;
@@ -18,7 +21,19 @@ export interface KeysToCopy {
 
 export function keysOfConsul(client: ConsulClient): KeysToCopy {
   const reader = new KeyReader(client);
-  return { names: async () => namesAt(client), pairs: async (names) => reader.pairs(names) };
+  const marked = async (pair: Pair): Promise<Pair> =>
+    (await isDeletedWithSession(client, pair)) ? { ...pair, expires: true } : pair;
+  return {
+    names: async () => namesAt(client),
+    pairs: async (names) => Promise.all((await reader.pairs(names)).map(marked)),
+  };
+}
+
+/** A session that the token cannot read counts as one that releases its keys. */
+async function isDeletedWithSession(client: ConsulClient, { Session = "" }: Pair): Promise<boolean> {
+  if (Session === "") return false;
+  const { value } = await client.ask(`session/info/${encodeURIComponent(Session)}`, { expected: [403] });
+  return Array.isArray(value) && toFields(value[0])["Behavior"] === "delete";
 }
 
 export interface CopiedKeys {
@@ -26,32 +41,45 @@ export interface CopiedKeys {
   readonly same: number;
 }
 
-/** Copies the keys whose value or flags differ. Locks and sessions are not copied. */
+/** Copies the keys whose value or flags differ. Locks, sessions and keys that would expire are not copied. */
 export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedKeys> {
-  const all = await from.names();
+  // The source may be a Konsul with a record of its own.
+  const all = (await from.names()).filter((name) => !isRecordKey(name));
   const names = all.filter(isExact);
   if (names.length < all.length)
     move.differences.push(
       `${all.length - names.length} keys were not copied: they have "." or ".." as a part, which no path can name`,
     );
   const to = new KeyReader(move.to);
-  const kept: string[] = [];
+  const skipped = new Skipped(move, "keys");
+  const expiring: string[] = [];
   let [written, same] = [0, 0];
   for (let at = 0; at < names.length; at += BATCH) {
     move.progress = `Keys: ${at} of ${names.length}`;
     const some = names.slice(at, at + BATCH);
     const [theirs, ours] = await Promise.all([readAll(move, from, some), to.pairs(some)]);
-    const own = new Map(ours.map((pair) => [pair.Key, pair]));
-    const differing = theirs.filter((pair) => !isSame(own.get(pair.Key), pair));
-    const changed = differing.filter(({ Key }) => !isChangedHere(move, own.get(Key) ?? {}));
-    for await (const pairs of batches(changed, TOGETHER)) written += await write(move, pairs);
-    same += theirs.length - differing.length;
-    kept.push(...differing.filter((pair) => !changed.includes(pair)).map(({ Key }) => Key));
+    const owns = new Map(ours.map((pair) => [pair.Key, pair]));
+    const wanted: Pair[] = [];
+    for (const pair of theirs) {
+      const [name, own] = [pair.Key, owns.get(pair.Key)];
+      const identity = ["key", name] as const;
+      if (pair.expires === true) expiring.push(name);
+      else if (isSame(own, pair)) {
+        move.record.noteSame(identity, own?.ModifyIndex ?? 0);
+        same += 1;
+      } else if ((await skipped.reason({ identity, name, own, path: keyPath(name) })) === undefined) wanted.push(pair);
+    }
+    for await (const pairs of batches(wanted, TOGETHER)) written += await write(move, pairs);
   }
-  const known = new Set([...all, LAST_COPY]);
-  const others = (await namesAt(move.to)).filter((name) => !known.has(name));
+  const known = new Set(all);
+  const others = (await namesAt(move.to)).filter((name) => !known.has(name) && !isRecordKey(name));
   noteAll(move, others, "keys are only in Konsul");
-  noteAll(move, kept, "keys were changed in Konsul since the last copy, and stay");
+  noteAll(
+    move,
+    expiring.toSorted(),
+    "keys end with a TTL, lease or session and were not copied, as the copies would never expire",
+  );
+  skipped.report();
   return { written, same };
 }
 
@@ -79,7 +107,8 @@ async function write(move: Copying, pairs: readonly Pair[]): Promise<number> {
   const [only] = pairs;
   if (pairs.length > 1) {
     try {
-      await writeTogether(move.to, pairs);
+      const results = await writeTogether(move.to, pairs);
+      for (const [at, { Key }] of pairs.entries()) move.record.noteCopied(["key", Key], results[at]?.KV);
       return pairs.length;
     } catch (cause) {
       if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
@@ -93,14 +122,17 @@ async function write(move: Copying, pairs: readonly Pair[]): Promise<number> {
   const body = new Uint8Array(Buffer.from(only.Value ?? "", "base64"));
   const query = { flags: String(only.Flags) };
   const put = async (): Promise<unknown> => move.to.ask(keyPath(only.Key), { method: "PUT", body, query });
-  return (await attempt(move, `The key ${JSON.stringify(only.Key)}`, put)) ? 1 : 0;
+  if (!(await attempt(move, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
+  move.record.noteCopied(["key", only.Key]);
+  return 1;
 }
 
-async function writeTogether(to: ConsulClient, pairs: readonly Pair[]): Promise<void> {
+async function writeTogether(to: ConsulClient, pairs: readonly Pair[]): Promise<readonly { readonly KV: OwnRow }[]> {
   // Flags go as digits, which JavaScript's numbers do not all hold.
   const operations = pairs.map(
     ({ Key, Value, Flags }) =>
       `{"KV":{"Verb":"set","Key":${JSON.stringify(Key)},"Value":${JSON.stringify(Value ?? "")},"Flags":${Flags}}}`,
   );
-  await to.ask("txn", { method: "PUT", body: `[${operations.join(",")}]` });
+  const request = { method: "PUT", body: `[${operations.join(",")}]` } as const;
+  return (await to.json<{ readonly Results?: readonly { readonly KV: OwnRow }[] }>("txn", request)).Results ?? [];
 }

@@ -1,4 +1,3 @@
-import { messageOf } from "../../base/index.ts";
 import { connectionOf } from "../agent-api/connection.ts";
 import type { Call } from "../command.ts";
 import { ConsulClient } from "../consul-api/client.ts";
@@ -7,9 +6,9 @@ import { say } from "../terminal/messages.ts";
 import { answer } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { copyAccess } from "./access.ts";
+import { CopyRecord } from "./copy-record.ts";
 import { EtcdKeys } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
-import { lastCopy, noteCopy } from "./last-copy.ts";
 import type { Copying, Move } from "./move.ts";
 import { copyServices } from "./services.ts";
 
@@ -27,25 +26,19 @@ export async function migrate(call: Call): Promise<number> {
   try {
     const from = consul === undefined ? undefined : sourceOf(call, consul);
     if (from !== undefined) differences.push(...(await compareDatacenters(from, to)));
-    const copiedAt = call.has("overwrite") ? 0 : await lastCopy(to);
-    const copying: Copying = { to, copiedAt, progress: "Copying", differences, failures };
+    const record = await CopyRecord.open(to, call.has("overwrite"));
+    const copying: Copying = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
       () => copying.progress,
-      async () => {
-        try {
-          return from === undefined
-            ? { ...NOTHING, ...(await copyKeys(copying, new EtcdKeys(etcd ?? "", call.one("from-user"), copying))) }
-            : await copyFromConsul(Object.assign(copying, { from }));
-        } finally {
-          // The reason of a failure is not replaced by a second one.
-          await noteCopy(to).catch((cause: unknown) =>
-            say.warn(
-              `This copy could not be noted, so the next one takes its keys for changed ones: ${messageOf(cause)}`,
-            ),
-          );
-        }
-      },
-    );
+      async () =>
+        from === undefined
+          ? { ...NOTHING, ...(await copyKeys(copying, new EtcdKeys(etcd ?? "", call.one("from-user"), copying))) }
+          : copyFromConsul(Object.assign(copying, { from })),
+    ).catch(async (cause: unknown) => {
+      await record.save();
+      throw cause;
+    });
+    await record.save(true);
     for (const difference of differences) say.warn(difference);
     for (const failure of failures) say.error(failure);
     const { written, same, services, policies, tokens } = copied;
@@ -62,11 +55,10 @@ export async function migrate(call: Call): Promise<number> {
 const NOTHING = { policies: 0, tokens: 0, services: 0 };
 
 async function copyFromConsul(move: Move) {
-  return {
-    ...(await copyAccess(move)),
-    ...(await copyKeys(move, keysOfConsul(move.from))),
-    services: await copyServices(move),
-  };
+  const access = await copyAccess(move);
+  // Keys take longest, so that is where a run is interrupted.
+  await move.record.save();
+  return { ...access, ...(await copyKeys(move, keysOfConsul(move.from))), services: await copyServices(move) };
 }
 
 async function compareDatacenters(from: ConsulClient, to: ConsulClient): Promise<readonly string[]> {

@@ -1,11 +1,11 @@
 import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../failures.ts";
+import type { CopyRecord } from "./copy-record.ts";
 
 /** Konsul, and what is known of the copying. */
 export interface Copying {
   readonly to: ConsulClient;
-  /** The index in Konsul of the last copy; 0: there was none, or its rows count as copies, whoever changed them. */
-  readonly copiedAt: number;
+  readonly record: CopyRecord;
   /** Says how far the command is. */
   progress: string;
   /** Differences between the old cluster and Konsul, printed at the end. Each is one sentence. */
@@ -17,11 +17,6 @@ export interface Copying {
 /** Both ends of a move away from Consul. */
 export interface Move extends Copying {
   readonly from: ConsulClient;
-}
-
-/** Whether a row was changed in Konsul since the last copy. Such a row stays. */
-export function isChangedHere({ copiedAt }: Copying, { ModifyIndex = 0 }: { readonly ModifyIndex?: number }): boolean {
-  return copiedAt > 0 && ModifyIndex > copiedAt;
 }
 
 /** Copies one thing. A refusal is noted, and the others go on. @throws Unreachable */

@@ -6,6 +6,9 @@ export interface Pair {
   readonly Value: string | null;
   readonly Flags: number | string;
   readonly ModifyIndex?: number;
+  readonly Session?: string;
+  /** The source deletes it by itself. */
+  readonly expires?: boolean;
 }
 
 /** The part of a key in front of the first character that a server may refuse in a path. */
@@ -29,7 +32,8 @@ export class KeyReader {
   async #pair(name: string): Promise<readonly Pair[]> {
     try {
       const answer = await this.#client.ask(keyPath(name), { expected: [404] });
-      return answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+      const expires = answer.headers.has("x-konsul-expires");
+      return answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value).map((pair) => ({ ...pair, expires }));
     } catch (cause) {
       const [start = ""] = PLAIN.exec(name) ?? [];
       if (!(cause instanceof CommandFailed) || start === name) throw cause;

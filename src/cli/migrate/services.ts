@@ -1,6 +1,9 @@
-import { attempt, isChangedHere, noteAll, type Move } from "./move.ts";
+import { shaped } from "../consul-api/client.ts";
+import type { Identity, OwnRow, Reason } from "./copy-record.ts";
+import { attempt, noteAll, type Move } from "./move.ts";
+import { Skipped } from "./skipped.ts";
 
-interface Node {
+interface Node extends OwnRow {
   readonly Node: string;
   readonly Address: string;
   readonly Meta?: Readonly<Record<string, string>> | null;
@@ -30,12 +33,31 @@ const PATIENCE = "24h";
 /** Fields of a check that a server can run itself. */
 const RUNNABLE = ["HTTP", "TCP", "UDP", "GRPC", "H2PING"];
 
+/** A service as Konsul's catalog has it. */
+interface Known extends OwnRow {
+  readonly Node: string;
+  readonly ServiceID: string;
+  readonly ServiceAddress: string;
+  readonly ServicePort: number;
+  readonly ServiceTags?: readonly string[] | null;
+}
+
+/** A node of the source. */
+interface Place {
+  readonly node: Node;
+  readonly hasAgent: boolean;
+  readonly checks: readonly Check[];
+  /** Why the node itself was not copied. */
+  readonly reason: Reason | undefined;
+}
+
 /** Copies services with their checks, and the machines that were registered by hand. Gives the number of services. */
 export async function copyServices(move: Move): Promise<number> {
-  const { from } = move;
-  const here = new ServicesHere(move);
-  const taken = new Map<string, string>();
-  const [renamed, waiting, kept, idle]: [string[], string[], string[], string[]] = [[], [], [], []];
+  const { from, to } = move;
+  const copier = new ServiceCopier(move);
+  const ownNodes = await to.json<readonly Node[]>("catalog/nodes");
+  const byName = new Map(ownNodes.map((node) => [node.Node.toLowerCase(), node]));
+  const idle: string[] = [];
   let count = 0;
   for (const node of await from.json<readonly Node[]>("catalog/nodes")) {
     move.progress = `Services: ${count}`;
@@ -43,62 +65,127 @@ export async function copyServices(move: Move): Promise<number> {
     const { Services } = await from.json<{ readonly Services: readonly Service[] }>(`catalog/node-services/${name}`);
     const checks = await from.json<readonly Check[]>(`health/node/${name}`);
     const hasAgent = checks.some(({ CheckID }) => CheckID === "serfHealth");
-    const services = Services.filter((one) => one.Service !== "consul");
-    if (!hasAgent) await attempt(move, `The node ${JSON.stringify(node.Node)}`, () => registerNode(move, node, checks));
-    else if (Services.length === 0) idle.push(node.Node);
-    for (const service of services) {
-      const own = checks.filter(({ ServiceID }) => ServiceID === service.ID);
-      // Two agents may have given the same id: servers of Konsul are one place.
-      const isTaken = hasAgent && (taken.get(service.ID) ?? node.Node) !== node.Node;
-      const id = isTaken ? `${service.ID}@${node.Node}` : service.ID;
-      if (hasAgent) taken.set(service.ID, taken.get(service.ID) ?? node.Node);
-      const wanted = { ...service, ID: id, Address: service.Address || (hasAgent ? node.Address : "") };
-      const known = await here.find(wanted);
-      if (known !== undefined && isChangedHere(move, known)) {
-        if (!isSame(known, wanted)) kept.push(id);
-        continue;
-      }
-      if (isTaken) renamed.push(id);
-      if (hasAgent && own.some((check) => !isRunnable(check))) waiting.push(id);
-      const copy = async (): Promise<void> =>
-        hasAgent ? registerHere(move, wanted, own) : registerOn(move, node, wanted, own);
-      if (await attempt(move, `The service ${JSON.stringify(id)}`, copy)) count += 1;
-    }
+    const reason = hasAgent ? undefined : await copier.copyNode(node, byName.get(node.Node.toLowerCase()), checks);
+    if (hasAgent && Services.length === 0) idle.push(node.Node);
+    for (const service of Services.filter((one) => one.Service !== "consul"))
+      if (await copier.copyService({ node, hasAgent, checks, reason }, service)) count += 1;
   }
-  noteAll(move, kept, "services were registered in Konsul since the last copy, and stay");
-  noteAll(move, renamed, "services had the id of another one, and got the name of their machine behind it");
-  noteAll(move, waiting, `services keep their state for ${PATIENCE}, until their programs report here`);
+  copier.report();
   noteAll(move, idle, "machines run an agent of Consul without services, and were not copied");
   return count;
 }
 
-/** A service as Konsul's catalog has it. */
-interface Known {
-  readonly ServiceID: string;
-  readonly ServiceAddress: string;
-  readonly ServicePort: number;
-  readonly ServiceTags?: readonly string[] | null;
-  readonly ModifyIndex?: number;
-}
-
-/** What Konsul has already, read once for each name. */
-class ServicesHere {
+class ServiceCopier {
   readonly #move: Move;
-  readonly #byName = new Map<string, readonly Known[]>();
+  readonly #nodes: Skipped;
+  readonly #services: Skipped;
+  readonly #checks: Skipped;
+  readonly #renamed: string[] = [];
+  readonly #waiting: string[] = [];
+  /** What Konsul had before this run, by the path of the read. */
+  readonly #reads = new Map<string, unknown>();
 
   constructor(move: Move) {
     this.#move = move;
+    this.#nodes = new Skipped(move, "nodes");
+    this.#services = new Skipped(move, "services");
+    this.#checks = new Skipped(move, "checks");
   }
 
-  /** The newest registration with this id. Before the first copy there is nothing to look for. */
-  async find({ ID, Service: name }: Service): Promise<Known | undefined> {
-    if (this.#move.copiedAt === 0) return undefined;
-    const known =
-      this.#byName.get(name) ??
-      (await this.#move.to.json<readonly Known[]>(`catalog/service/${encodeURIComponent(name)}`));
-    this.#byName.set(name, known);
-    const same = known.filter(({ ServiceID }) => ServiceID === ID);
-    return same.toSorted((a, b) => (b.ModifyIndex ?? 0) - (a.ModifyIndex ?? 0))[0];
+  /** A machine without an agent, and what is known about it, stay as they were registered. */
+  async copyNode(node: Node, own: Node | undefined, all: readonly Check[]): Promise<Reason | undefined> {
+    const { Node: name, Address } = node;
+    const identity = ["node", name] as const;
+    const path = `health/node/${encodeURIComponent(name)}`;
+    const differs = (): boolean => own?.Address !== Address;
+    const reason = await this.#nodes.reason({ identity, name, own, path, differs });
+    if (reason !== undefined) return reason;
+    const wanted = all.filter(({ ServiceID }) => ServiceID === "");
+    const checks = own === undefined ? wanted : await this.#undeleted(identity, wanted, { path, node: own.Node });
+    const copy = async (): Promise<void> => register(this.#move, node, { Checks: checks });
+    if (await attempt(this.#move, `The node ${JSON.stringify(name)}`, copy)) this.#noteCopied(identity, checks);
+    return undefined;
+  }
+
+  /** Whether it was copied. */
+  async copyService(place: Place, given: Service): Promise<boolean> {
+    const { node, hasAgent, reason } = place;
+    const id = hasAgent ? this.#uniqueId(node, given) : given.ID;
+    // Its registration would bring the node back.
+    if (reason === "deleted" || reason === "unknown") {
+      this.#services.add(reason, id);
+      return false;
+    }
+    const service = { ...given, ID: id, Address: given.Address || (hasAgent ? node.Address : "") };
+    const identity = ["service", node.Node, service.Service, given.ID] as const;
+    const name = encodeURIComponent(service.Service);
+    const path = `catalog/service/${name}`;
+    const isOwn = (row: Known): boolean =>
+      row.ServiceID === id && (hasAgent || row.Node.toLowerCase() === node.Node.toLowerCase());
+    const rows = (await this.#read<readonly Known[]>(path)).filter(isOwn);
+    const [own] = rows.toSorted((a, b) => (b.ModifyIndex ?? 0) - (a.ModifyIndex ?? 0));
+    const differs = (): boolean => own !== undefined && !isSame(own, service);
+    if ((await this.#services.reason({ identity, name: id, own, path, differs })) !== undefined) return false;
+    const wanted = place.checks.filter(({ ServiceID }) => ServiceID === given.ID);
+    const checks =
+      own === undefined
+        ? wanted
+        : await this.#undeleted(identity, wanted, { path: `health/checks/${name}`, node: own.Node });
+    if (id !== given.ID) this.#renamed.push(id);
+    if (hasAgent && checks.some((check) => !isRunnable(check))) this.#waiting.push(id);
+    const rowsOnNode = { Service: service, Checks: checks, SkipNodeUpdate: reason === "changed" };
+    const copy = async (): Promise<void> =>
+      hasAgent ? registerHere(this.#move, service, checks) : register(this.#move, node, rowsOnNode);
+    const isCopied = await attempt(this.#move, `The service ${JSON.stringify(id)}`, copy);
+    if (isCopied) this.#noteCopied(identity, checks);
+    return isCopied;
+  }
+
+  report(): void {
+    this.#nodes.report();
+    this.#services.report("registered");
+    this.#checks.report();
+    const move = this.#move;
+    noteAll(move, this.#renamed, "services had the id of another one, and got the name of their machine behind it");
+    noteAll(move, this.#waiting, `services keep their state for ${PATIENCE}, until their programs report here`);
+  }
+
+  /** Two agents may have given the same ID, and all copies share one node. The first agent keeps it, in every run. */
+  #uniqueId({ Node: node }: Node, { ID }: Service): string {
+    const { record } = this.#move;
+    if (record.has(["service-id", ID]) && !record.has(["service-id", ID, node])) return `${ID}@${node}`;
+    record.noteSame(["service-id", ID], 0);
+    record.noteSame(["service-id", ID, node], 0);
+    return ID;
+  }
+
+  /** The checks of a node or service that exists in Konsul, without those that were deleted there. */
+  async #undeleted(
+    owner: Identity,
+    checks: readonly Check[],
+    { path, node }: { readonly path: string; readonly node: string },
+  ): Promise<readonly Check[]> {
+    const kept: Check[] = [];
+    for (const check of checks) {
+      const { CheckID: name } = check;
+      const isThere = (await this.#read<readonly Check[]>(path)).some(
+        (own) => own.Node === node && own.CheckID === name,
+      );
+      // Its status changes all the time, so only a deletion counts.
+      const candidate = { identity: ["check", name, ...owner] as const, name, own: undefined, path };
+      if (isThere || (await this.#checks.reason(candidate)) === undefined) kept.push(check);
+    }
+    return kept;
+  }
+
+  #noteCopied(owner: Identity, checks: readonly Check[]): void {
+    this.#move.record.noteCopied(owner);
+    for (const { CheckID } of checks) this.#move.record.noteCopied(["check", CheckID, ...owner]);
+  }
+
+  async #read<T>(path: string): Promise<T> {
+    if (!this.#reads.has(path)) this.#reads.set(path, await this.#move.to.json(path));
+    return shaped(this.#reads.get(path));
   }
 }
 
@@ -122,15 +209,6 @@ async function registerHere({ to }: Move, service: Service, checks: readonly Che
   }));
   const { Service: Name, ...fields } = service;
   await to.ask("agent/service/register", { method: "PUT", body: JSON.stringify({ ...fields, Name, Checks: moved }) });
-}
-
-/** A machine without an agent, and what is known about it, stay as they were registered. */
-async function registerNode(move: Move, node: Node, checks: readonly Check[]): Promise<void> {
-  await register(move, node, { Checks: checks.filter(({ ServiceID }) => ServiceID === "") });
-}
-
-async function registerOn(move: Move, node: Node, service: Service, checks: readonly Check[]): Promise<void> {
-  await register(move, node, { Service: service, Checks: checks });
 }
 
 async function register({ to }: Move, { Node: name, Address, Meta }: Node, rows: object): Promise<void> {

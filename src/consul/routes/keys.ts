@@ -56,6 +56,9 @@ export const KEY_ROUTES: readonly Route[] = [
 
 const NONE: Answer = { status: 404, body: { text: "" } };
 
+/** Consul's fields have no place for a TTL or lease. */
+const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
+
 const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
 
 function readKey(call: Call): Answer | Promise<Answer> {
@@ -69,7 +72,7 @@ function readKey(call: Call): Answer | Promise<Answer> {
       const row = deps.replica.fsm.kv.get(key);
       if (row === undefined) return NONE;
       const { gate } = call.caller;
-      if (!query.has("raw")) return json([keyFields(name, row, gate)]);
+      if (!query.has("raw")) return json([keyFields(name, row, gate)], row.lease === undefined ? {} : EXPIRES);
       gate.key(name);
       return { body: { bytes: row.value, type: "text/plain" }, headers: RAW_HEADERS };
     },

@@ -1,0 +1,138 @@
+import { messageOf } from "../../base/index.ts";
+import type { ConsulClient } from "../consul-api/client.ts";
+import { Unreachable } from "../failures.ts";
+import { say } from "../terminal/messages.ts";
+import { RecordKeys, type StoredRecord } from "./record-keys.ts";
+
+/** The kind of a thing, then its names. */
+export type Identity = readonly [kind: string, ...names: string[]];
+
+/** Why a thing is not copied. `unknown`: it is missing in Konsul, and may have been copied and deleted. */
+export type Reason = "changed" | "deleted" | "unknown";
+
+/** A row in Konsul. */
+export interface OwnRow {
+  readonly ModifyIndex?: number;
+}
+
+/** In place of an index: it is not known whether the thing was copied. */
+const UNKNOWN = 0;
+
+/**
+ * Remembers each thing that was ever copied, with the index up to which its row in Konsul is that copy. A later index
+ * means that it was changed in Konsul, and a missing row that it was deleted there.
+ */
+export class CopyRecord {
+  readonly #to: ConsulClient;
+  readonly #keys: RecordKeys;
+  readonly #overwrites: boolean;
+  #stored: StoredRecord;
+  /** Copied since the last save, which gives them their index. */
+  readonly #fresh = new Set<string>();
+  /** Entries of `announce` that stand for no write yet. */
+  readonly #announced = new Set<string>();
+  #hasWarned = false;
+
+  static async open(to: ConsulClient, overwrites: boolean): Promise<CopyRecord> {
+    const keys = new RecordKeys(to);
+    const stored = await keys.read().catch((cause: unknown) => {
+      // Overwriting needs no record, and so no permission for its key.
+      if (!overwrites || cause instanceof Unreachable) throw cause;
+      return { firstRun: 0, isComplete: true, entries: new Map<string, number>() };
+    });
+    return new CopyRecord(to, keys, stored, overwrites);
+  }
+
+  private constructor(to: ConsulClient, keys: RecordKeys, stored: StoredRecord, overwrites: boolean) {
+    this.#to = to;
+    this.#keys = keys;
+    this.#stored = stored;
+    this.#overwrites = overwrites;
+  }
+
+  has(identity: Identity): boolean {
+    return this.#stored.entries.has(hashOf(identity));
+  }
+
+  /**
+   * Undefined: the thing is to be copied. `own` is its row in Konsul. `path` is a read whose index rises when the thing
+   * is deleted.
+   */
+  async reasonToSkip(identity: Identity, own: OwnRow | undefined, path: string): Promise<Reason | undefined> {
+    if (this.#overwrites) return undefined;
+    const { entries, firstRun, isComplete } = this.#stored;
+    const hash = hashOf(identity);
+    const copiedAt = entries.get(hash);
+    if (own !== undefined) {
+      const upTo = copiedAt ?? (firstRun || Infinity);
+      if ((own.ModifyIndex ?? 0) <= upTo) return undefined;
+      entries.set(hash, upTo);
+      return "changed";
+    }
+    if (copiedAt !== undefined) return copiedAt === UNKNOWN ? "unknown" : "deleted";
+    if (isComplete) return undefined;
+    const { headers } = await this.#to.ask(path, { expected: [404] });
+    if (Number(headers.get("x-consul-index") ?? Infinity) <= firstRun) return undefined;
+    entries.set(hash, UNKNOWN);
+    return "unknown";
+  }
+
+  /** Konsul's row with this index equals the source's. */
+  noteSame(identity: Identity, index: number): void {
+    const hash = hashOf(identity);
+    this.#stored.entries.set(hash, Math.max(index, this.#stored.entries.get(hash) ?? UNKNOWN));
+  }
+
+  /** `written`: the row, where the response has it. */
+  noteCopied(identity: Identity, written?: OwnRow): void {
+    const hash = hashOf(identity);
+    if (written?.ModifyIndex === undefined) this.#fresh.add(hash);
+    this.#announced.delete(hash);
+    this.noteSame(identity, written?.ModifyIndex ?? UNKNOWN);
+  }
+
+  /** The outcome of its write is not known. */
+  noteUnknown(identity: Identity): void {
+    this.#announced.delete(hashOf(identity));
+  }
+
+  /** Stores these as unknown before they are written, so that even a run that is killed forgets none of them. */
+  async announce(identities: readonly Identity[]): Promise<void> {
+    const hashes = identities.filter((identity) => !this.has(identity)).map(hashOf);
+    if (hashes.length === 0) return;
+    for (const hash of hashes) {
+      this.#stored.entries.set(hash, UNKNOWN);
+      this.#announced.add(hash);
+    }
+    await this.#write();
+  }
+
+  /** `isFinished`: everything in the source has been looked at. A failure is a warning. */
+  async save(isFinished = false): Promise<void> {
+    const { entries } = this.#stored;
+    for (const hash of this.#announced) entries.delete(hash);
+    this.#announced.clear();
+    const index = await this.#write();
+    if (index === undefined) return;
+    for (const hash of this.#fresh) entries.set(hash, index);
+    this.#fresh.clear();
+    if (isFinished) this.#stored = { entries, firstRun: this.#stored.firstRun || index, isComplete: true };
+    await this.#write();
+  }
+
+  async #write(): Promise<number | undefined> {
+    try {
+      return await this.#keys.write(this.#stored);
+    } catch (cause) {
+      const risk = "so the next one cannot tell what was changed or deleted in Konsul";
+      if (!this.#hasWarned) say.warn(`This run could not be recorded, ${risk}: ${messageOf(cause)}`);
+      this.#hasWarned = true;
+      return undefined;
+    }
+  }
+}
+
+/** 96 bits. */
+function hashOf(identity: Identity): string {
+  return Bun.CryptoHasher.hash("sha256", JSON.stringify(identity), "base64url").slice(0, 16);
+}

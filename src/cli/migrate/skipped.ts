@@ -1,0 +1,46 @@
+import type { Identity, OwnRow, Reason } from "./copy-record.ts";
+import { noteAll, type Copying } from "./move.ts";
+
+/** Something that the source has. */
+export interface Candidate {
+  readonly identity: Identity;
+  /** For the report. */
+  readonly name: string;
+  /** Its row in Konsul. */
+  readonly own: OwnRow | undefined;
+  /** A read in Konsul whose index rises when it is deleted. */
+  readonly path: string;
+  /** Whether a change in Konsul is worth reporting. Default: yes. */
+  readonly differs?: () => boolean | Promise<boolean>;
+}
+
+/** Decides for one kind of thing what is not copied because it was changed or deleted in Konsul, and reports that. */
+export class Skipped {
+  readonly #move: Copying;
+  readonly #plural: string;
+  readonly #names: Record<Reason, string[]> = { changed: [], deleted: [], unknown: [] };
+
+  constructor(move: Copying, plural: string) {
+    this.#move = move;
+    this.#plural = plural;
+  }
+
+  /** Undefined: it is to be copied. */
+  async reason({ identity, name, own, path, differs }: Candidate): Promise<Reason | undefined> {
+    const reason = await this.#move.record.reasonToSkip(identity, own, path);
+    if (reason !== undefined && (reason !== "changed" || (await differs?.()) !== false)) this.add(reason, name);
+    return reason;
+  }
+
+  add(reason: Reason, name: string): void {
+    this.#names[reason].push(name);
+  }
+
+  report(verb = "changed"): void {
+    const [move, plural, { changed, deleted, unknown }] = [this.#move, this.#plural, this.#names];
+    noteAll(move, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
+    noteAll(move, deleted, `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`);
+    const doubt = "an earlier run may have copied them before they were deleted in Konsul";
+    noteAll(move, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
+  }
+}

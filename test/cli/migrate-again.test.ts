@@ -1,0 +1,177 @@
+// What a repeated `konsul migrate` does with things that were deleted or changed in Konsul.
+import { afterEach, expect, test } from "bun:test";
+import { call, startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+import { konsul, startCommand } from "./command.ts";
+
+afterEach(stopAgents);
+
+const ACCESSOR = "11111111-2222-4333-8444-555555555555";
+const SECRET = "11111111-2222-4333-8444-666666666666";
+
+async function startOne(name) {
+  const access = { "acl.enabled": true, "acl.initial_management_token": "root" };
+  const agent = await startAgent({ ...access, "raft.node_name": name, "history.keep": "0s" });
+  await untilRegistered(agent, "root");
+  const ask = async (request, body?) => agent.call(request, body, { "x-konsul-token": "root" });
+  const api = async (request, body?) => {
+    const response = await ask(request.replace(" ", " /v1/"), body);
+    if (![200, 404].includes(response.status)) throw new Error(`${request}: ${response.text}`);
+    return response.body;
+  };
+  return { url: agent.url, ask, api };
+}
+
+async function startBoth() {
+  const [old, next] = await Promise.all([startOne("old"), startOne("next")]);
+  const words = (from = old.url, to = next.url) =>
+    `migrate --from ${from} --from-token root --token root --http-addr ${to}`.split(" ");
+  const migrate = async (...more) => {
+    const { code, out, problems } = await konsul([...words(), "--json", ...more]);
+    expect([code, problems]).toEqual([0, expect.any(String)]);
+    return JSON.parse(out);
+  };
+  return { old, next, words, migrate };
+}
+
+async function fill({ api }) {
+  for (const key of ["gone", "kept"]) await api(`PUT kv/${key}`, "1");
+  for (const Name of ["gone", "kept"]) {
+    await api("PUT acl/policy", { Name, Rules: "" });
+    const Checks = ["a", "b"].map((id) => ({ CheckID: `${Name}-${id}`, TTL: "1h" }));
+    await api("PUT agent/service/register", { Name, Address: "127.10.0.1", Port: 80, Checks });
+  }
+  for (const Node of ["box1", "box2", "box3"]) {
+    const Check = { CheckID: "disk", Name: "disk" };
+    await api("PUT catalog/register", { Node, Address: "127.10.0.2", Service: { Service: "db" }, Check });
+  }
+  await api("PUT acl/token", { AccessorID: ACCESSOR, SecretID: SECRET, Policies: [{ Name: "kept" }] });
+  await api("PUT acl/token", { Description: "linked", Policies: [{ Name: "gone" }, { Name: "kept" }] });
+}
+
+async function deleteSome({ api }) {
+  await api("DELETE kv/gone");
+  await api(`DELETE acl/policy/${(await api("GET acl/policy/name/gone")).ID}`);
+  await api(`DELETE acl/token/${ACCESSOR}`);
+  await api("PUT agent/service/deregister/gone");
+  await api("PUT agent/check/deregister/kept-b");
+  await api("PUT catalog/deregister", { Node: "box1" });
+  await api("PUT catalog/deregister", { Node: "box2", ServiceID: "db" });
+  await api("PUT catalog/deregister", { Node: "box3", CheckID: "disk" });
+}
+
+async function contentOf({ api }) {
+  const names = async (path, ...fields) => (await api(`GET ${path}`)).map((row) => fields.map((f) => row[f]).join());
+  return {
+    keys: (await api("GET kv/?keys")).filter((key) => !key.startsWith("konsul/")),
+    policies: (await names("acl/policies", "Name")).toSorted(),
+    tokens: (await names("acl/tokens", "AccessorID")).toSorted(),
+    nodes: await names("catalog/nodes", "Node"),
+    services: await api("GET catalog/services"),
+    db: await names("catalog/service/db", "Node"),
+    checks: await names("health/state/any", "Node", "CheckID"),
+  };
+}
+
+test("all that was deleted stays deleted and is listed in every run, until --overwrite", async () => {
+  const { old, next, migrate } = await startBoth();
+  await fill(old);
+  await migrate();
+  const whole = await contentOf(next);
+  await deleteSome(next);
+  const rest = await contentOf(next);
+  for (let run = 0; run < 2; run += 1) {
+    const { differences } = await migrate();
+    expect(await contentOf(next)).toEqual(rest);
+    const deleted = differences.filter((line) => line.includes("stay deleted"));
+    expect(deleted.map((line) => line.replace(/ were.*:/, ""))).toEqual([
+      '1 policies "gone"',
+      `1 tokens "${ACCESSOR}"`,
+      '1 keys "gone"',
+      '1 nodes "box1"',
+      '3 services "db", "db", "gone"',
+      '2 checks "disk", "kept-b"',
+    ]);
+  }
+  await migrate("--overwrite");
+  expect(await contentOf(next)).toEqual(whole);
+});
+
+test("a change in Konsul stays over many runs, while other things follow the source", async () => {
+  const { old, next, migrate } = await startBoth();
+  await migrate();
+  for (const key of ["ours", "theirs"]) await old.api(`PUT kv/${key}`, "first");
+  await migrate();
+  await next.api("PUT kv/ours", '"here"');
+  for (const Port of [1, 2]) {
+    await old.api("PUT kv/theirs", String(Port));
+    await old.api("PUT agent/service/register", { Name: "web", Port });
+    expect((await migrate()).differences).toContainEqual(expect.stringContaining('and stay: "ours"'));
+    expect([await next.api("GET kv/ours?raw"), await next.api("GET kv/theirs?raw")]).toEqual(["here", Port]);
+    expect(await next.api("GET catalog/service/web")).toMatchObject([{ ServicePort: Port }]);
+  }
+});
+
+test("after a run of 0.3.0, which recorded no names, nothing comes back that may have been deleted", async () => {
+  const { old, next, migrate } = await startBoth();
+  await fill(old);
+  await migrate();
+  await next.api("PUT kv/konsul/last-migrate", "Tells the next konsul migrate what was changed here.\n");
+  await deleteSome(next);
+  await old.api("PUT kv/new", "1");
+  const rest = await contentOf(next);
+  for (let run = 0; run < 2; run += 1) {
+    expect((await migrate()).differences).toContainEqual(
+      expect.stringMatching(new RegExp(`tokens were not copied.*${ACCESSOR}`)),
+    );
+    expect(await contentOf(next)).toEqual({ ...rest, keys: ["kept", "new"] });
+  }
+});
+
+test("a token that was copied by a run that was killed stays revoked", async () => {
+  const { old, next, words, migrate } = await startBoth();
+  await fill(old);
+  const proxy = Bun.serve({
+    port: 0,
+    hostname: "127.0.0.1",
+    async fetch(request) {
+      const { pathname, search } = new URL(request.url);
+      const { method, headers } = request;
+      const body = method === "GET" ? undefined : await request.text();
+      const response = await fetch(`${next.url}${pathname}${search}`, { method, headers, body });
+      if (body?.includes(SECRET)) child.kill("SIGKILL");
+      return new Response(await response.text(), response);
+    },
+  });
+  const child = startCommand(words(old.url, `http://127.0.0.1:${proxy.port}`));
+  await child.exited;
+  await proxy.stop(true);
+  expect((await contentOf(next)).tokens).toContain(ACCESSOR);
+  await next.api(`DELETE acl/token/${ACCESSOR}`);
+  expect((await migrate()).written).toBe(2);
+  expect((await contentOf(next)).tokens).not.toContain(ACCESSOR);
+});
+
+test("keys that would expire are named and not made permanent, and the source's own record is not copied", async () => {
+  const { old, next, migrate } = await startBoth();
+  await old.ask("PUT /kv/ttl?ttl=1h", "1");
+  await old.api("PUT kv/konsul/last-migrate/1", "other");
+  for (const Behavior of ["delete", "release"])
+    await old.api(`PUT kv/${Behavior}?acquire=${(await old.api("PUT session/create", { Behavior })).ID}`, "1");
+  expect((await migrate()).differences).toContainEqual(expect.stringMatching(/never expire: "delete", "ttl"$/));
+  expect(await next.api("GET kv/?keys")).toEqual(["konsul/last-migrate", "release"]);
+});
+
+test("keys from etcd stay deleted, too, also where the record has several parts", async () => {
+  const [old, next] = await Promise.all([startAgent({ "etcd.port": freePorts(1)[0] }), startAgent()]);
+  for (let batch = 10; batch < 51; batch += 1) {
+    const operations = Array.from({ length: 100 }, (_, at) => ({ op: "set", key: `k${batch}/${at}`, value: "1" }));
+    await old.call("POST /kv/txn", { operations });
+  }
+  const migrate = async () => JSON.parse((await konsul(["migrate", "--from-etcd", old.etcd, "--json"], next)).out);
+  await migrate();
+  expect((await next.call("GET /kv/konsul/last-migrate/1")).status).toBe(200);
+  for (const key of ["k10/0", "k50/99"]) await next.call(`DELETE /kv/${key}`);
+  await call(old.url, "PUT /kv/new", "1");
+  expect(await migrate()).toMatchObject({ written: 1, differences: [expect.stringMatching(/"k10\/0", "k50\/99"$/)] });
+});
