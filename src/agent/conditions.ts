@@ -1,5 +1,6 @@
 import { parseMemberKey, type Clock, type MemberKey } from "../base/index.ts";
 import type { ServerClocks } from "../cluster/index.ts";
+import { freeSpaceAdvice } from "../http/index.ts";
 import type { NodeStatus } from "../node/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { Condition } from "./log-condition.ts";
@@ -73,6 +74,22 @@ export function fullDisk({ logger }: Pick<Around, "logger">, isThere: () => bool
   return {
     isThere,
     say: () => logger.error("The disk is full: this node takes no more data", { data_dir: dataDir, advice }),
+  };
+}
+
+/** Even deletes are rejected for lack of space. */
+export function exhaustedDisk(
+  { logger }: Pick<Around, "logger">,
+  bytesToFree: () => number,
+  dataDir: string,
+): Condition {
+  return {
+    isThere: () => bytesToFree() > 0,
+    say: () =>
+      logger.error("The disk is full: this node takes no more data, and no deletes", {
+        data_dir: dataDir,
+        advice: `free ${freeSpaceAdvice(bytesToFree())}; deletes then work again, and reads continue meanwhile`,
+      }),
   };
 }
 

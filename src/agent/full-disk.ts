@@ -3,36 +3,48 @@ import { FullDisks } from "../cluster/index.ts";
 import type { History } from "../history/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import type { Replica, ReplicaOptions } from "../replica/index.ts";
-import type { Room } from "../storage/index.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import type { Peers } from "./peers.ts";
 
 /** A snapshot of a large state takes long, and this share of the time is left to others. */
 const PAUSE_MS_MIN = 2000;
 const PAUSE_SHARE = 5;
+/** On top of what is missing, because the deletes themselves take space. */
+const MARGIN_BYTES = 1024 * 1024;
 
 /** Tells the other members when this node has no space for more data, and knows which of them have none. */
 export function watchFullDisks(
   clock: Clock,
-  { node, peers, room }: { readonly node: RaftNode; readonly peers: Peers | undefined; readonly room: () => Room },
+  {
+    node,
+    peers,
+    space,
+  }: { readonly node: RaftNode; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
 ): FullDisks {
   const fullDisks = new FullDisks({
     clock,
     status: node.status.bind(node),
-    isOwnFull: () => room() !== "enough" || node.status().isDiskFull,
+    isOwnFull: () => space().room !== "enough" || node.status().isDiskFull,
+    ownBytesToFree: () =>
+      space().room === "none" || node.status().isDiskFull ? space().missingBytes + MARGIN_BYTES : 0,
     calls: peers?.transport,
   });
-  peers?.serve("disk-full", ({ from }, answer) => {
-    fullDisks.note(from);
+  peers?.serve("disk-full", ({ from, body }, answer) => {
+    fullDisks.note(from, body);
     answer(EMPTY_BYTES);
   });
   return fullDisks;
 }
 
 /** What the replica asks before a write. */
-export function diskTerms(node: RaftNode, fullDisks: FullDisks, room: () => Room): NonNullable<ReplicaOptions["disk"]> {
+export function diskTerms(
+  node: RaftNode,
+  fullDisks: FullDisks,
+  space: () => DiskSpace,
+): NonNullable<ReplicaOptions["disk"]> {
   const { self } = node.status();
   return {
-    isOut: () => room() === "none",
+    isOut: () => space().room === "none",
     isFull: () => fullDisks.has(self),
     isQuorumFull: () => fullDisks.isQuorumFull,
   };

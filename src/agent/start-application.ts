@@ -26,7 +26,7 @@ import { certificateEnds } from "./certificates.ts";
 import { holdMachines, type HeldMachines } from "./hold-machines.ts";
 import { startKeepers, type Keepers } from "./keepers.ts";
 import { composeHttp } from "./compose-http.ts";
-import { fullDisk, lostQuorum, unreached, wrongClocks } from "./conditions.ts";
+import { exhaustedDisk, fullDisk, lostQuorum, unreached, wrongClocks } from "./conditions.ts";
 import { keepKnownPeers } from "./known-peers.ts";
 import { logCondition } from "./log-condition.ts";
 import { logNode } from "./log-node.ts";
@@ -107,7 +107,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const insight = new Insight({ replica, history, clock, health: config.health, hasFullDisk, dataDir });
   const endInsight = observeInsight(metrics, insight, replica);
   const stopNode = (): void => stopRequest.tell(undefined);
-  const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode };
+  const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks };
   const file = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
   const audit = file?.write.bind(file);
   const serve = (): void =>
@@ -178,13 +178,18 @@ function shareHistory({ options: { clock }, node, history, peers }: ApplicationP
 }
 
 /** Returns functions that stop this. */
-function warnOfConditions({ options, node, replica }: ApplicationParts, clocks: ServerClocks): readonly (() => void)[] {
+function warnOfConditions(
+  { options, node, replica, fullDisks }: ApplicationParts,
+  clocks: ServerClocks,
+): readonly (() => void)[] {
   const { config, clock, logger } = options;
   const around = { clock, logger, status: node.status.bind(node) };
+  const bytesToFree = (): number => fullDisks.bytesToFree(node.status().self);
   const conditions = [
     lostQuorum(around),
     unreached(around, config.raft.advertiseAddress),
-    fullDisk(around, replica.isDiskFull.bind(replica), config.dataDir),
+    fullDisk(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
+    exhaustedDisk(around, bytesToFree, config.dataDir),
     ...wrongClocks(around, clocks),
   ];
   return [
@@ -211,7 +216,7 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
 
 type Remembered = Pick<HttpDeps, "machines" | "kvMoments" | "events" | "ownNodeName">;
 /** The parts that stay the same over a reload of the settings. */
-type Lasting = Remembered & Pick<HttpDeps, "startedAtMs" | "insight" | "stopNode">;
+type Lasting = Remembered & Pick<HttpDeps, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
 function rememberForClients(
   { options: { clock, config }, replica }: ApplicationParts,

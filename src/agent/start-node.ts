@@ -6,10 +6,9 @@ import { WAITING_FOR_CLUSTER } from "../http/index.ts";
 import type { History } from "../history/index.ts";
 import { type Identity, openRaftNode, type NodeRefusal, type RaftNode, type RaftNodeOptions } from "../node/index.ts";
 import { Replica, type ReplicaOptions } from "../replica/index.ts";
-import type { Room } from "../storage/index.ts";
 import { createNoTransport } from "../transport/index.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
-import { watchDiskSpace } from "./disk-space.ts";
+import { ENOUGH_SPACE, watchDiskSpace, type DiskSpace } from "./disk-space.ts";
 import { diskTerms, watchFullDisks } from "./full-disk.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor } from "./identity.ts";
 import {
@@ -72,8 +71,8 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const { identity, stored } = identified.value;
   peers.value?.identify(identity, log);
   formations.write(undefined);
-  const room = isDev ? () => "enough" as const : watchDiskSpace(config, clock, stores.value.freeInLog);
-  const isShortOfSpace = (): boolean => room() !== "enough";
+  const space = isDev ? () => ENOUGH_SPACE : watchDiskSpace(config, clock, stores.value.freeInLog);
+  const isShortOfSpace = (): boolean => space().room !== "enough";
   const { fsm, history } = await openState(options, { lineage: lineageOf(identity), isShortOfSpace });
   const opened = await openNode({
     ...raftSettings(config),
@@ -103,7 +102,7 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers.value?.transport });
   const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers: peers.value });
   const terms = { node, fsm, clock, limits: config.limits, ...traced };
-  const own = { ...traced, ...createReplica(terms, { identity, peers: peers.value, room }), history };
+  const own = { ...traced, ...createReplica(terms, { identity, peers: peers.value, space }), history };
   return ok(startApplication({ options, node, identity, peers: peers.value, forgetRecord, ...own }));
 }
 
@@ -124,12 +123,12 @@ function createReplica(
   {
     identity,
     peers,
-    room,
-  }: { readonly identity: Identity; readonly peers: Peers | undefined; readonly room: () => Room },
+    space,
+  }: { readonly identity: Identity; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
 ): { readonly replica: Replica; readonly fullDisks: FullDisks } {
   const { node, clock } = given;
-  const fullDisks = watchFullDisks(clock, { node, peers, room });
-  const options = { ...given, lineage: lineageOf(identity), disk: diskTerms(node, fullDisks, room) };
+  const fullDisks = watchFullDisks(clock, { node, peers, space });
+  const options = { ...given, lineage: lineageOf(identity), disk: diskTerms(node, fullDisks, space) };
   if (peers === undefined) return { replica: new Replica(options), fullDisks };
   const { transport } = peers;
   const replica = new Replica({ ...options, callMember: transport.call.bind(transport) });

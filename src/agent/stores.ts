@@ -93,7 +93,7 @@ function explain(dataDir: string, failure: OpenFailure): string {
     case "untrusted":
       return `Cannot trust the data in ${dataDir}: ${failure.message}. ${failure.advice}`;
     case "full":
-      return `Cannot start as the disk of ${dataDir} is full: ${failure.message}. Free some space and start again: a quarter of limits.disk_reserve_bytes is enough to delete keys then`;
+      return `Cannot start as the disk of ${dataDir} is full: ${failure.message}. Free some space and start again: a quarter of limits.disk_reserve_bytes (16 MiB by default) is enough to delete keys then`;
     case "environment":
       return `Cannot open the data folder ${dataDir}: ${failure.message}`;
     default:

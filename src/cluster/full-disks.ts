@@ -1,5 +1,6 @@
-import { EMPTY_BYTES, repeat, type Clock, type MemberKey } from "../base/index.ts";
+import { EMPTY_BYTES, format, repeat, type Clock, type MemberKey } from "../base/index.ts";
 import type { NodeStatus } from "../node/index.ts";
+import { tryDecode } from "./asking.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 
 const TELL_EVERY_MS = 500;
@@ -8,10 +9,15 @@ const BELIEVED_MS = 5_000;
 /** Each write asks. */
 const COUNT_EVERY_MS = 50;
 
+/** Releases before 0.4.0 send nothing, and ignore it. */
+const toFreeFormat = format.versioned(1, "the bytes to free", format.u53);
+
 export interface FullDisksOptions {
   readonly clock: Clock;
   readonly status: () => Pick<NodeStatus, "core" | "self">;
   readonly isOwnFull: () => boolean;
+  /** As `bytesToFree`, of this node. */
+  readonly ownBytesToFree?: () => number;
   /** Undefined: there is no peer port, so this node is alone. */
   readonly calls: Pick<PeerCalls, "call"> | undefined;
 }
@@ -24,6 +30,7 @@ export interface FullDisksOptions {
 export class FullDisks {
   readonly #options: FullDisksOptions;
   readonly #toldAt = new Map<MemberKey, number>();
+  readonly #toFree = new Map<MemberKey, number>();
   readonly #end: () => void;
   #counted = { at: -Infinity, isQuorumFull: false };
 
@@ -39,6 +46,12 @@ export class FullDisks {
     return key === status().self ? isOwnFull() : clock.now() - (this.#toldAt.get(key) ?? -Infinity) < BELIEVED_MS;
   }
 
+  /** How much must be freed on a member's disk before it takes deletes; 0: it takes them. */
+  bytesToFree(key: MemberKey): number {
+    if (key === this.#options.status().self) return this.#options.ownBytesToFree?.() ?? 0;
+    return this.has(key) ? (this.#toFree.get(key) ?? 0) : 0;
+  }
+
   /** More data would have no majority: so many voters have no room for it. */
   get isQuorumFull(): boolean {
     const now = this.#options.clock.now();
@@ -51,7 +64,8 @@ export class FullDisks {
   }
 
   /** A member says that its disk is full. */
-  note(key: MemberKey): void {
+  note(key: MemberKey, body: Uint8Array = EMPTY_BYTES): void {
+    this.#toFree.set(key, tryDecode(toFreeFormat, body) ?? 0);
     this.#toldAt.set(key, this.#options.clock.now());
   }
 
@@ -62,9 +76,9 @@ export class FullDisks {
   #tell(): void {
     const { status, calls } = this.#options;
     const { core, self } = status();
+    const body = format.encode(toFreeFormat, this.bytesToFree(self));
     for (const key of core.membership.members.keys()) {
-      if (key !== self)
-        calls?.call(key, { method: "disk-full", body: EMPTY_BYTES, timeoutMs: TELL_EVERY_MS }, () => undefined);
+      if (key !== self) calls?.call(key, { method: "disk-full", body, timeoutMs: TELL_EVERY_MS }, () => undefined);
     }
   }
 }

@@ -39,6 +39,7 @@ export class ServerClocks {
   readonly #readings = new Map<MemberKey, Reading>();
   readonly #end: () => void;
   #voters: readonly MemberKey[] = [];
+  #members: readonly MemberKey[] = [];
   #self: MemberKey = "";
 
   constructor(options: ServerClocksOptions) {
@@ -76,6 +77,15 @@ export class ServerClocks {
     return Math.abs(aheadMs) > SAME_TIME_MS ? aheadMs : 0;
   }
 
+  /** The members whose clocks differ from the agreed time or, if that is disputed, from this server's. */
+  deviations(): readonly { readonly key: MemberKey; readonly aheadMs: number }[] {
+    const reference = this.isDisputed ? this.#beginOf(this.#self) : this.#agreedBegin();
+    if (reference === undefined) return [];
+    return this.#members
+      .map((key) => ({ key, aheadMs: (this.#beginOf(key) ?? reference) - reference }))
+      .filter(({ aheadMs }) => Math.abs(aheadMs) > SAME_TIME_MS);
+  }
+
   /** The answer to another member. */
   encode(): Uint8Array {
     return format.encode(timeFormat, Math.max(0, Math.round(this.#options.clock.wall())));
@@ -89,8 +99,9 @@ export class ServerClocks {
     const { clock, status, calls } = this.#options;
     const { core, self } = status();
     this.#voters = core.membership.voters;
+    this.#members = [...core.membership.members.keys()];
     this.#self = self;
-    for (const key of this.#voters) {
+    for (const key of this.#members) {
       if (key === self) continue;
       const askedAt = clock.now();
       calls?.call(key, { method: "time", body: EMPTY_BYTES, timeoutMs: ANSWER_MS_MAX }, (outcome) => {
@@ -107,13 +118,15 @@ export class ServerClocks {
 
   /** Of the present voters, this node included. */
   #known(): readonly number[] {
+    return this.#voters.flatMap((key) => this.#beginOf(key) ?? []);
+  }
+
+  #beginOf(key: MemberKey): number | undefined {
     const { clock } = this.#options;
     const now = clock.now();
-    return this.#voters.flatMap((key) => {
-      if (key === this.#self) return clock.wall() - now;
-      const reading = this.#readings.get(key);
-      return reading === undefined || now - reading.at > KNOWN_MS ? [] : reading.began;
-    });
+    if (key === this.#self) return clock.wall() - now;
+    const reading = this.#readings.get(key);
+    return reading === undefined || now - reading.at > KNOWN_MS ? undefined : reading.began;
   }
 
   /** The middle of the readings that a majority shares; undefined: there is no such majority. */

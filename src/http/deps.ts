@@ -14,6 +14,8 @@ import type {
   ForwardedRequest,
   ForwardOutcome,
   InviteOutcome,
+  FullDisks,
+  ServerClocks,
 } from "../cluster/index.ts";
 import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
 
@@ -54,6 +56,9 @@ export interface HttpDeps {
   };
   /** Whether a member has said that its disk is full: it takes no entries, although it answers. */
   readonly hasFullDisk: (member: MemberKey) => boolean;
+  /** Missing on a client agent, as are the clocks. */
+  readonly fullDisks?: Pick<FullDisks, "bytesToFree">;
+  readonly clocks?: Pick<ServerClocks, "isDisputed" | "deviations">;
   /** Why this server would refuse to run the check; undefined: it would run it. */
   readonly refuseDefinition: (definition: CheckDefinition) => string | undefined;
   /** Registered checks that this server should run, but its settings forbid it. */

@@ -61,7 +61,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
         "disk_full",
         refusal.takesDeletes === true
           ? "The disk has no space for more data: this write did not happen. Delete keys, or make room: only limits.disk_reserve_bytes are left, which are kept for deletes"
-          : "The disk has no space for writes: this write did not happen. Free some space; reads go on",
+          : "The disk has no space for writes: this write did not happen. Free space outside of Konsul, as deletes are rejected too: konsul cluster status says how much. Reads continue",
         { headers: { "Retry-After": "5" } },
       );
     case "state-full":

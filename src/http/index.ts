@@ -5,6 +5,7 @@ export { changeAutopilot } from "./cluster/autopilot.ts";
 export { CommonHeaders } from "./common-headers.ts";
 export { parseJson, readBytes } from "./bodies/body.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
+export { freeSpaceAdvice } from "./insight/disk-advice.ts";
 export type { LeftOut } from "../fsm/index.ts";
 export { leftOutCounts, restore } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";

@@ -8,6 +8,6 @@ export { createMemorySnapshotStore } from "./memory-snapshot-store.ts";
 export { UNTRUSTED_ADVICE, type OpenFailure } from "./open-failure.ts";
 export { openStores } from "./open-stores.ts";
 export { lastQuarantine, quarantine } from "./quarantine.ts";
-export { roomIn, type Room } from "./reserve.ts";
+export { bytesMissingIn, roomIn, type Room } from "./reserve.ts";
 export { openSnapshotStore } from "./snapshot-store.ts";
 export { goBehindOtherThreads } from "./thread-priority.ts";

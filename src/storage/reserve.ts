@@ -25,6 +25,11 @@ export async function roomIn(folder: string, reserveBytes: number, freeInLog: nu
   return free + freeInLog < reserveBytes ? "little" : "enough";
 }
 
+/** How much free space is missing before deletes are accepted. */
+export async function bytesMissingIn(folder: string, reserveBytes: number): Promise<number> {
+  return Math.max(0, Math.ceil(reserveBytes * LEAST_PART) - freeIn(await statfs(folder)));
+}
+
 export interface ReserveOptions {
   /** 0: no reserve. */
   readonly reserveBytes: number;

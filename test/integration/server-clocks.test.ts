@@ -21,7 +21,7 @@ function serversWith(aheadMs, silent = []) {
         done(isSilent ? { kind: "lost", reason: "" } : { kind: "answer", body: servers[other].clocks.encode() }),
       );
     };
-    const status = () => ({ core: { membership: { voters } }, self: voters[at] });
+    const status = () => ({ core: { membership: { voters, members: new Set(voters) } }, self: voters[at] });
     servers.push({ own, clocks: new ServerClocks({ clock: own, status, calls: { call } }) });
   }
   clock.advance(3000);

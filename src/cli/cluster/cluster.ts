@@ -144,6 +144,7 @@ export async function clusterHealth(call: Call): Promise<number> {
         ? `${paintState(state)}: no node leads at the moment`
         : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${does(body["nodes"])}, ${text(tolerance)} more may fail`,
     ...troubles(body["nodes"]),
+    ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
   answer(call, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
   return state === "healthy" ? 0 : 1;

@@ -2,25 +2,13 @@ import { parseMemberKey } from "../../base/index.ts";
 import { isUnreachable } from "../contact.ts";
 import type { CheckRow } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
+import { clockItems } from "./clock-problems.ts";
 import { firstLine } from "./condition.ts";
+import { freeSpaceAdvice } from "./disk-advice.ts";
+import type { Item } from "./item.ts";
 import { DAY_MS } from "./last-day.ts";
 import { goneSince } from "./server-days.ts";
-import type { ServiceLevel, ServiceState } from "./service-state.ts";
-
-/** A problem that an operator should look at. */
-export interface Item {
-  readonly kind: string;
-  readonly level: "warning" | "critical";
-  readonly subject: { readonly server?: string; readonly service?: string };
-  /** Wall clock in ms; undefined: this server does not know. */
-  readonly since: number | undefined;
-  readonly title: string;
-  readonly text: string;
-  /** A command line that helps if it is run on a server. */
-  readonly command: string | null;
-  /** How a service is for its clients. */
-  readonly state?: ServiceLevel;
-}
+import type { ServiceState } from "./service-state.ts";
 
 const SERVICES_MAX = 100;
 const FULL_SHARE = 0.8;
@@ -30,7 +18,13 @@ const FREE_SHARE_MIN = 0.25;
 
 /** Servers that are silent or late, and dangers that would soon stop the cluster. */
 export function clusterItems(deps: HttpDeps): readonly Item[] {
-  return [...serverItems(deps), ...spaceItems(deps), ...certificateItems(deps), ...settingItems(deps)];
+  return [
+    ...serverItems(deps),
+    ...spaceItems(deps),
+    ...clockItems(deps),
+    ...certificateItems(deps),
+    ...settingItems(deps),
+  ];
 }
 
 function* serverItems(deps: HttpDeps): IterableIterator<Item> {
@@ -39,13 +33,17 @@ function* serverItems(deps: HttpDeps): IterableIterator<Item> {
   const { core } = status;
   for (const [key, { id }] of core.membership.members) {
     if (deps.hasFullDisk(key)) {
+      const toFree = deps.fullDisks?.bytesToFree(key) ?? 0;
       yield {
         kind: "disk_full",
         level: "critical",
         subject: { server: id },
         since: undefined,
         title: `The disk of ${id} is full`,
-        text: "It takes no more data. Delete keys, or make room on it: then it goes on by itself.",
+        text:
+          toFree > 0
+            ? `It rejects all writes, including deletes. Free ${freeSpaceAdvice(toFree)}: it then accepts deletes again.`
+            : "It takes no more data. Delete keys, or make room on it: then it goes on by itself.",
         command: "df -h",
       };
       continue;

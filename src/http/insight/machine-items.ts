@@ -1,5 +1,5 @@
 import type { HttpDeps } from "../deps.ts";
-import type { Item } from "./attention.ts";
+import type { Item } from "./item.ts";
 
 /** Names in one item. */
 const NAMES_MAX = 5;

@@ -2,6 +2,8 @@ import { parseMemberKey, type MemberKey } from "../../base/index.ts";
 import { failureTolerance } from "../../cluster/index.ts";
 import { isUnreachable, isWorking } from "../contact.ts";
 import type { HttpDeps } from "../deps.ts";
+import { clockItems } from "./clock-problems.ts";
+import { freeSpaceAdvice } from "./disk-advice.ts";
 import type { ServicesNow } from "./outages.ts";
 import { goneSince, leadingSince } from "./server-days.ts";
 import { servicesVerdict, type Verdict } from "./services-sentence.ts";
@@ -13,7 +15,7 @@ import { servicesVerdict, type Verdict } from "./services-sentence.ts";
 export function verdictOf(deps: HttpDeps, services: ServicesNow | undefined): Verdict {
   const stopped = standstill(deps);
   if (stopped !== undefined) return stopped;
-  const servers = serversVerdict(deps);
+  const servers = withClocks(deps, serversVerdict(deps));
   if (services === undefined || services.count === 0) return servers;
   const all = services.count === 1 ? "The service works" : `All ${services.count} services work`;
   const isAlone = deps.replica.status().core.membership.voters.length === 1;
@@ -83,8 +85,27 @@ function standstill(deps: HttpDeps): Verdict | undefined {
     };
   }
   if (voters.filter(deps.hasFullDisk).length <= voters.length - quorum) return undefined;
-  const text = `${quorum} of ${voters.length} servers must have space on their disks. Reads and deletes go on.`;
+  const text = `${quorum} of ${voters.length} servers must have space on their disks. ${whatWorks(deps, voters.length - quorum)}`;
   return { level: "critical", title: `${name} takes no more data`, short: "Disk full, no more data", text, since };
+}
+
+/** On the leader, while a majority has full disks. `tolerance`: how many voters a write can do without. */
+function whatWorks({ replica, fullDisks }: HttpDeps, tolerance: number): string {
+  const { core, self } = replica.status();
+  const toFree = (key: MemberKey): number => fullDisks?.bytesToFree(key) ?? 0;
+  const exhausted = core.membership.voters.filter((key) => toFree(key) > 0);
+  if (exhausted.length <= tolerance && !exhausted.includes(self)) return "Reads and deletes go on.";
+  const amount = freeSpaceAdvice(Math.max(...exhausted.map(toFree)));
+  const names = exhausted.map((key) => parseMemberKey(key).id).join(", ");
+  return `Reads continue. Deletes are rejected, too: first free ${amount} on ${names}.`;
+}
+
+/** Servers whose clocks differ are not reported as healthy. */
+function withClocks(deps: HttpDeps, servers: Verdict): Verdict {
+  const [problem] = servers.level === "ok" ? clockItems(deps) : [];
+  return problem === undefined
+    ? servers
+    : { ...servers, level: "warning", title: problem.title, short: "Clocks differ" };
 }
 
 /** As the leader sees them. */

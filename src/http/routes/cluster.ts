@@ -91,15 +91,18 @@ function ownStatus(deps: HttpDeps): Readonly<Record<string, unknown>> {
   const isHealthy = (key: MemberKey): boolean => isWorking(deps, status, key);
   const healthy = core.membership.voters.filter(isHealthy).length;
   const leader = deps.replica.leader();
+  const isTimeDisputed = deps.clocks?.isDisputed === true;
+  const isSound = isLeader && healthy === voters && !isTimeDisputed;
   return {
     cluster_id: deps.clusterId,
-    state: leader === undefined ? "unavailable" : isLeader && healthy === voters ? "healthy" : "degraded",
+    state: leader === undefined ? "unavailable" : isSound ? "healthy" : "degraded",
     leader: leader === undefined ? null : nameFields(leader),
     nodes: nodeFields(deps),
     quorum,
     voters,
     healthy_voters: isLeader ? healthy : null,
     failure_tolerance: isLeader ? failureTolerance(core, isHealthy) : null,
+    clocks_disagree: isTimeDisputed,
     autopilot: isLeader ? autopilotOf(deps) : null,
     ...(isLeader ? {} : { partial: true }),
     stats: {

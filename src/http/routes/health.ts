@@ -2,6 +2,8 @@ import { COMMIT } from "../../base/index.ts";
 import { isUnreachable } from "../contact.ts";
 import { overallStatus } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
+import { clockItems } from "../insight/clock-problems.ts";
+import { freeSpaceAdvice } from "../insight/disk-advice.ts";
 import { lookOnce } from "../lists.ts";
 import { REMOVED } from "../../replica/index.ts";
 import { PROBES } from "../probe.ts";
@@ -76,16 +78,29 @@ export function ready(deps: HttpDeps, { respond }: Pick<Call, "respond">): Respo
   return reason === undefined ? respond.json({ status: "ready" }) : respond.json({ status: "not ready", reason }, 503);
 }
 
-function storageCheck({ replica, insight, limits }: HttpDeps): Check {
-  const { condition } = replica.status();
+function storageCheck({ replica, insight, limits, fullDisks }: HttpDeps): Check {
+  const { condition, self } = replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted")
     return { status: "fail", message: condition.reason };
+  const toFree = fullDisks?.bytesToFree(self) ?? 0;
+  if (toFree > 0)
+    return {
+      status: "fail",
+      message: `the disk is full, and even deletes are rejected: free ${freeSpaceAdvice(toFree)}`,
+    };
   if (replica.isDiskFull())
     return { status: "fail", message: "the disk is full: only deletes are taken until there is space" };
   const free = insight.freeBytes() ?? Infinity;
   return free >= limits.diskReserveBytes
     ? { status: "pass", message: "the disk kept its promises" }
     : { status: "warn", message: `${free} bytes are free, less than limits.disk_reserve_bytes: make room` };
+}
+
+function clocksCheck(deps: HttpDeps): Check {
+  const problems = clockItems(deps).map(({ title, text }) => `${title}. ${text}`);
+  return problems.length === 0
+    ? { status: "pass", message: "no server's clock is known to differ" }
+    : { status: "warn", message: problems.join(" ") };
 }
 
 function leaderCheck({ core }: ReturnType<HttpDeps["replica"]["status"]>): Check {
@@ -132,6 +147,7 @@ async function health(deps: HttpDeps, { respond }: Call): Promise<Response> {
       away.length === 0
         ? { status: "pass", message: "this node reaches all others" }
         : { status: "warn", message: `this node does not reach ${away.join(", ")}` },
+    clocks: clocksCheck(deps),
     service_checks:
       unrun.count === 0
         ? { status: "pass", message: "this node can run the checks that are registered" }

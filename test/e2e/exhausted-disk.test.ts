@@ -1,0 +1,54 @@
+import { statSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, expect, test } from "bun:test";
+import { call } from "../api/agent.ts";
+import { requires } from "../requires.ts";
+import { until } from "../until.ts";
+import { cleanUp, konsul, smallDisk, startAgent } from "./agent-process.ts";
+import { startThreeNodes } from "./three-nodes.ts";
+
+afterEach(cleanUp);
+
+const RESERVE = { KONSUL_LIMITS_DISK_RESERVE_BYTES: "64MiB" };
+const ADVICE = /at least (\d+) MiB outside of Konsul/;
+
+function fill(disk: string) {
+  const file = join(disk, "other.log");
+  Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', file], { stderr: "ignore" });
+  return file;
+}
+
+test.if(requires("permission to mount"))(
+  "on a completely full disk, freeing what the status asks for allows deletes",
+  async () => {
+    const disk = smallDisk("100m");
+    const { url, log } = await startAgent(["--data-dir", join(disk, "data")], RESERVE);
+    await call(url, "PUT /kv/a", "1");
+    const file = fill(disk);
+    await until("the log says what to free", () => ADVICE.test(log()));
+    const status = async () => (await konsul(["cluster", "status"], { url })).out;
+    const full = await status();
+    expect(full).not.toMatch(/deletes go on|Delete keys/);
+    expect((await call(url, "GET /health")).body.checks.storage.message).toMatch(ADVICE);
+    expect((await call(url, "DELETE /kv/a")).body.message).toContain("outside of Konsul");
+    truncateSync(file, statSync(file).size - Number(ADVICE.exec(full)?.[1]) * 1024 ** 2);
+    await until("the status advises deletes", status, { is: (out) => out.includes("Reads and deletes go on") });
+    expect((await call(url, "DELETE /kv/a")).status).toBe(200);
+  },
+);
+
+test.if(requires("permission to mount"))("the leader says how much to free on a follower", async () => {
+  const disk = smallDisk("100m");
+  const { urls } = await startThreeNodes(
+    (at) => (at === 2 ? [`--raft-data-dir=${join(disk, "raft")}`] : []),
+    undefined,
+    undefined,
+    RESERVE,
+  );
+  fill(disk);
+  const items = async () => (await call(urls[0], "GET /cluster/attention")).body.items;
+  const found = await until("the item has the amount", items, {
+    is: (all) => all.some(({ text }) => ADVICE.test(text)),
+  });
+  expect(found).toMatchObject([{ kind: "disk_full", subject: { server: "node-2" } }]);
+});
