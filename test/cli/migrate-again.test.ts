@@ -128,7 +128,11 @@ test("after a run of 0.3.0, which recorded no names, nothing comes back that may
   }
 });
 
-test("a token that was copied by a run that was killed stays revoked", async () => {
+test.each([
+  ["tokens", SECRET, `DELETE acl/token/${ACCESSOR}`, ACCESSOR],
+  ["keys", '"Key":"gone"', "DELETE kv/gone", "gone"],
+  ["services", '"Name":"gone","Checks"', "PUT agent/service/deregister/gone", "gone"],
+])("%s that were copied by a run that was killed stay deleted", async (kind, lastBody, deletion, name) => {
   const { old, next, words, migrate } = await startBoth();
   await fill(old);
   const proxy = Bun.serve({
@@ -139,17 +143,19 @@ test("a token that was copied by a run that was killed stays revoked", async () 
       const { method, headers } = request;
       const body = method === "GET" ? undefined : await request.text();
       const response = await fetch(`${next.url}${pathname}${search}`, { method, headers, body });
-      if (body?.includes(SECRET)) child.kill("SIGKILL");
+      if (body?.includes(lastBody)) child.kill("SIGKILL");
       return new Response(await response.text(), response);
     },
   });
   const child = startCommand(words(old.url, `http://127.0.0.1:${proxy.port}`));
   await child.exited;
   await proxy.stop(true);
-  expect((await contentOf(next)).tokens).toContain(ACCESSOR);
-  await next.api(`DELETE acl/token/${ACCESSOR}`);
-  expect((await migrate()).written).toBe(2);
-  expect((await contentOf(next)).tokens).not.toContain(ACCESSOR);
+  expect(JSON.stringify((await contentOf(next))[kind])).toContain(name);
+  await next.api(deletion);
+  await migrate();
+  const content = await contentOf(next);
+  expect(JSON.stringify(content[kind])).not.toContain(name);
+  expect(content.keys).toContain("kept");
 });
 
 test("keys that would expire are named and not made permanent, and the source's own record is not copied", async () => {

@@ -49,7 +49,6 @@ export async function copyAccess(move: Move): Promise<{ readonly policies: numbe
   // All is decided before the first write, which raises the index of ACLs.
   const { writes: policies, deleted } = await planPolicies(move);
   const tokens = await planTokens(move, deleted);
-  await move.record.announce([...policies, ...tokens].map(({ identity }) => identity));
   return { policies: await writeAll(move, policies), tokens: await writeAll(move, tokens) };
 }
 

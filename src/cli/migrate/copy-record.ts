@@ -29,8 +29,8 @@ export class CopyRecord {
   #stored: StoredRecord;
   /** Copied since the last save, which gives them their index. */
   readonly #fresh = new Set<string>();
-  /** Entries of `announce` that stand for no write yet. */
-  readonly #announced = new Set<string>();
+  /** As earlier runs left it. */
+  readonly #unrecordedSince: number;
   #hasWarned = false;
 
   static async open(to: ConsulClient, overwrites: boolean): Promise<CopyRecord> {
@@ -38,7 +38,7 @@ export class CopyRecord {
     const stored = await keys.read().catch((cause: unknown) => {
       // Overwriting needs no record, and so no permission for its key.
       if (!overwrites || cause instanceof Unreachable) throw cause;
-      return { firstRun: 0, isComplete: true, entries: new Map<string, number>() };
+      return { firstRun: 0, unrecordedSince: 0, entries: new Map<string, number>() };
     });
     return new CopyRecord(to, keys, stored, overwrites);
   }
@@ -47,6 +47,7 @@ export class CopyRecord {
     this.#to = to;
     this.#keys = keys;
     this.#stored = stored;
+    this.#unrecordedSince = stored.unrecordedSince;
     this.#overwrites = overwrites;
   }
 
@@ -60,7 +61,7 @@ export class CopyRecord {
    */
   async reasonToSkip(identity: Identity, own: OwnRow | undefined, path: string): Promise<Reason | undefined> {
     if (this.#overwrites) return undefined;
-    const { entries, firstRun, isComplete } = this.#stored;
+    const { entries, firstRun } = this.#stored;
     const hash = hashOf(identity);
     const copiedAt = entries.get(hash);
     if (own !== undefined) {
@@ -70,9 +71,9 @@ export class CopyRecord {
       return "changed";
     }
     if (copiedAt !== undefined) return copiedAt === UNKNOWN ? "unknown" : "deleted";
-    if (isComplete) return undefined;
+    if (this.#unrecordedSince === 0) return undefined;
     const { headers } = await this.#to.ask(path, { expected: [404] });
-    if (Number(headers.get("x-consul-index") ?? Infinity) <= firstRun) return undefined;
+    if (Number(headers.get("x-consul-index") ?? Infinity) <= this.#unrecordedSince) return undefined;
     entries.set(hash, UNKNOWN);
     return "unknown";
   }
@@ -85,38 +86,29 @@ export class CopyRecord {
 
   /** `written`: the row, where the response has it. */
   noteCopied(identity: Identity, written?: OwnRow): void {
-    const hash = hashOf(identity);
-    if (written?.ModifyIndex === undefined) this.#fresh.add(hash);
-    this.#announced.delete(hash);
+    if (written?.ModifyIndex === undefined) this.#fresh.add(hashOf(identity));
     this.noteSame(identity, written?.ModifyIndex ?? UNKNOWN);
   }
 
   /** The outcome of its write is not known. */
   noteUnknown(identity: Identity): void {
-    this.#announced.delete(hashOf(identity));
+    this.noteSame(identity, UNKNOWN);
   }
 
-  /** Stores these as unknown before they are written, so that even a run that is killed forgets none of them. */
-  async announce(identities: readonly Identity[]): Promise<void> {
-    const hashes = identities.filter((identity) => !this.has(identity)).map(hashOf);
-    if (hashes.length === 0) return;
-    for (const hash of hashes) {
-      this.#stored.entries.set(hash, UNKNOWN);
-      this.#announced.add(hash);
-    }
-    await this.#write();
-  }
-
-  /** `isFinished`: everything in the source has been looked at. A failure is a warning. */
-  async save(isFinished = false): Promise<void> {
-    const { entries } = this.#stored;
-    for (const hash of this.#announced) entries.delete(hash);
-    this.#announced.clear();
+  /**
+   * To be called with `running` before anything is copied, so that the next run knows it if this one is killed. A failure
+   * is a warning.
+   */
+  async save(run: "running" | "failed" | "finished"): Promise<void> {
     const index = await this.#write();
     if (index === undefined) return;
+    const { entries, firstRun } = this.#stored;
     for (const hash of this.#fresh) entries.set(hash, index);
     this.#fresh.clear();
-    if (isFinished) this.#stored = { entries, firstRun: this.#stored.firstRun || index, isComplete: true };
+    this.#stored =
+      run === "finished"
+        ? { entries, firstRun: firstRun || index, unrecordedSince: 0 }
+        : { entries, firstRun, unrecordedSince: this.#unrecordedSince || (run === "running" ? index : 0) };
     await this.#write();
   }
 

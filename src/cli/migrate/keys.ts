@@ -59,16 +59,21 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
     const some = names.slice(at, at + BATCH);
     const [theirs, ours] = await Promise.all([readAll(move, from, some), to.pairs(some)]);
     const owns = new Map(ours.map((pair) => [pair.Key, pair]));
-    const wanted: Pair[] = [];
+    const differing: Pair[] = [];
     for (const pair of theirs) {
-      const [name, own] = [pair.Key, owns.get(pair.Key)];
-      const identity = ["key", name] as const;
-      if (pair.expires === true) expiring.push(name);
+      const own = owns.get(pair.Key);
+      if (pair.expires === true) expiring.push(pair.Key);
       else if (isSame(own, pair)) {
-        move.record.noteSame(identity, own?.ModifyIndex ?? 0);
+        move.record.noteSame(["key", pair.Key], own?.ModifyIndex ?? 0);
         same += 1;
-      } else if ((await skipped.reason({ identity, name, own, path: keyPath(name) })) === undefined) wanted.push(pair);
+      } else differing.push(pair);
     }
+    const reasons = await Promise.all(
+      differing.map(async ({ Key: name }) =>
+        skipped.reason({ identity: ["key", name], name, own: owns.get(name), path: keyPath(name) }),
+      ),
+    );
+    const wanted = differing.filter((_, place) => reasons[place] === undefined);
     for await (const pairs of batches(wanted, TOGETHER)) written += await write(move, pairs);
   }
   const known = new Set(all);
@@ -76,7 +81,7 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
   noteAll(move, others, "keys are only in Konsul");
   noteAll(
     move,
-    expiring.toSorted(),
+    expiring,
     "keys end with a TTL, lease or session and were not copied, as the copies would never expire",
   );
   skipped.report();

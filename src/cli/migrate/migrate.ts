@@ -27,6 +27,7 @@ export async function migrate(call: Call): Promise<number> {
     const from = consul === undefined ? undefined : sourceOf(call, consul);
     if (from !== undefined) differences.push(...(await compareDatacenters(from, to)));
     const record = await CopyRecord.open(to, call.has("overwrite"));
+    await record.save("running");
     const copying: Copying = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
       () => copying.progress,
@@ -35,10 +36,10 @@ export async function migrate(call: Call): Promise<number> {
           ? { ...NOTHING, ...(await copyKeys(copying, new EtcdKeys(etcd ?? "", call.one("from-user"), copying))) }
           : copyFromConsul(Object.assign(copying, { from })),
     ).catch(async (cause: unknown) => {
-      await record.save();
+      await record.save("failed");
       throw cause;
     });
-    await record.save(true);
+    await record.save("finished");
     for (const difference of differences) say.warn(difference);
     for (const failure of failures) say.error(failure);
     const { written, same, services, policies, tokens } = copied;
@@ -56,9 +57,11 @@ const NOTHING = { policies: 0, tokens: 0, services: 0 };
 
 async function copyFromConsul(move: Move) {
   const access = await copyAccess(move);
-  // Keys take longest, so that is where a run is interrupted.
-  await move.record.save();
-  return { ...access, ...(await copyKeys(move, keysOfConsul(move.from))), services: await copyServices(move) };
+  // A run that is killed leaves doubt only about the kind that it was copying.
+  await move.record.save("running");
+  const keys = await copyKeys(move, keysOfConsul(move.from));
+  await move.record.save("running");
+  return { ...access, ...keys, services: await copyServices(move) };
 }
 
 async function compareDatacenters(from: ConsulClient, to: ConsulClient): Promise<readonly string[]> {

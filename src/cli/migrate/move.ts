@@ -34,6 +34,9 @@ export async function attempt(move: Copying, what: string, copy: () => Promise<u
 /** Notes a difference that several things share, with the first of their names. */
 export function noteAll({ differences }: Copying, names: readonly string[], sentence: string): void {
   if (names.length === 0) return;
-  const some = names.slice(0, 3).map((name) => JSON.stringify(name));
+  const some = names
+    .toSorted()
+    .slice(0, 3)
+    .map((name) => JSON.stringify(name));
   differences.push(`${names.length} ${sentence}: ${some.join(", ")}${names.length > 3 ? ", …" : ""}`);
 }

@@ -4,15 +4,15 @@ import type { Pair } from "./read-keys.ts";
 /** Holds the record of what was copied. A large record continues in `…/1`, `…/2` and so on. */
 const RECORD_KEY = "konsul/last-migrate";
 const PURPOSE = "Tells the next konsul migrate what was changed or deleted here. Delete it after the move.";
-const HEADER = /^first-run=(\d+) complete=(yes|no) parts=(\d+) /;
+const HEADER = /^first-run=(\d+) unrecorded-since=(\d+) parts=(\d+) /;
 /** About 100 KiB. */
 const ENTRIES_IN_PART = 4000;
 
 export interface StoredRecord {
   /** An index in Konsul at the first run; 0: there was none. */
   readonly firstRun: number;
-  /** False: things may have been copied that have no entry, such as by release 0.3.0. */
-  readonly isComplete: boolean;
+  /** Deletions after this index may be of copies that have no entry: of release 0.3.0, or of a killed run. 0: none. */
+  readonly unrecordedSince: number;
   /** Indexes by the hash of a name. */
   readonly entries: Map<string, number>;
 }
@@ -34,24 +34,24 @@ export class RecordKeys {
   async read(): Promise<StoredRecord> {
     const entries = new Map<string, number>();
     const first = await this.#get(RECORD_KEY);
-    if (first === undefined) return { firstRun: 0, isComplete: true, entries };
+    if (first === undefined) return { firstRun: 0, unrecordedSince: 0, entries };
     const [, header = "", ...own] = first.text.split("\n");
     // Release 0.3.0 stored only a sentence.
-    const [, firstRun = first.index, complete = "no", count = 1] = HEADER.exec(header) ?? [];
-    let isComplete = complete === "yes";
+    const [, firstRun = first.index, since = first.index, count = 1] = HEADER.exec(header) ?? [];
+    let unrecordedSince = Number(since);
     this.#parts.push(own.join("\n"));
     for (let number = 1; number < Number(count); number += 1) {
       const part = await this.#get(`${RECORD_KEY}/${number}`);
-      isComplete &&= part !== undefined;
+      if (part === undefined) unrecordedSince = 1;
       this.#parts.push(part?.text ?? "");
     }
     for (const part of this.#parts)
       for (const [, hash = "", index] of part.matchAll(/^(\S+) (\d+)$/gm)) entries.set(hash, Number(index));
-    return { firstRun: Number(firstRun), isComplete, entries };
+    return { firstRun: Number(firstRun), unrecordedSince, entries };
   }
 
   /** Writes the parts that differ, the first one last. Returns the index of that write. */
-  async write({ firstRun, isComplete, entries }: StoredRecord): Promise<number> {
+  async write({ firstRun, unrecordedSince, entries }: StoredRecord): Promise<number> {
     const lines = Array.from(entries, ([hash, index]) => `${hash} ${index}\n`);
     const count = Math.ceil(lines.length / ENTRIES_IN_PART);
     const partOf = (number: number): string =>
@@ -62,7 +62,7 @@ export class RecordKeys {
       this.#parts[number] = body;
     }
     // A write of the same value would keep its old index.
-    const header = `first-run=${firstRun} complete=${isComplete ? "yes" : "no"} parts=${count} ${crypto.randomUUID()}`;
+    const header = `first-run=${firstRun} unrecorded-since=${unrecordedSince} parts=${count} ${crypto.randomUUID()}`;
     await this.#to.done(keyPath(RECORD_KEY), { body: `${PURPOSE}\n${header}\n${partOf(0)}` });
     return (await this.#get(RECORD_KEY))?.index ?? 0;
   }
