@@ -177,6 +177,7 @@ test("a backup can be compared with the present state, and nothing changes", asy
       before: { keys: 5, services: 1, tokens: 0, policies: 0, sessions: 1 },
       after: { keys: 3, services: 1, tokens: 0, policies: 0, sessions: 0 },
       returning: 2,
+      left_out: expect.any(Object),
       vanishing: 3,
       token_stays: true,
     },
