@@ -1,11 +1,13 @@
 /** How much is run: `check` while working, `standard` on a new machine, `all` before a change is accepted. */
 export type Level = "check" | "standard" | "all";
 
-/**
- * The clusters' dozens of real nodes fill two cores, so they run alone. Beside them, an installation or a browser would
- * run into its time limit.
- */
-export const STAGES = ["first", "clusters", "last"] as const;
+/** In this order, each with so many parts at a time. Tests with short Raft timeouts share the cores with no others. */
+export const STAGES = [
+  { name: "first", atOnce: 3 },
+  { name: "clusters", atOnce: 1 },
+  { name: "timeouts", atOnce: 1 },
+  { name: "last", atOnce: 3 },
+] as const;
 
 /** One part of the test run. */
 export interface Part {
@@ -16,104 +18,114 @@ export interface Part {
   readonly counts: "tests" | "check" | "counting";
   /** Begins once the executable is built. */
   readonly needsBuild?: boolean;
-  /** Begins when the parts of the stages before have ended. Missing: the first one. */
-  readonly stage?: (typeof STAGES)[number];
+  /**
+   * Begins when the parts of the stages before have ended. Missing: the first one. `background`: runs through all
+   * stages at the lowest priority, in the CPU time that waiting tests leave, so it must not depend on the clock.
+   */
+  readonly stage?: (typeof STAGES)[number]["name"] | "background";
 }
 
 const bun = process.execPath;
-/** Ends a test that hangs. On a busy machine the slowest takes minutes. */
+/** As in test/preload.ts, which sets it only for the first file of a process. */
 const TEST_MS_MAX = 300_000;
 const EVERY: readonly Level[] = ["check", "standard", "all"];
+const STANDARD: readonly Level[] = ["standard", "all"];
 
-/** The files in so many processes. */
-function test(processes: number, ...words: readonly string[]): readonly string[] {
-  return [bun, "test", `--parallel=${processes}`, "--only-failures", "--timeout", String(TEST_MS_MAX), ...words];
+const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "test/requires.test.ts", "scripts/docs.test.ts"];
+/** Their subject is a timeout: they start clusters with `SHORT_TIMEOUTS`, or with timeouts of their own. */
+const TIMEOUTS = [
+  "test/e2e/autopilot-faults.test.ts",
+  "test/e2e/lock-failover.test.ts",
+  "test/e2e/machines",
+  "test/e2e/network-faults",
+  "test/e2e/sabotage",
+];
+const IN_OTHER_PARTS = [...UNIT, ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`)];
+
+/** Test files and directories in so many processes. Slow files begin first, as the others would end long before them. */
+function test(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
+  return [
+    bun,
+    "test",
+    `--parallel=${processes}`,
+    "--only-failures",
+    `--timeout=${TEST_MS_MAX}`,
+    "--timings=test/timings.json",
+    ...except.map((path) => `--path-ignore-patterns=${path.endsWith(".ts") ? path : `${path}/**`}`),
+    ...paths.map((path) => `./${path}`),
+  ];
 }
 
-/**
- * Remembers in the ignored folder `.cache` what it found, and checks again what has changed since, and what depends on
- * it.
- */
+/** Short tests end before the last stage of the engine's compiler pays: without it they take a fifth less time. */
+function shortTest(processes: number, paths: readonly string[]): readonly string[] {
+  return ["env", "BUN_JSC_useFTLJIT=0", ...test(processes, paths), "--no-isolate"];
+}
+
+/** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
 function types(project: string, name: string): readonly string[] {
   return ["tsc", "-p", project, "--incremental", "--tsBuildInfoFile", `.cache/${name}.tsbuildinfo`];
 }
 
-/** Short tests end before the last stage of the engine's compiler pays: without it they take a fifth less time. */
-function shortTest(processes: number, ...words: readonly string[]): readonly string[] {
-  return ["env", "BUN_JSC_useFTLJIT=0", ...test(processes, "--no-isolate", ...words)];
-}
-
-/** Two parts run at a time, in this order: long ones come first. */
+/**
+ * The parts of a stage begin in this order: those that wait most come first. Tests of agents wait for elections and
+ * timeouts most of the time, so they get more processes than there are cores.
+ */
 export const PARTS: readonly Part[] = [
-  { name: "build", command: [bun, "scripts/build.ts"], levels: ["standard", "all"], counts: "check" },
-  {
-    name: "api",
-    // These wait for elections and time-outs most of the time: more of them than there are cores. Files that were slow
-    // the last time begin first, as the others would end long before them.
-    command: shortTest(4, "--timings=.cache/api-times.json", "--update-timings", "./test/api"),
-    levels: ["standard", "all"],
-    counts: "tests",
-  },
+  { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
+  { name: "api", command: shortTest(4, ["test/api"]), levels: STANDARD, counts: "tests", needsBuild: true },
+  { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
+  { name: "cli", command: shortTest(3, ["test/cli"]), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
-  {
-    name: "unit",
-    command: shortTest(2, "./src", "./test/sim/planted", "./test/until.test.ts", "./scripts/docs.test.ts"),
-    levels: EVERY,
-    counts: "tests",
-  },
-  { name: "cli", command: test(4, "./test/cli"), levels: ["standard", "all"], counts: "tests" },
   { name: "types", command: types(".", "types"), levels: EVERY, counts: "check" },
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
   { name: "format", command: ["oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
+  { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   {
-    name: "essential-runs",
-    command: test(2, "./test/e2e/single-node.test.ts", "./test/e2e/cluster.test.ts", "./test/e2e/backup.test.ts"),
-    levels: ["standard"],
-    counts: "tests",
-    needsBuild: true,
-  },
-  {
-    name: "readme",
-    command: test(1, "./test/e2e/runbooks", "-t", "README.md"),
-    levels: ["standard"],
-    counts: "tests",
-    needsBuild: true,
-  },
-  {
-    name: "e2e",
-    // These wait for elections and time-outs most of the time.
-    command: test(4, "./test/e2e"),
-    levels: ["all"],
-    counts: "tests",
-    stage: "clusters",
-  },
-  {
-    name: "released",
-    command: test(1, "./test/released"),
+    // Every test file that no other part has.
+    name: "integration",
+    command: test(2, ["test", "scripts"], IN_OTHER_PARTS),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
   },
+  { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
   {
     name: "simulator",
     command: [bun, "test/sim/main.ts", "--ci"],
     levels: ["all"],
     counts: "counting",
+    stage: "background",
   },
-  { name: "planted", command: [bun, "test/sim/main.ts", "--planted"], levels: ["all"], counts: "counting" },
   {
-    name: "parts",
-    command: test(
-      1,
-      ...["bench", "conformance", "contracts", "integration", "linearizability", "rules", "sim", "soak", "storage"].map(
-        (folder) => `./test/${folder}`,
-      ),
-      "./scripts",
-    ),
+    name: "e2e",
+    command: test(6, ["test/e2e"], TIMEOUTS),
     levels: ["all"],
     counts: "tests",
+    needsBuild: true,
+    stage: "clusters",
   },
-  { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
-  { name: "install", command: test(1, "./test/install"), levels: ["all"], counts: "tests", stage: "last" },
-  { name: "ui", command: test(2, "./test/ui"), levels: ["all"], counts: "tests", stage: "last" },
+  {
+    name: "timeouts",
+    command: test(2, TIMEOUTS),
+    levels: ["all"],
+    counts: "tests",
+    needsBuild: true,
+    stage: "timeouts",
+  },
+  {
+    name: "install",
+    command: test(2, ["test/install"]),
+    levels: ["all"],
+    counts: "tests",
+    needsBuild: true,
+    stage: "last",
+  },
+  { name: "ui", command: test(2, ["test/ui"]), levels: ["all"], counts: "tests", needsBuild: true, stage: "last" },
+  {
+    name: "planted",
+    command: [bun, "test/sim/main.ts", "--planted"],
+    levels: ["all"],
+    counts: "counting",
+    stage: "last",
+  },
 ];

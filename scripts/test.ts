@@ -1,4 +1,4 @@
-// Runs the parts of the test suite, two at a time, and prints one closing line that counts real tests.
+// Runs the parts of the test suite, and prints one closing line that counts real tests.
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { PARTS, STAGES, type Level, type Part } from "./parts.ts";
@@ -6,12 +6,11 @@ import { addCounts, countsOf, type Counts } from "./test-counts.ts";
 import { failedNames, failureReasons } from "./test-failures.ts";
 
 const root = join(import.meta.dir, "..");
-const AT_ONCE = 2;
 const PART_MS_MAX = 45 * 60_000;
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--all] [--only PART,…] [--long] [--system]
-  without a flag   checks, builds, and runs what shows that everything works
+  without a flag   format, lint, types, unit, API and CLI tests, and one run of the executable
   --check          format, types, lint and unit tests, as "bun run check"
   --all            every test, as on CI
   --only           these parts: ${NAMES.join(", ")}
@@ -52,7 +51,10 @@ function readOptions(): Options {
     const unknown = only?.find((name) => !NAMES.includes(name));
     if (unknown !== undefined) throw new TypeError(`There is no part "${unknown}"`);
     const level: Level = values.all === true ? "all" : values.check === true ? "check" : "standard";
-    const parts = PARTS.filter(({ name, levels }) => only?.includes(name) ?? levels.includes(level));
+    const chosen = PARTS.filter(({ name, levels }) => only?.includes(name) ?? levels.includes(level));
+    // No test may run an executable that is out of date.
+    const needsBuild = chosen.some((part) => part.needsBuild === true);
+    const parts = PARTS.filter((part) => chosen.includes(part) || (needsBuild && part.name === "build"));
     return { isLong: values.long === true, parts };
   } catch (cause) {
     process.stderr.write(`${cause instanceof Error ? cause.message : String(cause)}\n${USAGE}\n`);
@@ -62,7 +64,7 @@ function readOptions(): Options {
 
 async function run(part: Part, isLong: boolean): Promise<Counts> {
   const startedAt = performance.now();
-  const child = Bun.spawn([...part.command], {
+  const child = Bun.spawn([...(part.stage === "background" ? ["nice", "-n", "19"] : []), ...part.command], {
     cwd: root,
     stdin: "ignore",
     stdout: "pipe",
@@ -98,7 +100,7 @@ function report(
   const verdict = counts.failed === 0 ? "ok" : "FAILED";
   const { passed, failed, skipped } = counts;
   say(`${name.padEnd(16)} ${verdict.padEnd(7)} ${passed} passed, ${failed} failed, ${skipped} skipped, in ${time}`);
-  for (const line of output.split("\n")) if (/^ *(?:skip|note|figure):/i.test(line)) say(`    ${line.trim()}`);
+  for (const line of new Set(output.split("\n"))) if (/^ *(?:skip|note|figure):/i.test(line)) say(`    ${line.trim()}`);
   if (failed > 0) failedParts.set(name, output);
 }
 
@@ -113,22 +115,24 @@ function reportFailures(): void {
 
 /** A part that needs the executable waits until it is built. */
 async function runAll({ parts, isLong }: Options): Promise<Counts> {
-  const waiting: Part[] = [];
   let total: Counts = { passed: 0, failed: 0, skipped: 0 };
   let built: Promise<unknown> = Promise.resolve();
-  const work = async (): Promise<void> => {
-    for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-      if (part.needsBuild === true) await built;
-      const ran = run(part, isLong);
-      if (part.name === "build") built = ran;
-      const counts = await ran;
-      total = addCounts(total, counts);
-    }
+  const runStage = async (name: Part["stage"], atOnce: number): Promise<void> => {
+    const waiting = parts.filter(({ stage = "first" }) => stage === name);
+    const work = async (): Promise<void> => {
+      for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
+        if (part.needsBuild === true) await built;
+        const ran = run(part, isLong);
+        if (part.name === "build") built = ran;
+        const counts = await ran;
+        total = addCounts(total, counts);
+      }
+    };
+    await Promise.all(Array.from({ length: atOnce }, work));
   };
-  for (const now of STAGES) {
-    waiting.push(...parts.filter(({ stage = "first" }) => stage === now));
-    await Promise.all(Array.from({ length: AT_ONCE }, work));
-  }
+  const background = runStage("background", 1);
+  for (const { name, atOnce } of STAGES) await runStage(name, atOnce);
+  await background;
   return total;
 }
 

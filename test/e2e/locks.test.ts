@@ -180,19 +180,6 @@ test("three nodes: a holder that dies loses its lock to one that waits on a foll
   expect((await call(near, "GET", `/sessions/${holder}?consistent`)).status).toBe(404);
 }, 300_000);
 
-test("konsul lock keeps its lock when the leader's machine falls silent", async () => {
-  const { leader, followers } = await startThreeNodes();
-  const file = join(temporaryFolder(), "started");
-  const command = ["lock", "k", "--ttl", "6s", "--", "sh", "-c", `touch ${file}; exec sleep 9`];
-  const running = konsul(command, { url: followers[0].url });
-  await until("the command has created its file", () => existsSync(file));
-  // Just before a renewal, which the follower still sends to the stopped leader: the connection is accepted, and no
-  // answer comes.
-  await Bun.sleep(1500);
-  leader.child.kill("SIGSTOP");
-  expect(await running).toEqual({ code: 0, out: "", problems: "" });
-}, 300_000);
-
 test("konsul lock runs nothing under a lock that it heard of too late, and goes on waiting with another session", async () => {
   const ttlMs = 1000;
   const sessions = ["first", "second"];

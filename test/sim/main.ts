@@ -8,10 +8,9 @@ import { shrink } from "./shrink.ts";
 import { parseShare, runShare, type Share } from "./sweep-worker.ts";
 import { sweep, type SweepResult } from "./sweep.ts";
 
-/** CI runs the same seeds everywhere. Only a very busy machine runs out of time before the last one. */
+/** CI runs the same seeds everywhere, however long they take. */
 const CI_SEEDS = 600;
 const CI_WORKERS = 2;
-const CI_MS_MAX = 900_000;
 
 const { values } = parseArgs({
   options: {
@@ -147,7 +146,7 @@ async function main(): Promise<number> {
   if (values.plan !== undefined) return playPlan(values.plan);
   if (values.seed !== undefined) return runOne(Number(values.seed));
   if (values.ci) {
-    const share = { from, count: CI_SEEDS, horizonMs: horizon, timeMs: CI_MS_MAX, ...kind };
+    const share = { from, count: CI_SEEDS, horizonMs: horizon, timeMs: Infinity, ...kind };
     return runMany(share, CI_WORKERS, false);
   }
   if (values.sweep !== undefined) {

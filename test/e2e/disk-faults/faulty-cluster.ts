@@ -26,7 +26,7 @@ export interface FaultyCluster {
 export async function startFaultyCluster(
   places: readonly string[] = [],
   executable = KONSUL,
-  more: Readonly<Record<string, string>> = {},
+  flags: readonly string[] = [],
 ): Promise<FaultyCluster> {
   const ports = freePorts(6);
   const base = temporaryFolder();
@@ -43,9 +43,10 @@ export async function startFaultyCluster(
       .map((port) => `127.0.0.1:${port}`)
       .join(",")}`,
     "--limit-request-timeout=2s",
+    ...flags,
   ];
   const notAwaited = { isReadyAwaited: false, executable };
-  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s", ...more };
+  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s" };
   for (const at of [0, 1, 2]) mkdirSync(folderOf(at), { recursive: true });
   const nodes = await Promise.all([0, 1, 2].map(async (at) => startAgent(flagsOf(at), environment, notAwaited)));
   const urls = ports.slice(0, 3).map((port) => `http://127.0.0.1:${port}`);

@@ -33,7 +33,7 @@ describe("a flipped bit in a stopped node's file", () => {
     test(`${file}: the node serves its data, copies it from the others, or refuses with the reason (seed ${SEED})`, async () => {
       const prng = createPrng(SEED);
       // A member that starts anew must vote again at once.
-      cluster = await startFaultyCluster([], undefined, { KONSUL_AUTOPILOT_SERVER_STABILIZATION_TIME: "0s" });
+      cluster = await startFaultyCluster([], undefined, ["--autopilot-server-stabilization-time=0s"]);
       const seen = { served: 0, repaired: 0, anew: 0, refused: 0 };
       const refusals = new Set<string>();
       for (let sample = 0; sample < SAMPLES; sample += 1) {

@@ -2,6 +2,9 @@ import { until } from "../../until.ts";
 
 const CLIENTS = 4;
 const READ_TRIES = 200;
+/** Clients write at full speed for so long after `more`, when a fault strikes. While a node heals, they pause. */
+const FULL_SPEED_MS = 500;
+const PAUSE_MS = 20;
 
 /** Clients on all nodes that write new keys and read acknowledged ones. They record every acknowledgement. */
 export class Load {
@@ -13,6 +16,7 @@ export class Load {
   readonly #running: Promise<void>[] = [];
   #isStopped = false;
   #last = 0;
+  #fullSpeedUntil = 0;
 
   constructor(urls: readonly string[]) {
     this.#urls = urls;
@@ -31,7 +35,9 @@ export class Load {
   /** Waits for this many more acknowledged writes. */
   async more(count: number): Promise<void> {
     const wanted = this.acknowledged.size + count;
-    await until("more writes are acknowledged", () => this.acknowledged.size, { is: (latest) => latest >= wanted });
+    this.#fullSpeedUntil = Infinity;
+    await until("more writes are acknowledged", () => this.acknowledged.size, { is: (size) => size >= wanted });
+    this.#fullSpeedUntil = performance.now() + FULL_SPEED_MS;
   }
 
   /** All acknowledged keys that are missing on a node or have another value there. */
@@ -57,8 +63,9 @@ export class Load {
       const outcome = await put(url, key, value);
       if (outcome === "ok") this.acknowledged.set(key, value);
       else if (outcome === "unknown") this.unknown.add(key);
-      else await Bun.sleep(20);
       if (outcome === "ok" && number % 5 === 0) await this.#readBack(url, key, value);
+      const isTaken = outcome === "ok" || outcome === "unknown";
+      if (!isTaken || performance.now() > this.#fullSpeedUntil) await Bun.sleep(PAUSE_MS);
     }
   }
 

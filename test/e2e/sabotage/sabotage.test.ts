@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createPrng } from "../../../src/base/index.ts";
 import { requires } from "../../requires.ts";
-import { cleanUp, KONSUL } from "../agent-process.ts";
+import { cleanUp, KONSUL, SHORT_TIMEOUTS } from "../agent-process.ts";
 import { startFaultyCluster } from "../disk-faults/faulty-cluster.ts";
 import { devicePlace, type DiskPlace } from "../disk-faults/places.ts";
 import { runFaults, untilReady } from "../network-faults/run-faults.ts";
@@ -25,7 +25,7 @@ afterEach(async () => {
 
 /** Whether a voter grants a second candidate its vote in one term, after it was killed and restarted. */
 async function grantsTwice(executable: string): Promise<boolean> {
-  const cluster = await startFaultyCluster([], executable);
+  const cluster = await startFaultyCluster([], executable, SHORT_TIMEOUTS);
   for (const at of [0, 1, 2]) await cluster.nodeAt(at).end("SIGKILL");
   const [first, voter, second] = await Promise.all([0, 1, 2].map(async (at) => identityIn(cluster.folderOf(at))));
   const [firstPort = 0, voterPort = 0, secondPort = 0] = cluster.peerPorts;
@@ -48,6 +48,7 @@ async function lostInPowerCut(executable: string): Promise<number> {
   const cluster = await startFaultyCluster(
     places.map(({ path }) => path),
     executable,
+    SHORT_TIMEOUTS,
   );
   const { load } = cluster;
   load.start();
