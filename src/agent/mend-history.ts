@@ -77,7 +77,9 @@ export function mendHistory({ history, clock, node, calls }: Parts): () => void 
     for (const to of core.membership.members.keys()) {
       if (to === self) continue;
       for (;;) {
-        const gap = (await history.state()).gaps.at(-1);
+        const { gaps, until } = await history.state();
+        // A gap at the end is still growing: the file takes no changes at the moment.
+        const gap = gaps.findLast((one) => one.until <= until);
         if (gap === undefined) return;
         const part = await askWhole(to, gap);
         if (part === undefined || part.behind >= gap.until) break;

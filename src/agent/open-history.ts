@@ -1,5 +1,6 @@
-import { messageOf } from "../base/index.ts";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "../base/index.ts";
 import { History, type HistoryOptions } from "../history/index.ts";
 import type { KonsulFsm } from "../fsm/index.ts";
 import type { SnapshotStore } from "../node/index.ts";
@@ -12,8 +13,15 @@ export async function openHistory(
   { lineage, isShortOfSpace }: Pick<HistoryOptions, "lineage" | "isShortOfSpace">,
 ): Promise<History | undefined> {
   const { keptMs, bytesMax } = config.history;
-  if (keptMs === 0 || bytesMax === 0) return undefined;
   const path = isDev ? ":memory:" : join(config.dataDir, "history.db");
+  if (keptMs === 0 || bytesMax === 0) {
+    // It would keep old values beyond the limit, and no erasure would reach them.
+    if (!isDev && existsSync(path)) {
+      for (const suffix of ["", "-wal", "-shm"]) rmSync(`${path}${suffix}`, { force: true });
+      logger.warn("Deleted the history, because history.keep or history.max_bytes is 0", { path });
+    }
+    return undefined;
+  }
   const warn = (message: string): void => logger.warn(message);
   const history = new History({ path, keptMs, bytesMax, lineage, clock, isShortOfSpace, warn });
   try {

@@ -34,6 +34,7 @@ import type { Peers } from "./peers.ts";
 import { rememberRemoval } from "./remember-removal.ts";
 import { observeRaft } from "./raft-metrics.ts";
 import { noteStandstills } from "./standstill.ts";
+import { startHistory } from "./start-history.ts";
 import { mendHistory, partOfHistory } from "./mend-history.ts";
 import { ReturnMark } from "./return-mark.ts";
 import { startDns } from "./start-dns.ts";
@@ -94,6 +95,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     machines.stop,
     startDns({ config, replica, clock, metrics, logger }, halt.tell),
     ...warnOfConditions(parts, clocks),
+    startHistory(parts, clocks),
     shareHistory(parts),
     watchOtherClusters(parts),
     fullDisks.stop.bind(fullDisks),

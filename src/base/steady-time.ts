@@ -8,7 +8,13 @@ const JUMP_MS = 60_000;
  * soon: so the time must have passed for an hour as a monotonic clock counts it.
  */
 export class SteadyTime {
+  readonly #steadyMs: number;
   #steady: { readonly since: number; readonly began: number } | undefined;
+
+  /** `ageMs`: the age at which things are deleted. Once the time has passed steadily for so long, they are that old. */
+  constructor(ageMs = STEADY_MS) {
+    this.#steadyMs = Math.min(ageMs, STEADY_MS);
+  }
 
   /** Call this again and again. `now`: monotonic ms. `wall`: ms since 1970; undefined: nobody knows it. */
   isSure(now: number, wall: number | undefined): boolean {
@@ -19,6 +25,6 @@ export class SteadyTime {
     const began = wall - now;
     if (this.#steady === undefined || Math.abs(began - this.#steady.began) > JUMP_MS)
       this.#steady = { since: now, began };
-    return now - this.#steady.since >= STEADY_MS;
+    return now - this.#steady.since >= this.#steadyMs;
   }
 }

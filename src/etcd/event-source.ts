@@ -1,6 +1,6 @@
 import type { LogIndex } from "../base/index.ts";
-import { KEYS_TABLE, readKvRow, type KvRow } from "../fsm/index.ts";
-import { historyOf, keyAt, whileKnown, type HttpDeps } from "../http/index.ts";
+import { KEYS_TABLE, type KvRow } from "../fsm/index.ts";
+import { afterOf, historyOf, rowOf, unerased, whileKnown, type HttpDeps } from "../http/index.ts";
 import { commonPrefix } from "./past.ts";
 import { isWithin, type Bounds } from "./requests.ts";
 
@@ -33,6 +33,8 @@ const PAGE_BYTES = 16 * 1024 * 1024;
 
 /** The next events of the past, in order. @throws ApiError if they are forgotten */
 export async function nextEvents(deps: HttpDeps, asked: PastEvents): Promise<EventPage> {
+  // The history need not reach back to a revision after which no key changed.
+  if (asked.from > deps.replica.fsm.keysChangedAt) return { events: [], until: asked.until };
   return (asked.wantsBefore ? undefined : recentEvents(deps, asked)) ?? fromHistory(deps, asked);
 }
 
@@ -65,11 +67,11 @@ async function fromHistory(deps: HttpDeps, { bounds, from, until, wantsBefore }:
     if (end === undefined) continue;
     const events = whole
       .filter(({ key }) => isWithin(key, bounds))
-      .map(async ({ index, key, before, after }): Promise<KeyEvent> => {
-        // A large row is not kept with its own change.
-        const row = after === "large" ? await keyAt(deps, key, index) : after && readKvRow(after);
-        const replaced = wantsBefore && before !== undefined ? { before: readKvRow(before) } : {};
-        return { index, key, ...(row === undefined ? {} : { row }), ...replaced };
+      .map(async (change): Promise<KeyEvent> => {
+        const { index, key } = change;
+        const row = unerased(await afterOf(deps, change));
+        const before = wantsBefore ? unerased(rowOf(change.before)) : undefined;
+        return { index, key, ...(row === undefined ? {} : { row }), ...(before === undefined ? {} : { before }) };
       });
     return { events: await Promise.all(events), until: end };
   }

@@ -1,7 +1,7 @@
 import { compareBytes, type KeyRange, type LogIndex } from "../base/index.ts";
-import { KEYS_TABLE, readKvRow, type KeySource, type KvRow } from "../fsm/index.ts";
+import { KEYS_TABLE, type KeySource, type KvRow } from "../fsm/index.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
-import { historyOf, merged, whileKnown, type HttpDeps } from "../http/index.ts";
+import { historyOf, merged, rowOf, unerased, whileKnown, type HttpDeps } from "../http/index.ts";
 
 type Old = readonly [key: Uint8Array, row: KvRow | undefined];
 
@@ -23,7 +23,7 @@ export async function keysAt(deps: HttpDeps, revision: LogIndex, range: KeyRange
     throw new EtcdError(CODE.outOfRange, COMPACTED);
   const old = found.rows
     .filter(({ key }) => to === undefined || compareBytes(key, to) < 0)
-    .map(({ key, row }): Old => [key, row === undefined ? undefined : readKvRow(row)]);
+    .map(({ key, row }): Old => [key, unerased(rowOf(row))]);
   const source: KeySource = {
     range: (asked) =>
       merged(

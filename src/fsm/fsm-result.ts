@@ -12,6 +12,7 @@ import type { SessionCommand, SessionResult } from "./sessions/session-command.t
 import type { EventFire, EventResult } from "./events/event-command.ts";
 import type { LeaseCommand, LeaseResult } from "./leases/lease-command.ts";
 import type { Txn, TxnResult } from "./txn/txn-command.ts";
+import type { EraseHistory } from "./settings/erasures.ts";
 import type { SettingsCommand, SettingsResult } from "./settings/settings-command.ts";
 
 /** The result of an applied entry. `applied`: the entry was no command. */
@@ -46,7 +47,7 @@ export type ResultOf<C extends Command> = C extends KvCommand
           ? AclResult
           : C extends RestoreCommand
             ? RestoreResult
-            : C extends SettingsCommand
+            : C extends SettingsCommand | EraseHistory
               ? SettingsResult
               : C extends Txn
                 ? TxnResult

@@ -1,5 +1,6 @@
 import { ByteReader } from "../base/index.ts";
 import { policyRowFormat, tokenRowFormat } from "./acl/acl-row.ts";
+import { leaseRowFormat } from "./leases/lease-table.ts";
 import { checkRowFormat } from "./registry/check-row.ts";
 import { instanceRowFormat } from "./registry/instance-row.ts";
 import { nodeRowFormat } from "./registry/node-row.ts";
@@ -13,6 +14,7 @@ const FORMATS = {
   nodes: nodeRowFormat,
   instances: instanceRowFormat,
   checks: checkRowFormat,
+  leases: leaseRowFormat,
 } as const;
 
 export type RecordedTable = keyof typeof FORMATS;
@@ -26,6 +28,7 @@ export const RECORDED_TABLES: Readonly<Record<RecordedTable, number>> = {
   nodes: nodeRowFormat.section,
   instances: instanceRowFormat.section,
   checks: checkRowFormat.section,
+  leases: leaseRowFormat.section,
 };
 
 /** Readers of stored rows. */
@@ -36,4 +39,5 @@ export const readRecorded: { readonly [Name in RecordedTable]: (bytes: Uint8Arra
   nodes: (bytes) => nodeRowFormat.read(new ByteReader(bytes)),
   instances: (bytes) => instanceRowFormat.read(new ByteReader(bytes)),
   checks: (bytes) => checkRowFormat.read(new ByteReader(bytes)),
+  leases: (bytes) => leaseRowFormat.read(new ByteReader(bytes)),
 };

@@ -25,6 +25,7 @@ import { applyRestore } from "./restore/restore-apply.ts";
 import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts";
 import { applySession } from "./sessions/session-apply.ts";
 import { moveSessions } from "./sessions/session-state.ts";
+import { applyErasure } from "./settings/erasures.ts";
 import { applySettings } from "./settings/settings-apply.ts";
 import type { RowFollower } from "./state/row-follower.ts";
 import type { StateTables } from "./state/state-tables.ts";
@@ -81,6 +82,10 @@ export class Commands {
     if (command.kind === "once") {
       const result = state.once.apply(command, time, (inner) => this.run(entry, decodeCommand(inner)));
       return toResult(result);
+    }
+    if (command.kind === "history-erase") {
+      state.changes.forget({ table: "kv", prefix: command.key, isWhole: !command.isPrefix });
+      return applyErasure(state.settings, index, command);
     }
     return applySettings(state.settings, index, command);
   }

@@ -12,6 +12,7 @@ import type { RegistryQueries } from "./registry/registry-queries.ts";
 import type { RestoreProgress } from "./restore/restore-command.ts";
 import type { ServiceQueries } from "./services/service-queries.ts";
 import type { SessionQueries } from "./sessions/session-queries.ts";
+import type { Erasure } from "./settings/erasures.ts";
 import type { SettingsRow } from "./settings/settings-row.ts";
 import type { FrozenState } from "./snapshot/freeze-state.ts";
 import type { RestoreClaim } from "./snapshot/restore-state.ts";
@@ -102,6 +103,8 @@ export interface KonsulFsm {
   /** JSON of a group of settings that all nodes share; undefined: it was never set. */
   settings(name: string): string | undefined;
   settingsRow(name: string): SettingsRow | undefined;
+  /** The last erasures of past values, oldest first. */
+  erasures(): readonly Erasure[];
   /** As `KvQueries.hasChangedSince`, for any table. */
   hasChangedSince(scope: StateScope, index: LogIndex): boolean;
   /** Index of the last change in the scope, deletions included. A waiting read compares it. It is never 0. */

@@ -1,8 +1,22 @@
 import { ByteReader, ByteWriter, copyBytes, readU32, type LogIndex } from "../base/index.ts";
-import { KEYS_TABLE, type FollowedEntry } from "../fsm/index.ts";
+import { KEYS_TABLE, type Erasure } from "../fsm/index.ts";
 
-/** An entry with its date, in ms since 1970. */
-export type DatedEntry = Omit<FollowedEntry, "clusterTime"> & { readonly time: number };
+/** How a time relates to an entry: it is `exact`, or the entry was written at an unknown time `before` or `after` it. */
+export type Dating = (typeof DATINGS)[number];
+const DATINGS = ["exact", "before", "after"] as const;
+
+/** When an entry was written. */
+export interface EntryTime {
+  /** Ms since 1970. */
+  readonly time: number;
+  readonly dating: Dating;
+}
+
+export interface DatedEntry extends EntryTime {
+  readonly index: LogIndex;
+  /** The accessor ID of the token with which it was written; empty: none. */
+  readonly by: string;
+}
 
 /** Changes in the order they were made, of the indexes from `first` to `last`. */
 export interface Batch {
@@ -21,19 +35,14 @@ export interface Stretch {
 }
 
 /** What an entry did to a row. */
-export interface RowChange {
-  readonly index: LogIndex;
+export interface RowChange extends DatedEntry {
   /** Counts the changes of one entry from 0. */
   readonly sub: number;
-  /** Ms since 1970. */
-  readonly time: number;
-  /** The accessor id of the token with which it was written; empty: none. */
-  readonly by: string;
   /** The number of the row's table in snapshots. */
   readonly table: number;
   readonly key: Uint8Array;
   /** The stored row that was replaced; undefined: the row is new. */
-  readonly before: Uint8Array | undefined;
+  readonly before: Uint8Array | "erased" | undefined;
   /** The stored row, if it is short; `large`: it is not kept here; undefined: the row was deleted. */
   readonly after: Uint8Array | "large" | undefined;
 }
@@ -55,7 +64,9 @@ const AFTER_BYTES_MAX = 1024;
 const ENTRY = 0;
 /** Of the beginning of an entry: its mark, index, time, and the length of its author. */
 const ENTRY_BYTES = 21;
-const FLAGS = { before: 1, after: 2, large: 4 } as const;
+const FLAGS = { before: 1, after: 2, large: 4, erased: 8 } as const;
+/** The dating is stored in the time field, in multiples of this. 0.3.0 reads such a time as one in the far future. */
+const DATING_UNIT = 2 ** 48;
 
 /** Changes in the order they were made, as bytes. */
 export class BatchWriter {
@@ -72,10 +83,14 @@ export class BatchWriter {
     return this.#writer.length;
   }
 
-  entry({ index, time, by }: DatedEntry): void {
+  entry({ index, time, dating, by }: DatedEntry): void {
     if (this.length === 0) this.first = index;
     this.last = index;
-    this.#writer.u8(ENTRY).u53(index).u53(time).text(by);
+    this.#writer
+      .u8(ENTRY)
+      .u53(index)
+      .u53(dating === "exact" ? time : time + DATINGS.indexOf(dating) * DATING_UNIT)
+      .text(by);
   }
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
@@ -87,7 +102,7 @@ export class BatchWriter {
     if (after !== undefined && !isLarge) this.#writer.bytes(after);
   }
 
-  /** Corrects the date of the entry that begins at this place. */
+  /** Gives the entry that begins at this offset its exact time. */
   date(at: number, time: number): void {
     this.#writer.patchU32(at + 9, time >>> 0).patchU32(at + 13, Math.floor(time / 0x100000000));
   }
@@ -107,14 +122,16 @@ export class BatchWriter {
 /** The wanted changes of a batch, in order. Only these are decoded. @throws MalformedBytes */
 export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Generator<RowChange, void> {
   const { table: wantedTable, tables, by, key: wantedKey, prefix = wantedKey, holds } = filter;
-  let entry = { index: 0, time: 0, by: "" };
+  let entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   let sub = 0;
   // A search passes over half a million changes, so it reads the bytes of the others itself.
   for (let at = 0; at < bytes.length;) {
     const table = bytes[at] ?? 0;
     if (table === ENTRY) {
       const reader = new ByteReader(bytes, at + 1);
-      entry = { index: reader.u53(), time: reader.u53(), by: reader.text() };
+      const index = reader.u53();
+      const stored = reader.u53();
+      entry = { index, time: stored % DATING_UNIT, dating: datingOf(stored), by: reader.text() };
       at = reader.at;
       sub = 0;
       continue;
@@ -136,7 +153,18 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
       const before = (flags & FLAGS.before) === 0 ? undefined : reader.bytes();
       const after = (flags & FLAGS.after) === 0 ? undefined : reader.bytes();
       at = reader.at;
-      yield { ...entry, sub, table, key, before, after: (flags & FLAGS.large) === 0 ? after : "large" };
+      const { index, time, dating } = entry;
+      yield {
+        index,
+        time,
+        dating,
+        by: entry.by,
+        sub,
+        table,
+        key,
+        before: (flags & FLAGS.erased) === 0 ? before : "erased",
+        after: (flags & FLAGS.large) === 0 ? after : "large",
+      };
     } else {
       if ((flags & FLAGS.before) !== 0) at += 4 + readU32(bytes, at);
       if ((flags & FLAGS.after) !== 0) at += 4 + readU32(bytes, at);
@@ -146,20 +174,25 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
 }
 
 /** A change without its rows. The key stands in the bytes of the batch. */
-export interface ChangePlace {
+export interface ChangePlace extends EntryTime {
+  readonly index: LogIndex;
   readonly table: number;
-  readonly time: number;
   readonly keyFrom: number;
   readonly keyTo: number;
+  /** Where the next change or entry begins. */
+  readonly end: number;
 }
 
 /** Calls back for each change of a batch, always with the same object. Every new segment is read in this way. */
 export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => void): void {
-  const place = { table: 0, time: 0, keyFrom: 0, keyTo: 0 };
+  const place = { index: 0, time: 0, dating: datingOf(0), table: 0, keyFrom: 0, keyTo: 0, end: 0 };
   for (let at = 0; at < bytes.length;) {
     place.table = bytes[at] ?? 0;
     if (place.table === ENTRY) {
-      place.time = readU32(bytes, at + 9) + readU32(bytes, at + 13) * 0x100000000;
+      const stored = readU32(bytes, at + 9) + readU32(bytes, at + 13) * 0x100000000;
+      place.index = readU32(bytes, at + 1) + readU32(bytes, at + 5) * 0x100000000;
+      place.time = stored % DATING_UNIT;
+      place.dating = datingOf(stored);
       at += ENTRY_BYTES + readU32(bytes, at + 17);
       continue;
     }
@@ -169,8 +202,32 @@ export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => voi
     at = place.keyTo;
     if ((flags & FLAGS.before) !== 0) at += 4 + readU32(bytes, at);
     if ((flags & FLAGS.after) !== 0) at += 4 + readU32(bytes, at);
+    place.end = at;
     visit(place);
   }
+}
+
+/**
+ * The batch without the values that the erasures cover; undefined: it has none. A change keeps whether its key existed
+ * before and after. The value that it wrote counts as large, so that readers look it up: it may be the current one.
+ */
+export function withoutErased(bytes: Uint8Array, erasures: readonly Erasure[]): Uint8Array | undefined {
+  const parts: Uint8Array[] = [];
+  let copied = 0;
+  eachChange(bytes, ({ index, table, keyFrom, keyTo, end }) => {
+    if (table !== KEYS_TABLE || end === keyTo) return;
+    const size = keyTo - keyFrom;
+    const covers = ({ index: until, key, isPrefix }: Erasure): boolean =>
+      index <= until && (isPrefix ? size >= key.length : size === key.length) && beginsWith(bytes, keyFrom, key);
+    if (!erasures.some(covers)) return;
+    const flagsAt = keyFrom - 5;
+    const flags = bytes[flagsAt] ?? 0;
+    const before = (flags & (FLAGS.before | FLAGS.erased)) === 0 ? 0 : FLAGS.erased;
+    const after = (flags & (FLAGS.after | FLAGS.large)) === 0 ? 0 : FLAGS.large;
+    parts.push(bytes.subarray(copied, flagsAt), Uint8Array.of(before | after), bytes.subarray(flagsAt + 1, keyTo));
+    copied = end;
+  });
+  return parts.length === 0 ? undefined : Buffer.concat([...parts, bytes.subarray(copied)]);
 }
 
 /** The part of a batch that lies within a stretch; undefined: nothing of it does. @throws MalformedBytes */
@@ -183,7 +240,7 @@ export function cutBatch(bytes: Uint8Array, { behind, until }: Stretch): Batch |
   while (reader.remaining > 0) {
     const { at } = reader;
     if (reader.u8() === ENTRY) {
-      const entry = { index: reader.u53(), time: reader.u53() };
+      const entry = { index: reader.u53(), time: reader.u53() % DATING_UNIT };
       reader.skip(reader.u32());
       isInside = entry.index > behind && entry.index <= until;
       if (!isInside) continue;
@@ -206,6 +263,10 @@ export function cutBatch(bytes: Uint8Array, { behind, until }: Stretch): Batch |
     ended: last.time,
     bytes: copyBytes(bytes, from, to),
   };
+}
+
+function datingOf(storedTime: number): Dating {
+  return storedTime < DATING_UNIT ? "exact" : (DATINGS[Math.floor(storedTime / DATING_UNIT)] ?? "after");
 }
 
 function holdsOne(key: Uint8Array, texts: readonly string[]): boolean {

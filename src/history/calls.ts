@@ -1,6 +1,8 @@
 import type { LogIndex } from "../base/index.ts";
+import type { Erasure } from "../fsm/index.ts";
 import type { Batch, Stretch } from "./batch.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
+import type { IndexAt } from "./index-at.ts";
 import type { IndexTime } from "./times-table.ts";
 import type { Tally } from "./tally.ts";
 import type { BatchQuery, FoundBatches } from "./segments.ts";
@@ -20,8 +22,15 @@ export interface HistoryState {
   readonly until: LogIndex;
   readonly gaps: readonly Stretch[];
   readonly sizeBytes: number;
-  /** The date of the oldest change, in ms since 1970; undefined: there is none. */
+  /** The earliest time of which the state is known, in ms since 1970; undefined: there is no change yet. */
   readonly begun: number | undefined;
+}
+
+/** Changes from another server. They shrink a gap, which then ends at `behind`. */
+export interface Backfill {
+  readonly gap: Stretch;
+  readonly batches: readonly Batch[];
+  readonly behind: LogIndex;
 }
 
 /** What the main thread asks of the thread that owns the file. */
@@ -29,7 +38,7 @@ export interface Calls {
   /** `lineage`: the cluster whose changes these are, and its epoch. Those of another one are deleted. */
   open: {
     readonly ask: HistoryLimits & { readonly path: string; readonly lineage: string };
-    readonly answer: HistoryState & { readonly note: string | undefined };
+    readonly answer: { readonly until: LogIndex; readonly latestTime: number; readonly note: string | undefined };
   };
   /** New changes, or only the news that nothing else changed up to an index. */
   append: {
@@ -39,15 +48,19 @@ export interface Calls {
   /** A snapshot took the place of the changes up to this index. */
   skip: { readonly ask: LogIndex; readonly answer: void };
   mend: {
-    readonly ask: { readonly gap: Stretch; readonly batches: readonly Batch[]; readonly behind: LogIndex };
+    readonly ask: Backfill & { readonly erasures: readonly Erasure[] };
     readonly answer: void;
   };
+  /** The erasures in a snapshot, of which this server may have missed some. */
+  erase: { readonly ask: readonly Erasure[]; readonly answer: void };
+  /** Deletes what exceeds the limits. */
+  trim: { readonly ask: { readonly isClockSure: boolean }; readonly answer: void };
   /** Makes everything so far survive a loss of power. */
   settle: { readonly ask: undefined; readonly answer: void };
   /** Forgets the older half, for the space. */
   shrink: { readonly ask: undefined; readonly answer: void };
   state: { readonly ask: undefined; readonly answer: HistoryState };
-  indexAt: { readonly ask: number; readonly answer: LogIndex | undefined };
+  indexAt: { readonly ask: number; readonly answer: IndexAt };
   changes: { readonly ask: ChangeQuery; readonly answer: FoundChanges };
   rows: { readonly ask: MomentQuery; readonly answer: OldRows };
   health: { readonly ask: HealthQuery; readonly answer: FoundHealth };
@@ -69,6 +82,8 @@ export interface Question<K extends Op = Op> {
   readonly id: number;
   readonly op: K;
   readonly ask: Calls[K]["ask"];
+  /** The time of day, in ms since 1970. */
+  readonly now: number;
 }
 
 /** `error`: the call failed, and says why. */

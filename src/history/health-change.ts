@@ -68,7 +68,7 @@ function sidesOf<Name extends "checks" | "instances">(
   name: Name,
   { before, after }: RowChange,
 ): readonly [RecordedRow<Name> | undefined, RecordedRow<Name> | undefined] {
-  const read = (row: RowChange["after"]): RecordedRow<Name> | undefined =>
+  const read = (row: RowChange["before" | "after"]): RecordedRow<Name> | undefined =>
     row instanceof Uint8Array ? readRecorded[name](row) : undefined;
   return [read(before), read(after)];
 }

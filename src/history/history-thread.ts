@@ -10,10 +10,12 @@ interface Waiting {
 export class HistoryThread {
   readonly #worker = new Worker(workerUrl("history/history.worker", import.meta.url));
   readonly #waiting = new Map<number, Waiting>();
+  readonly #wall: () => number;
   #lastId = 0;
   #failure: Error | undefined;
 
-  constructor() {
+  constructor(wall: () => number) {
+    this.#wall = wall;
     this.#worker.addEventListener("message", (event: MessageEvent<Reply>) => this.#onReply(event.data));
     this.#worker.addEventListener("error", (event) => {
       event.preventDefault();
@@ -26,7 +28,7 @@ export class HistoryThread {
   async call<K extends Op>(op: K, ask: Calls[K]["ask"], moved: ArrayBuffer[] = []): Promise<Calls[K]["answer"]> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#lastId += 1;
-    const question: Question<K> = { id: this.#lastId, op, ask };
+    const question: Question<K> = { id: this.#lastId, op, ask, now: this.#wall() };
     return new Promise((resolve, reject) => {
       this.#waiting.set(question.id, { resolve, reject });
       this.#worker.postMessage(question, moved);

@@ -1,9 +1,11 @@
-import { repeat, type Clock, type LogIndex, messageOf } from "../base/index.ts";
+import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
 import type { KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
-import type { Calls, HistoryLimits, HistoryState } from "./calls.ts";
+import type { Backfill, HistoryLimits, HistoryState } from "./calls.ts";
+import { EntryDater, type Present } from "./entry-dater.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { HistoryThread } from "./history-thread.ts";
+import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
 import type { IndexTime } from "./times-table.ts";
 import type { Tally } from "./tally.ts";
@@ -21,6 +23,15 @@ export interface HistoryOptions extends HistoryLimits {
   readonly warn: (message: string) => void;
 }
 
+/** What the running node tells the history. */
+export interface NodeTime extends Present {
+  /** Whether a majority of the servers agrees with `wall`. */
+  readonly isAgreed: () => boolean;
+}
+
+type FollowedState = Pick<KonsulFsm, "follow" | "erasures">;
+
+const TRIM_MS = 10_000;
 /** Changes leave the main thread this often. */
 const FLUSH_MS = 250;
 /** Changes that wait for the file. Above it they are left out, and copied from another server later. */
@@ -29,33 +40,52 @@ const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 /** What each server remembers of the changes of the last days. No write waits for it, or fails because of it. */
 export class History {
   readonly #options: HistoryOptions;
-  readonly #thread = new HistoryThread();
+  readonly #thread = new HistoryThread(() => this.#time.wall());
+  #time: NodeTime;
+  #fsm: FollowedState | undefined;
   #recorder: Recorder | undefined;
   #waitingBytes = 0;
   /** Some changes were left out, and the file does not know it yet. */
   #hasLost = false;
   /** Changes up to this index may be among them. */
   #lostUntil: LogIndex = 0;
-  #stop: (() => void) | undefined;
+  readonly #stops: (() => void)[] = [];
 
   constructor(options: HistoryOptions) {
     this.#options = options;
+    this.#time = { wall: () => options.clock.wall(), isLive: () => false, isAgreed: () => false };
   }
 
   /** Opens the file and follows the state, which must not have applied anything yet. */
-  async open(fsm: Pick<KonsulFsm, "follow">): Promise<void> {
+  async open(fsm: FollowedState): Promise<void> {
     const { path, lineage, keptMs, bytesMax, clock, warn } = this.#options;
-    const { until, note } = await this.#thread.call("open", { path, lineage, keptMs, bytesMax });
+    const { until, latestTime, note } = await this.#thread.call("open", { path, lineage, keptMs, bytesMax });
     if (note !== undefined) warn(note);
+    const dater = new EntryDater({ wall: () => this.#time.wall(), isLive: () => this.#time.isLive() }, latestTime);
     const recorder = new Recorder({
       clock,
+      dater,
       known: until,
       onBatch: this.#append.bind(this),
       onInstalled: (index) => void this.#skip(index),
     });
     this.#recorder = recorder;
+    this.#fsm = fsm;
     fsm.follow(recorder);
-    this.#stop = repeat(clock, FLUSH_MS, () => recorder.flush());
+    this.#stops.push(repeat(clock, FLUSH_MS, () => recorder.flushDated()));
+  }
+
+  /** Call this when the node runs. Until then every entry counts as replayed, and nothing is deleted. */
+  start(time: NodeTime): void {
+    this.#time = time;
+    const { clock, keptMs } = this.#options;
+    const steady = new SteadyTime(keptMs);
+    const trim = (): void => {
+      const isClockSure = steady.isSure(clock.now(), time.isAgreed() ? time.wall() : undefined);
+      // A failure that lasts shows when changes are written.
+      this.#thread.call("trim", { isClockSure }).catch(() => undefined);
+    };
+    this.#stops.push(repeat(clock, Math.min(TRIM_MS, Math.max(FLUSH_MS, keptMs / 2)), trim));
   }
 
   /** Resolves when everything that was applied so far would survive a loss of power, or the file failed. */
@@ -71,11 +101,13 @@ export class History {
 
   async state(): Promise<HistoryState> {
     await this.#told();
-    return this.#thread.call("state", undefined);
+    const state = await this.#thread.call("state", undefined);
+    if (this.#lostUntil <= state.until) return state;
+    return { ...state, gaps: [...state.gaps, { behind: state.until, until: this.#lostUntil }] };
   }
 
-  /** The last index whose entry is not younger than this date, in ms since 1970; undefined: that is forgotten. */
-  async indexAt(time: number): Promise<LogIndex | undefined> {
+  /** `time`: ms since 1970. */
+  async indexAt(time: number): Promise<IndexAt> {
     await this.#told();
     return this.#thread.call("indexAt", time);
   }
@@ -110,8 +142,8 @@ export class History {
     return this.#thread.call("batches", query);
   }
 
-  async mend(part: Calls["mend"]["ask"]): Promise<void> {
-    await this.#thread.call("mend", part);
+  async mend(part: Backfill): Promise<void> {
+    await this.#thread.call("mend", { ...part, erasures: this.#fsm?.erasures() ?? [] });
   }
 
   /** From now on these are the changes of another lineage: a recovery goes on from them. */
@@ -122,7 +154,7 @@ export class History {
 
   /** Ends by the deadline at the latest. What is not written then is read from the log again at the next start. */
   async close(deadline?: number): Promise<void> {
-    this.#stop?.();
+    for (const stop of this.#stops) stop();
     const written = this.#told().then(async () => this.#thread.call("close", undefined).catch(() => undefined));
     if (deadline === undefined) await written;
     else {
@@ -147,6 +179,7 @@ export class History {
       this.#lostUntil = until;
       // The file has caught up: it goes on from here.
       if (this.#waitingBytes === 0 && !isShort) void this.#skip(until);
+      else this.#erase(until).catch(() => undefined);
       return;
     }
     this.#waitingBytes += size;
@@ -160,12 +193,17 @@ export class History {
 
   async #skip(until: LogIndex): Promise<void> {
     try {
-      await this.#thread.call("skip", until);
+      await Promise.all([this.#erase(until), this.#thread.call("skip", until)]);
       // Others may have been left out meanwhile.
       if (this.#lostUntil <= until) this.#hasLost = false;
     } catch (cause) {
       this.#fail(cause);
     }
+  }
+
+  /** Carries out the erasures among changes that are missing. A later one must wait for the changes before it. */
+  async #erase(until: LogIndex): Promise<void> {
+    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= until) ?? []);
   }
 
   #fail(cause: unknown): void {

@@ -1,62 +1,54 @@
 import { rmSync } from "node:fs";
 import { SQLiteError } from "bun:sqlite";
-import { SteadyTime, messageOf } from "../base/index.ts";
+import { messageOf } from "../base/index.ts";
 import { goBehindOtherThreads } from "../storage/index.ts";
-import type { Calls, HistoryLimits, HistoryState, Op, Question, Reply } from "./calls.ts";
-import { findChanges, findOldRows } from "./scan.ts";
+import type { Calls, Op, Question, Reply } from "./calls.ts";
+import { Retained } from "./retained.ts";
 import { OtherFormat, Segments } from "./segments.ts";
 
 // The thread that owns the file of the history. While it searches, it takes new changes.
 declare const self: Worker;
 
-type Handlers = { readonly [K in Op]: (ask: Calls[K]["ask"]) => Calls[K]["answer"] | Promise<Calls[K]["answer"]> };
+type Handlers = {
+  readonly [K in Op]: (ask: Calls[K]["ask"], now: number) => Calls[K]["answer"] | Promise<Calls[K]["answer"]>;
+};
 
 /** Time after which a search lets other calls go first. */
 const GO_MS = 20;
-const TRIM_MS = 60_000;
 
-let opened: Segments | undefined;
-let limits: HistoryLimits = { keptMs: 0, bytesMax: 0 };
-let trimmedAt = 0;
-const dates = new SteadyTime();
+let opened: Retained | undefined;
 
 const handlers: Handlers = {
-  open: ({ path, lineage, ...asked }) => {
+  open: ({ path, lineage, ...limits }) => {
     goBehindOtherThreads();
-    limits = asked;
-    const found = openFile(path, lineage);
-    opened = found.segments;
-    return { ...stateOf(found.segments), note: found.note };
+    const { segments, note } = openFile(path, lineage);
+    opened = new Retained(segments, limits);
+    return { until: segments.until, latestTime: opened.latestTime, note };
   },
-  append: ({ batch, until, time }) => {
-    segments().append(batch, until, time);
-    // By the clock of the cluster, which the changes have as well.
-    if (batch === undefined || batch.ended - trimmedAt < TRIM_MS) return;
-    trimmedAt = batch.ended;
-    const before = dates.isSure(performance.now(), batch.ended) ? batch.ended - limits.keptMs : 0;
-    segments().trim(before, limits.bytesMax);
-  },
-  skip: (until) => segments().skip(until),
-  mend: ({ gap, batches, behind }) => segments().mend(gap, batches, behind),
-  settle: () => segments().settle(),
-  shrink: () => segments().shrink(),
-  state: () => stateOf(segments()),
-  indexAt: (time) => segments().indexAt(time),
-  changes: async (query) => inSteps(findChanges(segments(), query)),
-  rows: async (query) => inSteps(findOldRows(segments(), query)),
-  health: (query) => segments().health(query),
-  times: (after) => segments().times.after(after),
-  tallies: async (since) => inSteps(segments().tallies(since)),
-  batches: async (query) => inSteps(segments().batches(query)),
-  adopt: (lineage) => segments().setFact("lineage", lineage),
-  close: () => segments().close(),
+  append: (ask) => file().append(ask),
+  skip: (until) => file().segments.skip(until),
+  mend: (ask) => file().mend(ask),
+  erase: (erasures) => file().erase(erasures),
+  trim: ({ isClockSure }, now) => fileAt(now).trim(isClockSure),
+  settle: () => file().segments.settle(),
+  shrink: () => file().segments.shrink(),
+  state: (_, now) => fileAt(now).state,
+  indexAt: (time, now) => fileAt(now).indexAt(time),
+  changes: async (query, now) => inSteps(fileAt(now).changes(query)),
+  rows: async (query, now) => inSteps(fileAt(now).rows(query)),
+  health: (query, now) => fileAt(now).health(query),
+  times: (after, now) => fileAt(now).times(after),
+  tallies: async (since) => inSteps(file().segments.tallies(since)),
+  batches: async (query) => inSteps(file().segments.batches(query)),
+  adopt: (lineage) => file().segments.setFact("lineage", lineage),
+  close: () => file().segments.close(),
 };
 
 self.addEventListener("message", (event: MessageEvent<Question>) => void handle(event.data));
 
-async function handle<K extends Op>({ id, op, ask }: Question<K>): Promise<void> {
+async function handle<K extends Op>({ id, op, ask, now }: Question<K>): Promise<void> {
   try {
-    post({ id, answer: await handlers[op](ask) });
+    post({ id, answer: await handlers[op](ask, now) });
   } catch (cause) {
     post({ id, error: messageOf(cause) });
   }
@@ -66,9 +58,14 @@ function post(reply: Reply): void {
   self.postMessage(reply);
 }
 
-function segments(): Segments {
+function file(): Retained {
   if (opened === undefined) throw new Error("The history is not open");
   return opened;
+}
+
+function fileAt(now: number): Retained {
+  file().expire(now);
+  return file();
 }
 
 /** What SQLite says of a damaged file. Another failure may pass: a full disk, or another program that reads the file. */
@@ -96,10 +93,6 @@ function openFile(path: string, lineage: string): { readonly segments: Segments;
   const fresh = new Segments(path);
   fresh.setFact("lineage", lineage);
   return { segments: fresh, note };
-}
-
-function stateOf({ floor, until, gaps, sizeBytes, begun }: Segments): HistoryState {
-  return { floor, until, gaps, sizeBytes, begun };
 }
 
 async function inSteps<Found>(steps: Generator<undefined, Found>): Promise<Found> {

@@ -1,4 +1,4 @@
-export type { Batch, ChangeFilter, RowChange, Stretch } from "./batch.ts";
+export type { Batch, ChangeFilter, DatedEntry, RowChange, Stretch } from "./batch.ts";
 export type { HistoryState } from "./calls.ts";
 export type { HealthChange } from "./health-change.ts";
 export { History, type HistoryOptions } from "./history.ts";

@@ -1,14 +1,18 @@
 import { runSlowly, type ByteReader, type Clock, type LogIndex, type Steps } from "../base/index.ts";
 import type { FollowedEntry, RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
+import type { EntryDater } from "./entry-dater.ts";
 
 /** A batch of this size leaves at once. It makes a whole segment. */
 const BATCH_BYTES = 512 * 1024;
+/** How long entries without a time wait for their term's clock reading, unless somebody reads the history. */
+const UNDATED_WAIT_MS = 3000;
 /** Room for the last rows, so that the buffer of a full batch need not grow. */
 const ROOM_BYTES = 16 * 1024;
 
 export interface RecorderOptions {
-  readonly clock: Pick<Clock, "now" | "wall" | "defer">;
+  readonly clock: Pick<Clock, "now" | "defer">;
+  readonly dater: EntryDater;
   /** Entries up to this index are known already: a node replays its log at its start. */
   readonly known: LogIndex;
   /**
@@ -25,18 +29,16 @@ export class Recorder implements RowFollower {
   readonly #options: RecorderOptions;
   #writer = new BatchWriter();
   /** The entry that is being applied, and whether its head is written. */
-  #entry: DatedEntry = { index: 0, time: 0, by: "" };
+  #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   #isOpen = false;
   /** Where the present entry begins in the writer. */
   #entryFrom = 0;
   #begun = 0;
-  /** Of an entry without a date. */
-  #clusterTime: number | undefined;
-  /**
-   * Entries in the writer that have the time at which they were applied, with their cluster time. The first ones of a
-   * cluster are older than its time of day, and a restart applies them again.
-   */
+  #ended = 0;
+  #clusterTime = 0;
+  /** Entries of this term in the writer that have no exact time: their offset there, and their cluster time. */
   #undated: (readonly [at: number, clusterTime: number])[] = [];
+  #undatedSince = 0;
   #until: LogIndex = 0;
   /** What was handed over last. */
   #told: LogIndex = 0;
@@ -48,11 +50,16 @@ export class Recorder implements RowFollower {
     this.#options = options;
   }
 
-  entry({ index, by, clusterTime, time }: FollowedEntry): void {
-    if (time !== undefined && this.#undated.length > 0) this.#dateEarlier(time - clusterTime);
-    this.#entry = { index, time: time ?? this.#options.clock.wall(), by };
-    this.#clusterTime = time === undefined ? clusterTime : undefined;
+  entry(entry: FollowedEntry): void {
+    const { index, by, clusterTime } = entry;
+    const { dater, known } = this.#options;
+    dater.follow(entry);
     this.#isOpen = false;
+    if (entry.isTermStart) this.#undated = [];
+    else if (entry.timeOfDay !== undefined) this.#dateEarlier();
+    const { time, dating } = index > known ? dater.timeOf(clusterTime) : this.#entry;
+    this.#entry = { index, time, dating, by };
+    this.#clusterTime = clusterTime;
   }
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
@@ -61,8 +68,10 @@ export class Recorder implements RowFollower {
     if (!this.#isOpen) {
       if (this.#writer.length === 0) this.#begun = entry.time;
       this.#entryFrom = this.#writer.length;
-      if (this.#clusterTime !== undefined) this.#undated.push([this.#entryFrom, this.#clusterTime]);
+      if (entry.dating !== "exact" && this.#undated.push([this.#entryFrom, this.#clusterTime]) === 1)
+        this.#undatedSince = this.#options.clock.now();
       this.#writer.entry(entry);
+      this.#ended = entry.time;
       this.#isOpen = true;
     }
     this.#writer.row(table, key, before, after);
@@ -112,7 +121,8 @@ export class Recorder implements RowFollower {
     if (this.#writer.length >= BATCH_BYTES) this.flush();
   }
 
-  installed(index: LogIndex): void {
+  installed(index: LogIndex, timeOfDay: number | undefined): void {
+    this.#options.dater.restart(timeOfDay);
     this.flush();
     this.#until = index;
     // Nobody knows when the state was at this index.
@@ -132,8 +142,13 @@ export class Recorder implements RowFollower {
     const { first, last } = writer;
     this.#writer = new BatchWriter(ROOM_BYTES + Math.min(writer.length, BATCH_BYTES));
     this.#undated = [];
-    const batch = { first, last, begun: this.#begun, ended: time, bytes: writer.release() };
+    const batch = { first, last, begun: this.#begun, ended: this.#ended, bytes: writer.release() };
     this.#later(() => onBatch(batch, until, time));
+  }
+
+  /** As `flush`, unless entries are likely to get their time soon. */
+  flushDated(): void {
+    if (this.#undated.length === 0 || this.#options.clock.now() - this.#undatedSince > UNDATED_WAIT_MS) this.flush();
   }
 
   /** Runs this when everything so far is handed over. */
@@ -142,11 +157,12 @@ export class Recorder implements RowFollower {
     this.#later(go);
   }
 
-  /** `began`: the time of day at which cluster time began. */
-  #dateEarlier(began: number): void {
+  #dateEarlier(): void {
     for (const [at, clusterTime] of this.#undated) {
-      this.#writer.date(at, began + clusterTime);
-      if (at === 0) this.#begun = began + clusterTime;
+      const time = this.#options.dater.lateTimeOf(clusterTime);
+      if (time === undefined) continue;
+      this.#writer.date(at, time);
+      if (at === 0) this.#begun = time;
     }
     this.#undated = [];
   }

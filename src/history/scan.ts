@@ -1,4 +1,4 @@
-import { readBatch, type ChangeFilter, type RowChange, type Stretch } from "./batch.ts";
+import { readBatch, type ChangeFilter, type DatedEntry, type RowChange, type Stretch } from "./batch.ts";
 import type { Segments } from "./segments.ts";
 import { hashOfKey } from "./summary.ts";
 
@@ -33,9 +33,9 @@ export interface MomentQuery extends Stretch {
 /** A row that changed since a moment, and what it was then; undefined: it was not there. */
 export interface OldRow {
   readonly key: Uint8Array;
-  readonly row: Uint8Array | undefined;
+  readonly row: RowChange["before"];
   /** Its last change in the stretch. */
-  readonly last: Pick<RowChange, "index" | "time" | "by" | "after">;
+  readonly last: DatedEntry & Pick<RowChange, "after">;
 }
 
 /** The wanted changes. It pauses after each segment. */
@@ -49,7 +49,7 @@ export function* findChanges(segments: Segments, query: ChangeQuery): Generator<
     for (const change of isNewestFirst ? batch.toReversed() : batch) {
       if (changes.length >= limit || size >= bytesMax) return { changes, hasMore: true };
       changes.push(change);
-      size += change.before?.length ?? 0;
+      size += sizeOf(change.before);
     }
     yield undefined;
   }
@@ -76,42 +76,65 @@ export function* findOldRows(segments: Segments, query: MomentQuery): Generator<
   return found.cut();
 }
 
+/** The row after one more of its changes. `known`: undefined for the first one. */
+export function withChange(known: OldRow | undefined, change: RowChange): OldRow {
+  const { key, before, index, time, dating, by, after } = change;
+  return { key, row: known === undefined ? before : known.row, last: { index, time, dating, by, after } };
+}
+
+type PageLimits = Pick<MomentQuery, "limit" | "bytesMax">;
+
+/** As many of the sorted rows as the limits allow, and at least one. */
+export function firstRows(sorted: readonly OldRow[], { limit, bytesMax = FOUND_BYTES_MAX }: PageLimits): OldRows {
+  let size = 0;
+  const end = sorted.findIndex((row, at) => {
+    size += rowSize(row);
+    return at === limit || (at > 0 && size > bytesMax);
+  });
+  return end === -1 ? { rows: sorted, next: undefined } : { rows: sorted.slice(0, end), next: sorted[end]?.key };
+}
+
 /** Keeps the first rows in the order of their keys, within limits. */
 class FirstRows {
-  readonly #limits: Required<Pick<MomentQuery, "limit" | "bytesMax">>;
+  readonly #limits: Required<PageLimits>;
+  /** By key, as Latin-1 text, which sorts like the bytes. */
   #rows = new Map<string, OldRow>();
   #size = 0;
   #next: Uint8Array | undefined;
 
-  constructor({ limit, bytesMax = FOUND_BYTES_MAX }: MomentQuery) {
+  constructor({ limit, bytesMax = FOUND_BYTES_MAX }: PageLimits) {
     this.#limits = { limit, bytesMax };
   }
 
-  add({ key, before, index, time, by, after }: RowChange): void {
+  add(change: RowChange): void {
+    const { key } = change;
     if (this.#next !== undefined && Buffer.compare(key, this.#next) >= 0) return;
-    const name = Buffer.from(key).toString("latin1");
+    const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
     const known = this.#rows.get(name);
-    this.#rows.set(name, { key, row: known === undefined ? before : known.row, last: { index, time, by, after } });
-    if (known === undefined) this.#size += sizeOf(before);
+    const row = withChange(known, change);
+    this.#rows.set(name, row);
+    if (known === undefined) this.#size += rowSize(row);
     if (this.#rows.size > this.#limits.limit * 2 || this.#size > this.#limits.bytesMax * 2) this.cut();
   }
 
-  /** Leaves those that are too many out. At least one row stays. */
+  /** Leaves out the rows beyond the limits. */
   cut(): OldRows {
-    const sorted = [...this.#rows].toSorted(([, a], [, b]) => Buffer.compare(a.key, b.key));
-    let size = 0;
-    const end = sorted.findIndex(([, { row }], at) => {
-      size += sizeOf(row);
-      return at === this.#limits.limit || (at > 0 && size > this.#limits.bytesMax);
-    });
-    const kept = end === -1 ? sorted : sorted.slice(0, end);
-    this.#next = sorted[kept.length]?.[1].key ?? this.#next;
-    this.#rows = new Map(kept);
-    this.#size = kept.reduce((sum, [, { row }]) => sum + sizeOf(row), 0);
-    return { rows: kept.map(([, row]) => row), next: this.#next };
+    const sorted = [...this.#rows].toSorted(([a], [b]) => (a < b ? -1 : 1));
+    const { rows, next } = firstRows(
+      sorted.map(([, row]) => row),
+      this.#limits,
+    );
+    this.#next = next ?? this.#next;
+    if (next !== undefined) this.#rows = new Map(sorted.slice(0, rows.length));
+    this.#size = rows.reduce((sum, row) => sum + rowSize(row), 0);
+    return { rows, next: this.#next };
   }
 }
 
-function sizeOf(row: Uint8Array | undefined): number {
-  return row?.length ?? 0;
+function rowSize({ key, row, last }: OldRow): number {
+  return key.length + sizeOf(row) + sizeOf(last.after);
+}
+
+function sizeOf(row: RowChange["before" | "after"]): number {
+  return row instanceof Uint8Array ? row.length : 0;
 }

@@ -1,6 +1,7 @@
 import { Database, type Statement } from "bun:sqlite";
-import type { LogIndex } from "../base/index.ts";
-import { cutBatch, readBatch, type Batch, type Stretch } from "./batch.ts";
+import { EMPTY_BYTES, type LogIndex } from "../base/index.ts";
+import { cutBatch, type Batch, type Stretch } from "./batch.ts";
+import { ClockTable } from "./clock-table.ts";
 import { healthChangesOf } from "./health-change.ts";
 import { HealthTable, type FoundHealth, type HealthQuery } from "./health-table.ts";
 import { holdsHash, summaryOf } from "./summary.ts";
@@ -45,6 +46,8 @@ export interface FoundBatches {
   readonly first: LogIndex;
 }
 
+type BatchStart = Pick<Batch, "first" | "begun">;
+
 interface Place {
   readonly rowid: number;
   readonly first: number;
@@ -63,6 +66,7 @@ export class Segments {
   #freshBytes = 0;
   readonly #health: HealthTable;
   readonly times: TimesTable;
+  readonly clock: ClockTable;
   /** By segment. */
   readonly #tallies = new Map<number, readonly Tally[]>();
   /** The row of the segment that was written last. */
@@ -83,6 +87,8 @@ export class Segments {
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     database.run("PRAGMA journal_mode = WAL");
     database.run("PRAGMA synchronous = NORMAL");
+    // Erased and expired values must not stay in free pages.
+    database.run("PRAGMA secure_delete = ON");
     database.run(`PRAGMA application_id = ${APPLICATION_ID}`);
     database.run(`PRAGMA user_version = ${FORMAT}`);
     database.run(SCHEMA);
@@ -91,6 +97,7 @@ export class Segments {
     );
     this.#health = new HealthTable(database);
     this.times = new TimesTable(database);
+    this.clock = new ClockTable(database);
     this.#until = Number(this.fact("until") ?? 0);
     // The rest of their entry never came: it is read from the log again.
     database.run("DELETE FROM segments WHERE last > ?", [this.#until]);
@@ -185,7 +192,6 @@ export class Segments {
       SELECT rowid, first, keys FROM segments
       WHERE last > ? AND first BETWEEN ? AND ? AND (first, rowid) ${than} (?, ?) AND rowid <= ?
       ORDER BY first ${order}, rowid ${order} LIMIT 1`);
-    const bytes = this.#database.query<{ bytes: Uint8Array }, [number]>("SELECT bytes FROM segments WHERE rowid = ?");
     let place = { first: isNewestFirst ? Number.MAX_SAFE_INTEGER : -1, rowid: 0 };
     for (;;) {
       const [from, to] = isNewestFirst ? [0, Math.min(until, place.first)] : [place.first, until];
@@ -193,8 +199,8 @@ export class Segments {
       if (found === null) return;
       place = found;
       if (hash !== undefined && !holdsHash(found.keys, hash)) continue;
-      const stored = bytes.get(found.rowid);
-      if (stored !== null) yield Bun.zstdDecompressSync(stored.bytes);
+      const bytes = this.#bytesOf(found.rowid);
+      if (bytes !== undefined) yield bytes;
     }
   }
 
@@ -220,19 +226,12 @@ export class Segments {
     return { batches, count, size, first };
   }
 
-  /** The last index of which the time is not above this one; undefined: that is forgotten. */
-  indexAt(time: number): LogIndex | undefined {
-    const stored = this.#database
-      .query<{ first: number; last: number }, [number]>(
-        "SELECT first, last FROM segments WHERE begun <= ? ORDER BY first DESC, rowid DESC LIMIT 1",
-      )
-      .get(time);
-    const found = this.#fresh.findLast(({ begun }) => begun <= time) ?? stored;
-    if (found === null) return undefined;
-    let at = found.first;
-    for (const bytes of this.read({ behind: found.first - 1, until: found.last }))
-      for (const change of readBatch(bytes)) if (change.time <= time) at = change.index;
-    return at;
+  /** The last batch that begins at or before this index. */
+  lastBegunBy(index: LogIndex): BatchStart | undefined {
+    const stored = this.#database.query<BatchStart, [number]>(
+      "SELECT first, begun FROM segments WHERE first <= ? ORDER BY first DESC LIMIT 1",
+    );
+    return this.#fresh.findLast(({ first }) => first <= index) ?? stored.get(index) ?? undefined;
   }
 
   /** How many changes there were since this time, in ms since 1970. A segment is counted once. It pauses after each. */
@@ -240,12 +239,11 @@ export class Segments {
     const places = this.#database
       .query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE ended >= ? ORDER BY first, rowid")
       .all(since);
-    const bytes = this.#database.query<{ bytes: Uint8Array }, [number]>("SELECT bytes FROM segments WHERE rowid = ?");
     const all: Tally[] = [];
     const counted = new Map<number, readonly Tally[]>();
     for (const { rowid } of places) {
-      const stored = this.#tallies.has(rowid) ? undefined : bytes.get(rowid)?.bytes;
-      const tally = this.#tallies.get(rowid) ?? (stored === undefined ? [] : tallyOf(Bun.zstdDecompressSync(stored)));
+      const stored = this.#tallies.has(rowid) ? undefined : this.#bytesOf(rowid);
+      const tally = this.#tallies.get(rowid) ?? (stored === undefined ? [] : tallyOf(stored));
       counted.set(rowid, tally);
       all.push(...tally);
       if (stored !== undefined) yield undefined;
@@ -263,32 +261,46 @@ export class Segments {
     );
   }
 
-  /** Deletes whole segments that ended before this time, and the oldest ones while all are larger than allowed. */
-  trim(before: number, bytesMax: number): void {
-    const isTooLarge = (): boolean => this.sizeBytes > bytesMax;
-    for (;;) {
-      const oldest = this.#database
-        .query<{ rowid: number; last: number; ended: number }, []>(
-          "SELECT rowid, last, ended FROM segments ORDER BY first, rowid LIMIT 1",
-        )
-        .get();
-      if (oldest === null || (oldest.ended >= before && !isTooLarge())) break;
-      this.#transaction(() => {
-        this.#database.run("DELETE FROM segments WHERE rowid = ?", [oldest.rowid]);
-        this.#tallies.delete(oldest.rowid);
-        this.#database.run("DELETE FROM gaps WHERE until <= ?", [oldest.last]);
-        this.#database.run("UPDATE gaps SET behind = ? WHERE behind < ?", [oldest.last, oldest.last]);
-        this.#health.forget({ behind: 0, until: oldest.last });
-        this.times.forget(oldest.last);
-        this.setFact("floor", oldest.last);
-      });
-      this.#database.run("PRAGMA incremental_vacuum");
+  /** Deletes the oldest segments while the file is larger than this. */
+  trim(bytesMax: number): void {
+    const oldest = this.#database.query<Pick<Batch, "last" | "ended">, []>(
+      "SELECT last, ended FROM segments ORDER BY first, rowid LIMIT 1",
+    );
+    for (let found = oldest.get(); found !== null && this.sizeBytes > bytesMax; found = oldest.get())
+      this.#raiseFloor(found.last, found.ended);
+  }
+
+  /** Deletes the changes up to an index that has this time, from the write-ahead log too. */
+  forget(until: LogIndex, time: number): void {
+    if (until <= this.floor) return;
+    if (this.#fresh.some(({ first }) => first <= until)) this.#write();
+    this.#raiseFloor(until, time);
+    this.#database.run("PRAGMA wal_checkpoint(TRUNCATE)");
+  }
+
+  /**
+   * Replaces the bytes of the batches for which `edit` returns new ones, and leaves no copy in the file. Segments without
+   * a key of these hashes are skipped.
+   */
+  rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, hashes?: readonly number[]): void {
+    this.#fresh = this.#fresh.map((batch) => ({ ...batch, bytes: edit(batch.bytes) ?? batch.bytes }));
+    const next = this.#database.query<Place, [number]>(
+      "SELECT rowid, first, keys FROM segments WHERE rowid > ? ORDER BY rowid LIMIT 1",
+    );
+    for (let found = next.get(0); found !== null; found = next.get(found.rowid)) {
+      const { rowid, keys } = found;
+      if (hashes?.some((hash) => holdsHash(keys, hash)) === false) continue;
+      const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
+      if (bytes !== undefined)
+        this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [pack(bytes), rowid]);
     }
+    this.#write();
+    this.#database.run("PRAGMA wal_checkpoint(TRUNCATE)");
   }
 
   /** Forgets the older half, and gives its space back. */
   shrink(): void {
-    this.trim(0, this.sizeBytes / 2);
+    this.trim(this.sizeBytes / 2);
     this.#database.run("PRAGMA wal_checkpoint(TRUNCATE)");
   }
 
@@ -297,12 +309,15 @@ export class Segments {
     return Number(this.fact("floor") ?? 0);
   }
 
-  /** The date of the oldest change. */
-  get begun(): number | undefined {
-    const oldest = this.#database.query<{ begun: number }, []>(
-      "SELECT begun FROM segments ORDER BY first, rowid LIMIT 1",
-    );
-    return oldest.get()?.begun ?? this.#fresh[0]?.begun;
+  /** When the state was at the floor. Undefined: unknown, as 0.3.0 raises the floor without it. */
+  get floorTime(): number | undefined {
+    const [floor, time] = String(this.fact("floor_time")).split(" ").map(Number);
+    return floor === this.floor ? time : undefined;
+  }
+
+  get oldest(): BatchStart | undefined {
+    const stored = this.#database.query<BatchStart, []>("SELECT first, begun FROM segments ORDER BY first LIMIT 1");
+    return stored.get() ?? this.#fresh[0];
   }
 
   get sizeBytes(): number {
@@ -320,11 +335,41 @@ export class Segments {
     this.#database.close(true);
   }
 
+  #bytesOf(rowid: number): Uint8Array | undefined {
+    const stored = this.#database.query<{ bytes: Uint8Array }, [number]>("SELECT bytes FROM segments WHERE rowid = ?");
+    const packed = stored.get(rowid)?.bytes;
+    return packed && Bun.zstdDecompressSync(packed);
+  }
+
+  /** Deletes the changes up to an index that has this time, in the segments that hold any. */
+  #raiseFloor(floor: LogIndex, time: number): void {
+    const found = this.#database.query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE first <= ?");
+    this.#transaction(() => {
+      for (const { rowid } of found.all(floor)) this.#cutSegment(rowid, floor);
+      this.#database.run("DELETE FROM gaps WHERE until <= ?", [floor]);
+      this.#database.run("UPDATE gaps SET behind = ? WHERE behind < ?", [floor, floor]);
+      this.#health.forget({ behind: 0, until: floor });
+      this.times.forget(floor);
+      this.clock.forget(floor);
+      this.setFact("floor", floor);
+      this.setFact("floor_time", `${floor} ${time}`);
+    });
+    this.#database.run("PRAGMA incremental_vacuum");
+  }
+
+  /** The segment keeps its `first`, by which running searches find their position. */
+  #cutSegment(rowid: number, floor: LogIndex): void {
+    this.#tallies.delete(rowid);
+    if (this.#database.run("DELETE FROM segments WHERE rowid = ? AND last <= ?", [rowid, floor]).changes > 0) return;
+    const rest = cutBatch(this.#bytesOf(rowid) ?? EMPTY_BYTES, { behind: floor, until: Infinity });
+    const values = [rest?.begun ?? 0, pack(rest?.bytes ?? EMPTY_BYTES), rowid];
+    this.#database.run("UPDATE segments SET begun = ?, bytes = ? WHERE rowid = ?", values);
+  }
+
   #add({ first, last, begun, ended, bytes }: Batch): void {
-    const packed = Bun.zstdCompressSync(bytes, { level: 1 });
     const { keys, hasHealth } = summaryOf(bytes);
     this.#lastRow += 1;
-    this.#insert.run(this.#lastRow, first, last, begun, ended, packed, keys);
+    this.#insert.run(this.#lastRow, first, last, begun, ended, pack(bytes), keys);
     if (hasHealth) this.#health.add(healthChangesOf(bytes));
   }
 
@@ -341,6 +386,7 @@ export class Segments {
       }
       this.times.write();
       this.setFact("until", this.#until);
+      this.setFact("noted_until", this.#until);
     });
     [this.#fresh, this.#freshBytes] = [[], 0];
   }
@@ -348,4 +394,8 @@ export class Segments {
   #transaction(work: () => void): void {
     this.#database.transaction(work)();
   }
+}
+
+function pack(bytes: Uint8Array): Uint8Array {
+  return Bun.zstdCompressSync(bytes, { level: 1 });
 }

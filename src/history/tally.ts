@@ -22,11 +22,11 @@ export function tallyOf(bytes: Uint8Array): readonly Tally[] {
     else known.count += 1;
   };
   eachChange(bytes, ({ time, table }) => {
-    if (table !== RECORDED_TABLES.checks) add(time, table);
+    if (table !== RECORDED_TABLES.checks && table !== RECORDED_TABLES.leases) add(time, table);
   });
   for (const { time, before, after } of readBatch(bytes, { table: RECORDED_TABLES.checks })) {
     if (!(after instanceof Uint8Array)) continue;
-    const was = before === undefined ? "passing" : readRecorded.checks(before).status;
+    const was = before instanceof Uint8Array ? readRecorded.checks(before).status : "passing";
     if (readRecorded.checks(after).status !== was) add(time, RECORDED_TABLES.checks);
   }
   return [...counts.values()];

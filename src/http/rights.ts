@@ -46,10 +46,12 @@ export function onCheck({ rawName }: Call): readonly AclNeed[] {
   return [{ resource: "health", capability: "write", scope: { exact: name } }];
 }
 
-/** To delete a key, or with `?recurse` all keys that start with it. */
+/** To delete a key, or with `?recurse` all keys that start with it; with `?history`, their past values. */
 export function toDelete(url: RequestUrl, key: string): readonly AclNeed[] {
-  const scope = new Query(url).flag("recurse") ? { prefix: key } : { exact: key };
-  return [{ resource: "kv", capability: "delete", scope }];
+  const query = new Query(url);
+  const scope = query.flag("recurse") ? { prefix: key } : { exact: key };
+  // Otherwise whoever may delete a key could also prevent its undo.
+  return [{ resource: "kv", capability: "delete", scope }, ...(query.flag("history") ? CLUSTER_ADMIN() : [])];
 }
 
 /** To list the keys under `?prefix=`. With `?readable` the handler asks for each of them. */

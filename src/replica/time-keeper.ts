@@ -12,7 +12,8 @@ export interface TimeKeeperOptions {
   readonly isTimeAgreed: () => boolean;
   readonly clusterVersion: () => number;
   readonly leadingTerm: () => Term | undefined;
-  readonly write: (command: Command) => Promise<unknown>;
+  readonly isSettledLeader: () => boolean;
+  readonly write: (command: Command) => Promise<{ readonly kind: string }>;
 }
 
 const LOOK_MS = 200;
@@ -21,12 +22,13 @@ const DIFFERENCE_MS = 1000;
 
 /**
  * Keeps in the state at which time of day cluster time began. Cluster time stands still while nobody leads, so each new
- * leader may have to write it anew. With it, every server gives an entry the same date.
+ * leader writes it, and entries before that have no known date. With it, every server gives an entry the same date.
  */
 export class TimeKeeper {
   readonly leading: WhileLeading;
   readonly #options: TimeKeeperOptions;
   readonly #time: ClusterTime;
+  #isWrittenInTerm = false;
 
   constructor(options: TimeKeeperOptions) {
     this.#options = options;
@@ -34,17 +36,23 @@ export class TimeKeeper {
     this.#time = new ClusterTime(options.fsm, awake);
     this.leading = new WhileLeading(
       { ...options, everyMs: LOOK_MS },
-      { look: async () => this.#look(), always: () => awake.tick() },
+      { begin: () => (this.#isWrittenInTerm = false), look: async () => this.#look(), always: () => awake.tick() },
     );
   }
 
+  /** Call this when entries were applied. Without it, dates are late by up to `LOOK_MS`. */
+  onApplied(): void {
+    this.#time.now();
+  }
+
   async #look(): Promise<void> {
-    const { fsm, clock, isTimeAgreed, clusterVersion, write } = this.#options;
-    if (!isTimeAgreed()) return;
+    const { fsm, clock, isTimeAgreed, isSettledLeader, clusterVersion, write } = this.#options;
+    if (!isTimeAgreed() || !isSettledLeader()) return;
     // The release before would take the setting of a backup for one of its own.
     if (clusterVersion() < commandSince("authored")) return;
     const began = Math.round(clock.wall() - this.#time.now());
-    if (Math.abs(began - Number(fsm.settings(TIME_OF_DAY) ?? 0)) < DIFFERENCE_MS) return;
-    await write({ kind: "settings-set", name: TIME_OF_DAY, text: String(began) });
+    if (this.#isWrittenInTerm && Math.abs(began - Number(fsm.settings(TIME_OF_DAY) ?? 0)) < DIFFERENCE_MS) return;
+    const outcome = await write({ kind: "settings-set", name: TIME_OF_DAY, text: String(began) });
+    this.#isWrittenInTerm = outcome.kind === "done";
   }
 }

@@ -21,7 +21,7 @@ const clock = createSystemClock();
 
 async function follow(name, fsm, options = {}) {
   const warnings = [];
-  const limits = { keptMs: 1e9, bytesMax: 1e9 };
+  const limits = { keptMs: 1e13, bytesMax: 1e9 };
   const warn = (message) => warnings.push(message);
   const history = new History({
     path: join(folder, name),
@@ -256,7 +256,7 @@ describe("the history", () => {
     const segments = new Segments(path);
     const batch = (index) => {
       const writer = new BatchWriter();
-      writer.entry({ index, time: index, by: "" });
+      writer.entry({ index, time: index, dating: "exact", by: "" });
       writer.row(KV, utf8("a"), undefined, new Uint8Array(1000));
       for (let at = 0; index === 2 && at < 600; at += 1)
         writer.row(KV, utf8(`b${at}`), undefined, new Uint8Array(1000));
@@ -329,7 +329,7 @@ describe("the history", () => {
     let recorder;
     let isOver = false;
     const { history } = await follow("late", { follow: (follower) => (recorder = follower) });
-    recorder.entry({ index: 1, time: 1, by: "" });
+    recorder.entry({ index: 1, clusterTime: 1, by: "" });
     recorder.replaced(1, function* () {
       while (!isOver) yield;
     });

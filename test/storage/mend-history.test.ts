@@ -14,7 +14,7 @@ function given(size, count) {
   opened.push(segments);
   for (let at = 0; at < count; at += 1) {
     const writer = new BatchWriter();
-    writer.entry({ index: 5, time: 0, by: "" });
+    writer.entry({ index: 5, time: 0, dating: "exact", by: "" });
     writer.row(1, utf8(`${at}`), new ByteReader(new Uint8Array(size)), undefined);
     const batch = { first: 5, last: 5, begun: 0, ended: 0, bytes: writer.release() };
     segments.append(batch, at === count - 1 ? 9 : 4, 0);
@@ -37,7 +37,7 @@ async function learn(other) {
   const gaps = [{ behind: 1, until: 9 }];
   const learned = Promise.withResolvers();
   const history = {
-    state: async () => ({ gaps }),
+    state: async () => ({ gaps, until: 9 }),
     mend: async (part) => {
       gaps.pop();
       learned.resolve(part.batches);

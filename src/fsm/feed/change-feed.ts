@@ -126,6 +126,13 @@ export class ChangeFeed implements Changes {
     this.#emit(Object.freeze({ kind: "reset", index, sub: 0 }));
   }
 
+  /** Drops the changes up to the last one of these keys, so that no watch can replay their values. */
+  forget(covered: CoveredKeys): void {
+    let last = this.size - 1;
+    while (last >= 0 && !this.#changes.isCovered(last, covered)) last -= 1;
+    for (; last >= 0; last -= 1) this.#dropOldest();
+  }
+
   changesSince(position: FeedPosition, limit: number, covered?: CoveredKeys): ChangesSince {
     const { index } = position;
     const place = { index, sub: position.sub ?? Infinity };
@@ -166,16 +173,19 @@ export class ChangeFeed implements Changes {
   }
 
   #trim(): void {
-    while (this.size > this.#limits.changesMax || (this.#sizeBytes > this.#limits.bytesMax && this.size > 0)) {
-      const size = this.#sizes.at(0);
-      assert(size !== undefined, "The oldest kept change must have a size");
-      this.#sizeBytes -= size;
-      this.#floor = this.#placeOf(0);
-      this.#changes.dropOldest();
-      this.#indexes.drop(1);
-      this.#subs.drop(1);
-      this.#sizes.drop(1);
-    }
+    while (this.size > this.#limits.changesMax || (this.#sizeBytes > this.#limits.bytesMax && this.size > 0))
+      this.#dropOldest();
+  }
+
+  #dropOldest(): void {
+    const size = this.#sizes.at(0);
+    assert(size !== undefined, "The oldest kept change must have a size");
+    this.#sizeBytes -= size;
+    this.#floor = this.#placeOf(0);
+    this.#changes.dropOldest();
+    this.#indexes.drop(1);
+    this.#subs.drop(1);
+    this.#sizes.drop(1);
   }
 
   #placeOf(at: number): ChangePlace {

@@ -38,6 +38,7 @@ export interface KvRows extends KeySource {
 
 /** The keys at one moment. What it says of places takes hardly longer with many keys than with few. */
 export interface KvMoment extends KvRows {
+  get(key: Uint8Array): KvRow | undefined;
   /** The place of the first key under a prefix, and the place behind the last one. */
   placesUnder(prefix: Uint8Array): readonly [first: number, end: number];
   /** Undefined: behind the last key. */
@@ -89,6 +90,7 @@ export function createKvQueries(table: KvTable, feed: ChangeFeed, marks: KeyMark
 function momentOf(moment: TableMoment<KvRow>): KvMoment {
   return {
     ...rowsOf(moment),
+    get: (key) => moment.get(key),
     placesUnder: (prefix) => {
       const behind = prefixEnd(prefix);
       return [moment.placeOf(prefix), behind === undefined ? moment.size : moment.placeOf(behind)];

@@ -4,8 +4,10 @@ export interface FollowedEntry {
   readonly index: LogIndex;
   /** In ms. */
   readonly clusterTime: number;
-  /** Ms since 1970; undefined: the state does not say at which time of day cluster time began. */
-  readonly time: number | undefined;
+  /** A new leader's first entry. Cluster time stood still for an unknown time before it. */
+  readonly isTermStart: boolean;
+  /** What the entry sets the `TIME_OF_DAY` setting to; undefined: it is another entry. */
+  readonly timeOfDay: number | undefined;
   /** The accessor id of the token with which it was written; empty: none. */
   readonly by: string;
 }
@@ -28,6 +30,6 @@ export interface RowFollower {
   replaced(index: LogIndex, differences: (tell: RowFollower["row"]) => Steps): void;
   /** The entry is applied. */
   applied(index: LogIndex): void;
-  /** A snapshot replaced the state, which is that of this index now. */
-  installed(index: LogIndex): void;
+  /** A snapshot replaced the state, which is that of this index now, with this `TIME_OF_DAY` setting. */
+  installed(index: LogIndex, timeOfDay: number | undefined): void;
 }

@@ -112,7 +112,7 @@ export class StateTables {
       staged: this.restore.state.sections,
     });
     const { nodes, instances, checks } = this.registry.tables;
-    this.followed = [this.keys, this.settings, policies, tokens, nodes, instances, checks];
+    this.followed = [this.keys, this.settings, policies, tokens, nodes, instances, checks, this.leases.table];
     this.kv = createKvQueries(this.keys, feed, this.marks);
   }
 

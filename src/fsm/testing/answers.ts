@@ -139,6 +139,7 @@ const STATE: Questions<KonsulFsm, Commands | "freeze" | "changes" | "hasChangedS
   events: ({ events }) => events.list(),
   settings: (fsm) => fsm.settings("autopilot"),
   settingsRow: (fsm) => [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].map((name) => fsm.settingsRow(name)),
+  erasures: (fsm) => fsm.erasures(),
   indexUnder: (fsm) => resultOf(fsm.indexUnder(ALL)),
   keysChangedAt: (fsm) => fsm.keysChangedAt,
   // That of access control is asked for above.

@@ -3,7 +3,8 @@ import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { changeText } from "../past/change-text.ts";
-import { afterOf, rowOf } from "../past/past-keys.ts";
+import { afterOf } from "../past/past-keys.ts";
+import { rowOf } from "../past/past-row.ts";
 import { kindOf } from "../past/versions.ts";
 import type { EarlyChange } from "./early-change.ts";
 
@@ -23,19 +24,19 @@ export async function changedBefore(
 ): Promise<readonly EarlyChange[] | undefined> {
   const { history } = deps;
   if (history === undefined) return undefined;
-  const [until, { floor }] = await Promise.all([history.indexAt(at), history.state()]);
+  const [{ index: until }, { floor }] = await Promise.all([history.indexAt(at), history.state()]);
   if (until === undefined) return undefined;
-  const behind = Math.max(floor, (await history.indexAt(at - BEFORE_MS)) ?? 0);
+  const behind = Math.max(floor, (await history.indexAt(at - BEFORE_MS)).index ?? 0);
   const query = { table: KEYS_TABLE, behind, until, isNewestFirst: true, limit: LOOKED_AT_MAX };
   const [own, all] = await Promise.all([history.changes({ ...query, holds: services }), history.changes(query)]);
   const found = new Map<string, EarlyChange>();
   for (const change of [...lastOfEach(own.changes), ...lastOfEach(all.changes)]) {
     const key = fromUtf8(change.key);
-    if (found.has(key)) continue;
+    if (found.has(key) || change.dating !== "exact") continue;
     const service = services.find((name) => isPart(key, name)) ?? "";
     const [before, after] = [rowOf(change.before), await afterOf(deps, change)];
     const text = changeText(before, after);
-    if (text.lines === 0 || !["set", "delete"].includes(kindOf(before, after))) continue;
+    if (text.lines === 0 || text.erased === true || !["set", "delete"].includes(kindOf(before, after))) continue;
     const { index, time, by } = change;
     found.set(key, { key, service, index, time, by, ...text });
     if (found.size === 2 * FOUND_MAX) break;

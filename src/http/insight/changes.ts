@@ -1,12 +1,14 @@
 import { fromUtf8 } from "../../base/index.ts";
 import { KEYS_TABLE } from "../../fsm/index.ts";
+import type { DatedEntry } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { shortText } from "../keys/value-text.ts";
 import { entriesBack } from "../past/entries-back.ts";
 import { goBack } from "../past/go-back.ts";
 import { HealthBack, type InstanceEvent } from "../past/health-back.ts";
-import { historyOf } from "../past/moments.ts";
-import { afterOf, rowOf } from "../past/past-keys.ts";
+import { historyOf, knownSince } from "../past/moments.ts";
+import { afterOf } from "../past/past-keys.ts";
+import { rowOf } from "../past/past-row.ts";
 import { kindOf } from "../past/versions.ts";
 import { eventsIn, type Day } from "./last-day.ts";
 
@@ -25,9 +27,7 @@ export interface ChangeQuery {
   readonly isWanted: (name: string) => boolean;
 }
 
-export interface FoundChange extends Place {
-  /** Ms since 1970. */
-  readonly time: number;
+export interface FoundChange extends Place, Pick<DatedEntry, "time" | "dating"> {
   readonly kind: string;
   readonly name: string;
   readonly text: string | null;
@@ -64,16 +64,23 @@ async function lastOfKeys(deps: HttpDeps, { after, limit, mayRead, isWanted }: C
       const name = fromUtf8(change.key);
       if (!isAfter(change, { index, sub }) || !isWanted(name) || !mayRead("kv", name)) continue;
       const row = await afterOf(deps, change);
-      const [kind, text] = [kindOf(rowOf(change.before), row), row === undefined ? null : shortText(row.value)];
-      changes.push({ index: change.index, sub: change.sub, time: change.time, kind, name, text });
+      const [kind, text] = [kindOf(rowOf(change.before), row), typeof row === "object" ? shortText(row.value) : null];
+      changes.push({
+        index: change.index,
+        sub: change.sub,
+        time: change.time,
+        dating: change.dating,
+        kind,
+        name,
+        text,
+      });
       // One more than is asked for shows that there are more.
       if (changes.length > limit) return { changes, isComplete: false };
     }
     count += entry.length;
     if (count > LOOKED_AT_MAX) return { changes, isComplete: false };
   }
-  const { floor, gaps } = await history.state();
-  return { changes, isComplete: floor <= index && gaps.every(({ until }) => until <= index) };
+  return { changes, isComplete: knownSince(await history.state()) <= index };
 }
 
 /** What came after the day is read in addition. */
@@ -95,6 +102,7 @@ function changeOf(event: InstanceEvent & { readonly service: string }): FoundCha
     index,
     sub: SERVICE_SUB + sub,
     time,
+    dating: "exact",
     kind: to === undefined ? "deregister" : from === undefined ? "register" : to,
     name: service === instance ? service : `${service}/${instance}`,
     text: text === "" ? null : text,

@@ -77,12 +77,13 @@ export async function beforeFields(
 ): Promise<readonly Fields[] | undefined> {
   if (since === undefined) return undefined;
   const { earlier } = deps.insight;
-  const id = `${key} ${since}`;
+  // An erasure makes the cached values obsolete.
+  const id = `${key} ${since} ${deps.replica.fsm.erasures().at(-1)?.index ?? 0}`;
   const changes = earlier.get(id) ?? changedBefore(deps, { at: since, services });
   earlier.set(id, changes);
   const [oldest] = earlier.keys();
   if (earlier.size > KEPT_MAX && oldest !== undefined) earlier.delete(oldest);
   return (await changes)
     ?.filter((change) => caller.may({ resource: "kv", capability: "read", scope: { exact: change.key } }))
-    .map(({ time, by, ...change }) => ({ ...change, ...authorOf(deps, { time, by }) }));
+    .map(({ time, by, ...change }) => ({ ...change, ...authorOf(deps, { time, by, dating: "exact" }) }));
 }

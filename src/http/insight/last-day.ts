@@ -40,7 +40,10 @@ async function see({ replica, clock, history }: LastDayOptions): Promise<{ found
   const now = clock.wall();
   if (history === undefined) return { found: { from: now, behind: until, until, services: new Map() }, count: 0 };
   const back = new HealthBack(replica);
-  const [yesterday, { floor, gaps, begun }] = await Promise.all([history.indexAt(now - DAY_MS), history.state()]);
+  const [{ index: yesterday }, { floor, gaps, begun }] = await Promise.all([
+    history.indexAt(now - DAY_MS),
+    history.state(),
+  ]);
   let behind = Math.max(yesterday ?? floor, ...gaps.map((gap) => gap.until));
   let from = behind === yesterday ? now - DAY_MS : (begun ?? now);
   let count = 0;

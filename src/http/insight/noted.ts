@@ -33,7 +33,7 @@ export async function backups(deps: HttpDeps): Promise<readonly Backup[]> {
   const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), behind: 0, until };
   const found = await deps.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
   const earlier = (found?.changes ?? []).flatMap(
-    ({ before }) => backupIn(before && readRecorded.settings(before).text) ?? [],
+    ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
   );
   return [...unnoted, ...(last === undefined ? [] : [last]), ...earlier];
 }

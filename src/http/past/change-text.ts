@@ -1,5 +1,5 @@
-import type { KvRow } from "../../fsm/index.ts";
 import { oneLine, textOf } from "../keys/value-text.ts";
+import type { PastRow } from "./past-row.ts";
 
 /** A change of a value in one line: the first line that went, and the first one that came. */
 export interface ChangeText {
@@ -11,9 +11,11 @@ export interface ChangeText {
   readonly lines: number;
   /** One of the values is no text. */
   readonly binary?: true;
+  /** One of the values was erased, and counts as empty. */
+  readonly erased?: true;
 }
 
-export function changeText(before: KvRow | undefined, after: KvRow | undefined): ChangeText {
+export function changeText(before: PastRow, after: PastRow): ChangeText {
   const [old, young] = [textIn(before), textIn(after)];
   const binary = old === undefined || young === undefined;
   const [gone, come] = binary ? [[], []] : [without(old, young), without(young, old)];
@@ -22,12 +24,13 @@ export function changeText(before: KvRow | undefined, after: KvRow | undefined):
     now: after === undefined ? null : oneLine(come[0] ?? ""),
     lines: binary ? 1 : Math.max(gone.length, come.length, Number(old !== young)),
     ...(binary ? { binary } : {}),
+    ...(before === "erased" || after === "erased" ? { erased: true } : {}),
   };
 }
 
 /** Undefined: it is no text. */
-function textIn(row: KvRow | undefined): string | undefined {
-  return row === undefined ? "" : textOf(row.value);
+function textIn(row: PastRow): string | undefined {
+  return typeof row === "object" ? textOf(row.value) : "";
 }
 
 /** The lines of a text that the other one lacks. */

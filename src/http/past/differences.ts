@@ -1,15 +1,16 @@
 import { compareBytes, type LogIndex } from "../../base/index.ts";
-import { KEYS_TABLE, type KvRow } from "../../fsm/index.ts";
-import type { RowChange } from "../../history/index.ts";
+import { KEYS_TABLE } from "../../fsm/index.ts";
+import type { DatedEntry } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { historyOf, whileKnown } from "./moments.ts";
-import { keyAt, PAGE_BYTES_MAX, rowOf } from "./past-keys.ts";
+import { keyAt, PAGE_BYTES_MAX } from "./past-keys.ts";
+import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
 
-/** A key that differs between two moments; undefined: it was not there. */
-export interface Difference extends Pick<RowChange, "index" | "time" | "by"> {
+/** A key that differs between two moments, with its last change. */
+export interface Difference extends DatedEntry {
   readonly key: Uint8Array;
-  readonly before: KvRow | undefined;
-  readonly after: KvRow | undefined;
+  readonly before: PastRow;
+  readonly after: PastRow;
 }
 
 export interface Between {
@@ -31,7 +32,8 @@ export async function differences(
   deps: HttpDeps,
   { since, until, prefix, from = prefix, limit }: Between,
 ): Promise<{ readonly found: readonly Difference[]; readonly next: Uint8Array | undefined }> {
-  const now = deps.replica.fsm.stateIndex;
+  const { fsm } = deps.replica;
+  const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
   const end = Math.min(until ?? now, now);
   const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: since, until: end };
   const { rows, next } = await whileKnown(deps, since, async () => historyOf(deps).rows(query));
@@ -40,12 +42,12 @@ export async function differences(
   for (const { key, row, last } of rows) {
     if (size >= PAGE_BYTES_MAX) return { found, next: key };
     const { after, ...change } = last;
-    // A large value is not kept with its own change.
-    const late = after === "large" ? await keyAt(deps, key, end) : rowOf(after);
+    // A large value is not kept with its own change, and a restore gives rows new indexes without a change.
+    const late = end === now ? present.get(key) : after === "large" ? await keyAt(deps, key, end) : rowOf(after);
     const one = { key, before: rowOf(row), after: late, ...change };
     if (isSame(one)) continue;
     found.push(one);
-    size += (one.before?.value.length ?? 0) + (late?.value.length ?? 0);
+    size += sizeOf(one.before) + sizeOf(late);
   }
   return { found, next };
 }
@@ -53,5 +55,7 @@ export async function differences(
 /** It was changed and changed back. */
 function isSame({ before, after }: Difference): boolean {
   if (before === undefined || after === undefined) return before === after;
+  if (before === "erased" || after === "erased") return false;
+  if ((before.lease === undefined) !== (after.lease === undefined)) return false;
   return before.flags === after.flags && compareBytes(before.value, after.value) === 0;
 }

@@ -7,7 +7,8 @@ import type { KeyFields } from "../keys/key-fields.ts";
 import { changeText } from "./change-text.ts";
 import { entriesBack } from "./entries-back.ts";
 import { historyOf } from "./moments.ts";
-import { afterOf, rowOf } from "./past-keys.ts";
+import { afterOf } from "./past-keys.ts";
+import { rowOf } from "./past-row.ts";
 import { needOf, tell } from "./told-change.ts";
 import { authorOf, kindOf } from "./versions.ts";
 

@@ -1,61 +1,98 @@
-import type { LogIndex } from "../../base/index.ts";
-import { parseDuration } from "../../base/index.ts";
+import { parsePointInTime, type LogIndex, type PointInTime } from "../../base/index.ts";
 import type { History, HistoryState } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import type { Query } from "../query.ts";
 
-/** What a parameter that names a moment takes. */
-export const MOMENT = "an index, a date such as 2026-05-01T22:00:00Z, or a time ago such as 2h";
+/** What a parameter that names a point in time takes. */
+export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or a time ago such as 2h";
 
 /** The clocks of clients may be ahead of this server's by so much. */
 const AHEAD_MS_MAX = 60_000;
 
-/** The changes of the last days. @throws ApiError if this server remembers none */
+/**
+ * What a point in time is needed for. `state`: keys are read or reverted as they were then, so it must be known exactly.
+ * `difference`: the same, but before the cluster's first change counts as empty. `list`: it only limits a list of changes.
+ */
+type Use = "state" | "difference" | "list";
+
+/** The changes of the last days. @throws ApiError if this server retains none */
 export function historyOf({ history }: Pick<HttpDeps, "history">): History {
   if (history !== undefined) return history;
   throw new ApiError(
     "forgotten",
-    "This server remembers no changes: history.keep is 0, or its log says why the file cannot be opened",
+    "This server has no history: history.keep is 0, or its log says why the file cannot be opened",
   );
 }
 
 /**
- * The index of the moment that a parameter names. Undefined: it is missing. Only the end of a time, `until`, may be
- * still to come. @throws ApiError
+ * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's. Only the
+ * end of a range, `until`, may be in the future. @throws ApiError
  */
-export async function momentOf(deps: HttpDeps, query: Query, name: string): Promise<LogIndex | undefined> {
+export function pointOf({ clock, replica }: HttpDeps, query: Query, name: string): PointInTime | undefined {
   const text = query.raw(name);
   if (text === undefined) return undefined;
-  if (/^\d{1,16}$/.test(text)) return query.index(name);
-  const now = deps.clock.wall();
-  const date = dateOf(text, now);
-  if (Number.isNaN(date)) throw badRequest(name, `must be ${MOMENT}: it is "${text}"`);
-  if (name !== "until" && date > now + AHEAD_MS_MAX)
-    throw badRequest(name, `is still to come: ${new Date(date).toISOString()}`);
+  const now = clock.wall();
+  const point = parsePointInTime(text, {
+    now,
+    lastIndex: replica.fsm.stateIndex,
+    // Loading the zone is slow, and an index needs none.
+    get timeZone(): string {
+      return new Intl.DateTimeFormat().resolvedOptions().timeZone;
+    },
+  });
+  if (!point.ok) throw badRequest(name, `is not a point in time: ${point.error}`);
+  if (point.value.kind === "time" && name !== "until" && point.value.timeMs > now + AHEAD_MS_MAX)
+    throw badRequest(name, `is still to come: ${isoOf(point.value.timeMs)}`);
+  return point.value;
+}
+
+/** The index of the point in time that a parameter names; undefined: it is missing. @throws ApiError */
+export async function momentOf(
+  deps: HttpDeps,
+  query: Query,
+  name: string,
+  use: Use = "state",
+): Promise<LogIndex | undefined> {
+  const point = pointOf(deps, query, name);
+  return point && indexOf(deps, point, use);
+}
+
+/** The index of the state at a point in time. @throws ApiError if that is not known */
+export async function indexOf(deps: HttpDeps, point: PointInTime, use: Use = "state"): Promise<LogIndex> {
+  if (point.kind === "index") return point.index;
   const history = historyOf(deps);
-  // Before the first change there was nothing.
-  const [index, state] = [await history.indexAt(date), await history.state()];
-  if (index === undefined && state.floor > 0) throw tooOld(`what was at ${new Date(date).toISOString()}`, state);
-  return index ?? 0;
+  if (point.agoMs === 0 || point.timeMs >= deps.clock.wall()) return deps.replica.fsm.stateIndex;
+  const { index, isCertain } = await history.indexAt(point.timeMs);
+  const state = await history.state();
+  const what = `the state at ${isoOf(point.timeMs)}`;
+  const mayBeEmpty = use === "list" || (use === "difference" && isCertain);
+  const found = index ?? (mayBeEmpty ? 0 : -1);
+  if (found < knownSince(state)) throw unknown(what, state);
+  if (isCertain || use === "list") return found;
+  const why = "Changes around that time have no exact time, after a restart or a change of the clock";
+  throw new ApiError("forgotten", `This server does not know ${what}. ${why}. Use an index from the key's history`);
 }
 
-/** The date that a text means, in ms since 1970; NaN: none. */
-export function dateOf(text: string, now: number): number {
-  const agoMs = parseDuration(text);
-  return agoMs === undefined ? Date.parse(text) : now - agoMs;
+/** All changes after this index are known. */
+export function knownSince({ floor, gaps }: HistoryState): LogIndex {
+  return Math.max(floor, ...gaps.map(({ until }) => until));
 }
 
-/** Checks that all changes behind this index are known here. @throws ApiError */
-export async function checkKnown(deps: HttpDeps, behind: LogIndex): Promise<void> {
+/** @throws ApiError if this server has not applied the index yet */
+export function checkReached(deps: HttpDeps, index: LogIndex): void {
   const now = deps.replica.fsm.stateIndex;
-  if (behind > now) throw new ApiError("conflict", `Index ${behind} is still to come: this server is at ${now}`);
-  const state = await historyOf(deps).state();
-  if (behind < state.floor || state.gaps.some(({ until }) => until > behind))
-    throw tooOld(`the changes since index ${behind}`, state);
+  if (index > now) throw new ApiError("conflict", `Index ${index} is still to come: this server is at ${now}`);
 }
 
-/** Searches changes behind this index. All of them must be known from the beginning to the end. @throws ApiError */
+/** Checks that all changes after this index are known here. `state`: an earlier one. @throws ApiError */
+export async function checkKnown(deps: HttpDeps, behind: LogIndex, state?: HistoryState): Promise<void> {
+  checkReached(deps, behind);
+  const known = state ?? (await historyOf(deps).state());
+  if (behind < knownSince(known)) throw unknown(`the changes since index ${behind}`, known);
+}
+
+/** Searches changes after this index. All of them must be known from the beginning to the end. @throws ApiError */
 export async function whileKnown<Found>(
   deps: HttpDeps,
   behind: LogIndex,
@@ -63,15 +100,21 @@ export async function whileKnown<Found>(
 ): Promise<Found> {
   await checkKnown(deps, behind);
   const found = await search();
-  // The oldest changes are forgotten at any time, and the search would take their keys for unchanged.
+  // The oldest changes may expire at any time, and the search would take their keys for unchanged.
   await checkKnown(deps, behind);
   return found;
 }
 
-function tooOld(what: string, { begun }: HistoryState): ApiError {
-  const since = begun === undefined ? "" : ` Its history begins at ${new Date(begun).toISOString()}.`;
-  return new ApiError(
-    "forgotten",
-    `This server does not know ${what}.${since} history.keep says how long changes are remembered`,
-  );
+function unknown(what: string, state: HistoryState): ApiError {
+  const { begun, floor, gaps } = state;
+  const begins = begun === undefined ? "" : ` Its history begins at ${isoOf(begun)}.`;
+  const why =
+    gaps.length > 0
+      ? ` Its history has a gap up to index ${knownSince(state)}; another server may have those changes`
+      : `${begins}${floor > 0 ? " history.keep and history.max_bytes limit it" : ""}`;
+  return new ApiError("forgotten", `This server does not know ${what}.${why}`);
+}
+
+function isoOf(timeMs: number): string {
+  return new Date(timeMs).toISOString();
 }

@@ -1,9 +1,9 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import type { AclNeed, KvRow, OutputGate } from "../../fsm/index.ts";
+import type { AclNeed, OutputGate } from "../../fsm/index.ts";
 import type { Caller } from "../caller.ts";
 import type { HttpDeps } from "../deps.ts";
 import { badRequest } from "../errors.ts";
-import { keyFields, type KeyFields } from "../keys/key-fields.ts";
+import type { KeyFields } from "../keys/key-fields.ts";
 import { checkPrefix } from "../keys/key-path.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
@@ -11,7 +11,8 @@ import { changeText } from "./change-text.ts";
 import { countFields } from "./count-changes.ts";
 import { differences, type Between } from "./differences.ts";
 import { everyChange, KINDS } from "./every-change.ts";
-import { checkKnown, dateOf, momentOf } from "./moments.ts";
+import { checkKnown, momentOf, pointOf } from "./moments.ts";
+import { pastFields } from "./past-row.ts";
 import { pastOutages } from "./past-outages.ts";
 import { otherDifferences } from "./service-differences.ts";
 import { needOf } from "./told-change.ts";
@@ -23,10 +24,11 @@ const LIMIT = { usual: 200, max: 10_000 };
 export async function pastChanges(deps: HttpDeps, { caller }: Call, query: Query): Promise<KeyFields> {
   if (query.has("after")) throw badRequest("after", "does not go with two moments: use until");
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
-  if (query.flag("counts")) return countFields(deps, caller, dateOf(query.raw("since") ?? "24h", deps.clock.wall()));
+  if (query.flag("counts")) return countFields(deps, caller, countedSince(deps, query));
   const now = deps.replica.fsm.stateIndex;
-  const since = await momentOf(deps, query, "since");
-  const until = Math.min((await momentOf(deps, query, "until")) ?? now, now);
+  const use = query.flag("differences") ? "difference" : "list";
+  const since = await momentOf(deps, query, "since", use);
+  const until = Math.min((await momentOf(deps, query, "until", use)) ?? now, now);
   const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
   const kind = query.raw("kind") ?? "keys";
   if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
@@ -57,6 +59,12 @@ export async function pastChanges(deps: HttpDeps, { caller }: Call, query: Query
   return { ...found, is_complete: found.next === undefined && since !== undefined };
 }
 
+function countedSince(deps: HttpDeps, query: Query): number {
+  const since = pointOf(deps, query, "since");
+  if (since?.kind === "index") throw badRequest("since", "must be a time with counts, not an index");
+  return since?.timeMs ?? deps.clock.wall() - 86_400_000;
+}
+
 async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
   const scope = { prefix: fromUtf8(prefix) };
   await caller.demand(
@@ -74,7 +82,11 @@ async function differenceFields(
   const shown = found.map(({ key, before, after, ...change }) =>
     isBrief
       ? { key: gate.key(fromUtf8(key)), ...changeText(before, after), index: change.index, ...authorOf(deps, change) }
-      : { key: gate.key(fromUtf8(key)), before: fieldsOf(key, before, gate), after: fieldsOf(key, after, gate) },
+      : {
+          key: gate.key(fromUtf8(key)),
+          before: pastFields(fromUtf8(key), before, gate),
+          after: pastFields(fromUtf8(key), after, gate),
+        },
   );
   const { since, until } = between;
   return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
@@ -116,8 +128,4 @@ async function otherFields(
   await caller.demand([]);
   const found = await otherDifferences(deps, span);
   return { differences: found.filter((one) => caller.may(needOf({ ...one, kind: "" }))), ...span };
-}
-
-function fieldsOf(key: Uint8Array, row: KvRow | undefined, gate: OutputGate): KeyFields | null {
-  return row === undefined ? null : keyFields(fromUtf8(key), row, gate);
 }

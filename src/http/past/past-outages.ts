@@ -6,7 +6,7 @@ import { groupByCause, type Cause } from "../insight/common-cause.ts";
 import { firstLine } from "../insight/condition.ts";
 import { goBack } from "./go-back.ts";
 import { HealthBack, type PastService } from "./health-back.ts";
-import { historyOf, whileKnown } from "./moments.ts";
+import { historyOf, knownSince, whileKnown } from "./moments.ts";
 import { settled } from "./settled.ts";
 
 /** A time in which clients got no instance of a service, or only some. */
@@ -74,10 +74,9 @@ async function findBeginnings(
   let open = services.filter(isFailing);
   if (open.length === 0) return;
   const history = historyOf(deps);
-  const { floor, gaps } = await history.state();
   const nodes = new Set(open.flatMap(({ instances }) => Array.from(instances.values(), ({ node }) => node.name)));
   const way = {
-    behind: Math.max(floor, ...gaps.map((gap) => gap.until)),
+    behind: knownSince(await history.state()),
     until,
     services: open.map(({ name }) => name),
     nodes: [...nodes],

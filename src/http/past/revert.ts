@@ -1,62 +1,133 @@
-import { batches, fromUtf8, type LogIndex } from "../../base/index.ts";
+import { batches, type LogIndex } from "../../base/index.ts";
 import type { KvOperation } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
-import { unrepeated, write, type WriteCall } from "../write.ts";
-import { differences, type Difference } from "./differences.ts";
+import { ApiError } from "../errors.ts";
+import { unexpected, write, type WriteCall } from "../write.ts";
+import { differences } from "./differences.ts";
+import { planRevert, presentHolder, type SkipReason } from "./revert-plan.ts";
+import { writeStep, type KeyStep } from "./revert-write.ts";
 
-export interface Reverted {
-  /** Keys that have their old values again, or are gone again. */
-  readonly reverted: number;
-  /** Keys that somebody holds as a lock, or changed meanwhile or behind `until`: they were left as they are. */
-  readonly left: readonly string[];
+export interface RevertQuery {
+  readonly prefix: Uint8Array;
+  readonly to: LogIndex;
+  /** A key that changed after this index stays as it is. */
+  readonly until: LogIndex | undefined;
+  readonly isDryRun: boolean;
+  /** Only keys from this one on, and at most so many. */
+  readonly from: Uint8Array;
+  readonly limit: number;
 }
 
-/** Each transaction changes at most so many keys, and about so many bytes. */
+/** What a revert did, or would do. */
+export class RevertReport {
+  created = 0;
+  changed = 0;
+  deleted = 0;
+  readonly skipped: { readonly key: Uint8Array; readonly reason: SkipReason }[] = [];
+  /** The indexes of the first and the last write. */
+  #written: { readonly first: LogIndex; readonly last: LogIndex } | undefined;
+
+  /** `index`: of the write; undefined in a dry run. */
+  add({ step }: Pick<KeyStep, "step">, existed: boolean, index: LogIndex | undefined): void {
+    if (step.kind === "delete") this.deleted += 1;
+    else if (existed) this.changed += 1;
+    else this.created += 1;
+    if (index === undefined) return;
+    const { first = index, last = index } = this.#written ?? {};
+    this.#written = { first: Math.min(first, index), last: Math.max(last, index) };
+  }
+
+  /** For responses. A revert with `undo.to` and `undo.until` undoes this one. */
+  get fields(): Readonly<Record<string, unknown>> {
+    const { created, changed, deleted } = this;
+    const undo = this.#written && { to: this.#written.first - 1, until: this.#written.last };
+    return { reverted: created + changed + deleted, created, changed, deleted, undo };
+  }
+}
+
+interface CheckedStep extends KeyStep {
+  readonly cas: LogIndex;
+}
+
+/** A transaction has two operations for each key. */
 const BATCH = {
   countMax: 64,
   sizeMax: 256 * 1024,
-  sizeOf: ({ key, before }: Difference): number => key.length + (before?.value.length ?? 0),
+  sizeOf: ({ key, step }: CheckedStep): number => key.length + (step.kind === "delete" ? 0 : step.row.value.length),
 };
 const PAGE = 1000;
 
 /**
- * Gives the keys under a prefix back what they had at an index. With `until`, a key that changed behind it stays as it
- * is. Each key is changed only if nobody else changes it at the same time.
+ * Reverts the keys under a prefix to their versions at an index. A key is written only if nobody else changes it at the
+ * same time. `next`: the limit ended it before this key. @throws ApiError, which says how many keys were reverted
  */
 export async function revertKeys(
   deps: HttpDeps,
   call: WriteCall,
-  { prefix, to, until }: { readonly prefix: Uint8Array; readonly to: LogIndex; readonly until?: LogIndex | undefined },
-): Promise<Reverted> {
-  const left: string[] = [];
-  let [reverted, from]: [number, Uint8Array | undefined] = [0, prefix];
-  while (from !== undefined) {
-    const { found, next } = await differences(deps, { since: to, prefix, from, limit: PAGE });
-    const [open, kept] = [[] as Difference[], [] as Difference[]];
-    for (const one of found) (mayChange(deps, one, until) ? open : kept).push(one);
-    left.push(...kept.map(({ key }) => fromUtf8(key)));
-    for await (const batch of batches(open, BATCH)) {
-      const result = await write(
-        deps,
-        call,
-        { kind: "kv-txn", operations: batch.flatMap(operationsOf) },
-        unrepeated(deps, call),
-      );
-      if (result.kind === "kv-txn") reverted += batch.length;
-      else left.push(...batch.map(({ key }) => fromUtf8(key)));
+  query: RevertQuery,
+): Promise<{ readonly report: RevertReport; readonly next: Uint8Array | undefined }> {
+  const report = new RevertReport();
+  let next: Uint8Array | undefined = query.from;
+  try {
+    for (let left = query.limit; next !== undefined && left > 0; left -= PAGE) {
+      const page = await planPage(deps, report, { ...query, from: next, limit: Math.min(left, PAGE) });
+      if (query.isDryRun) for (const one of page.steps) report.add(one, one.cas > 0, undefined);
+      else for await (const batch of batches(page.steps, BATCH)) await writeBatch(deps, call, report, batch);
+      ({ next } = page);
     }
-    from = next;
+  } catch (cause) {
+    const { fields } = report;
+    if (!(cause instanceof ApiError) || fields["undo"] === undefined) throw cause;
+    const message = `${cause.message}. Before that, ${String(fields["reverted"])} keys were reverted: repeat the revert to finish it`;
+    throw new ApiError(cause.code, message, { fields: { ...cause.fields, ...fields }, headers: cause.headers });
   }
-  return { reverted, left };
+  return { report, next };
 }
 
-function mayChange({ replica }: HttpDeps, { key, after }: Difference, until = Infinity): boolean {
-  return (after?.lock?.session ?? "") === "" && replica.fsm.kv.indexOf(key) <= until;
+async function planPage(
+  deps: HttpDeps,
+  report: RevertReport,
+  { to, until = Infinity, prefix, from, limit }: RevertQuery,
+): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
+  const { found, next } = await differences(deps, { since: to, prefix, from, limit });
+  const steps: CheckedStep[] = [];
+  for (const { key, before, after, index } of found) {
+    const one = { key, old: before, current: after === "erased" ? undefined : after };
+    const step = presentHolder(deps, one) ?? (index > until ? "changed" : await planRevert(deps, one, to));
+    if (typeof step === "string") report.skipped.push({ key, reason: step });
+    else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
+  }
+  return { steps, next };
 }
 
-/** `check-index` refuses the whole transaction if somebody changed the key since it was read. */
-function operationsOf({ key, before, after }: Difference): readonly KvOperation[] {
-  const check: KvOperation = { op: "check-index", key, index: after?.modifyIndex ?? 0 };
-  if (before === undefined) return [check, { op: "delete", key }];
-  return [check, { op: "set", key, value: before.value, flags: before.flags }];
+/** Plain keys share a transaction. Others, and all of a transaction that failed, get an entry each. */
+async function writeBatch(
+  deps: HttpDeps,
+  call: WriteCall,
+  report: RevertReport,
+  batch: readonly CheckedStep[],
+): Promise<void> {
+  const plain = batch.filter(({ step }) => step.kind === "set" || step.kind === "delete");
+  const result =
+    plain.length === 0
+      ? undefined
+      : await write(deps, call, { kind: "kv-txn", operations: plain.flatMap(operationsOf) });
+  if (result?.kind === "kv-txn") for (const one of plain) report.add(one, one.cas > 0, result.modifyIndex);
+  const rest = result?.kind === "kv-txn" ? batch.filter((one) => !plain.includes(one)) : batch;
+  const writes = rest.map(async (one) => {
+    const own = await writeStep(deps, call, one);
+    if (own.kind === "kv-set" || own.kind === "kv-delete") report.add(one, one.cas > 0, own.modifyIndex);
+    else if (own.kind === "cas-conflict" || own.kind === "not-found")
+      report.skipped.push({ key: one.key, reason: "changed" });
+    else throw unexpected(own);
+  });
+  // The report must count every write that happened, also if another one fails.
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
+}
+
+function operationsOf({ key, step, cas }: CheckedStep): readonly KvOperation[] {
+  const check: KvOperation = { op: "check-index", key, index: cas };
+  if (step.kind === "delete") return [check, { op: "delete", key }];
+  return [check, { op: "set", key, value: step.row.value, flags: step.row.flags }];
 }

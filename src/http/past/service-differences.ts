@@ -29,7 +29,7 @@ async function sidesOf<Name extends Table>(
   { since, until }: Span,
 ): Promise<readonly Sides<Name>[]> {
   const query = { table: RECORDED_TABLES[name], prefix: NOTHING, from: NOTHING, limit: ROWS_MAX, behind: since, until };
-  const read = (row: Uint8Array | "large" | undefined): RecordedRow<Name> | undefined =>
+  const read = (row: Uint8Array | string | undefined): RecordedRow<Name> | undefined =>
     row instanceof Uint8Array ? readRecorded[name](row) : undefined;
   return (await historyOf(deps).rows(query)).rows.map(({ row, last }) => [read(row), read(last.after)]);
 }

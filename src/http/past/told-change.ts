@@ -111,7 +111,7 @@ function teller<Name extends RecordedTable>(
   name: Name,
   say: (...sides: Sides<Name>) => ToldChange | undefined,
 ): readonly [number, (change: Changed) => ToldChange | undefined] {
-  const read = (row: Uint8Array | "large" | undefined): RecordedRow<Name> | undefined =>
+  const read = (row: Uint8Array | string | undefined): RecordedRow<Name> | undefined =>
     row instanceof Uint8Array ? readRecorded[name](row) : undefined;
   return [RECORDED_TABLES[name], ({ key, before, after }) => say(read(before), read(after), fromUtf8(key))];
 }

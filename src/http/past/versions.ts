@@ -1,48 +1,79 @@
 import { fromUtf8 } from "../../base/index.ts";
-import { KEYS_TABLE, readKvRow, type KvRow, type OutputGate } from "../../fsm/index.ts";
-import type { RowChange } from "../../history/index.ts";
+import { KEYS_TABLE, type OutputGate } from "../../fsm/index.ts";
+import type { DatedEntry } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
-import { keyFields, type KeyFields } from "../keys/key-fields.ts";
+import type { KeyFields } from "../keys/key-fields.ts";
 import { changeText } from "./change-text.ts";
-import { historyOf } from "./moments.ts";
+import { historyOf, knownSince } from "./moments.ts";
+import { pastFields, rowOf, type PastRow } from "./past-row.ts";
+
+export interface Versions {
+  /** Newest first. */
+  readonly versions: readonly KeyFields[];
+  /** The limit left out older ones. */
+  readonly more: boolean;
+  /** False: the key may have had older versions, before the history begins or in a gap. */
+  readonly complete: boolean;
+}
+
+interface VersionQuery {
+  readonly limit: number;
+  /** With the first line that changed in place of the value. */
+  readonly isBrief: boolean;
+  readonly gate: OutputGate;
+}
 
 /**
- * The versions of a key, newest first, with who wrote them and when. `more`: there are others before them.
- * `isBrief`: with the first line that changed in place of the value.
+ * The versions of a key, with who wrote them and when. A change keeps the value that it replaced, so the list cannot
+ * continue across a gap, and its last version may be older than the history.
  */
 export async function versionsOf(
   deps: HttpDeps,
   key: Uint8Array,
-  { limit, isBrief, gate }: { readonly limit: number; readonly isBrief: boolean; readonly gate: OutputGate },
-): Promise<{ readonly versions: readonly KeyFields[]; readonly more: boolean }> {
+  { limit, isBrief, gate }: VersionQuery,
+): Promise<Versions> {
   const { fsm } = deps.replica;
-  const [now, until] = [fsm.kv.get(gate.key(key)), fsm.stateIndex];
-  const query = { table: KEYS_TABLE, key, behind: 0, until, isNewestFirst: true, limit };
-  const { changes, hasMore } = await historyOf(deps).changes(query);
+  const history = historyOf(deps);
+  const name = fromUtf8(gate.key(key));
+  const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
+  const behind = knownSince(await history.state());
+  const found = await history.changes({ table: KEYS_TABLE, key, behind, until, isNewestFirst: true, limit });
   const versions: KeyFields[] = [];
-  let after = now;
-  for (const change of changes) {
-    const before = change.before && readKvRow(change.before);
-    const row =
-      isBrief || after === undefined
-        ? { modify_index: change.index, ...(isBrief ? changeText(before, after) : {}) }
-        : keyFields(fromUtf8(key), after, gate);
-    versions.push({ ...row, kind: kindOf(before, after), ...authorOf(deps, change) });
+  let after: PastRow = now;
+  for (const change of found.changes) {
+    const before = rowOf(change.before);
+    const value = isBrief ? changeText(before, after) : pastFields(name, after, gate);
+    versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(deps, change) });
     after = before;
   }
-  return { versions, more: hasMore };
+  const oldest = found.hasMore || after === "erased" ? undefined : after;
+  const more = found.hasMore || (oldest !== undefined && versions.length === limit);
+  if (oldest !== undefined && !more) {
+    const value = isBrief ? changeText(undefined, oldest) : pastFields(name, oldest, gate);
+    const next = found.changes.at(-1);
+    const before = next === undefined || next.dating === "after" ? null : new Date(next.time).toISOString();
+    versions.push({ modify_index: oldest.modifyIndex, ...value, kind: "set", time: null, before, by: null });
+  }
+  return { versions, more, complete: behind === 0 && (await history.state()).floor === 0 };
 }
 
 /** When and by whom something was changed. */
-export function authorOf({ replica }: HttpDeps, { time, by }: Pick<RowChange, "time" | "by">): KeyFields {
-  const date = { time: new Date(time).toISOString() };
-  if (by === "") return { ...date, by: null };
+export function authorOf({ replica }: HttpDeps, change: Omit<DatedEntry, "index">): KeyFields {
+  const { by } = change;
+  if (by === "") return { ...timeFields(change), by: null };
   const name = replica.fsm.acl.token(by)?.description ?? "";
-  return { ...date, by, ...(name === "" ? {} : { by_name: name }) };
+  return { ...timeFields(change), by, ...(name === "" ? {} : { by_name: name }) };
 }
 
-export function kindOf(before: KvRow | undefined, after: KvRow | undefined): string {
+/** A time that is not known is null. `before` is then its upper bound, if there is one. */
+export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">): KeyFields {
+  const iso = new Date(time).toISOString();
+  return dating === "exact" ? { time: iso } : { time: null, before: dating === "before" ? iso : null };
+}
+
+export function kindOf(before: PastRow, after: PastRow): string {
   if (after === undefined) return "delete";
+  if (before === "erased" || after === "erased") return "set";
   const [held, holds] = [before?.lock?.session ?? "", after.lock?.session ?? ""];
   if (holds !== "" && holds !== held) return "lock";
   return held !== "" && holds === "" ? "unlock" : "set";

@@ -6,6 +6,7 @@ import { parameter } from "../parameters.ts";
 import { KINDS } from "../past/every-change.ts";
 import { MOMENT } from "../past/moments.ts";
 import { pastChanges } from "../past/past-changes.ts";
+import { timeFields } from "../past/versions.ts";
 import type { Query } from "../query.ts";
 import { ANY_TOKEN } from "../rights.ts";
 import type { Call } from "../route.ts";
@@ -67,9 +68,9 @@ async function changes(deps: HttpDeps, call: Call, query: Query): Promise<Respon
     mayRead: (resource, name) => caller.may({ resource, capability: "read", scope: { exact: name } }),
   });
   return respond.json({
-    changes: found.changes.map(({ index, sub, time, kind, name, text }) => ({
+    changes: found.changes.map(({ index, sub, kind, name, text, ...when }) => ({
       id: eventId({ index, sub }, lineage),
-      time: new Date(time).toISOString(),
+      ...timeFields(when),
       kind,
       name,
       text,

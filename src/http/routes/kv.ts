@@ -1,17 +1,11 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
-import {
-  KEYS_DELETED_IN_STEP,
-  type AclNeed,
-  type KvCommand,
-  type KvResult,
-  type KvRow,
-  type OutputGate,
-} from "../../fsm/index.ts";
+import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../fsm/index.ts";
 import { KEY_REQUEST } from "../bodies/bodies.ts";
 import { hintOf, readValue } from "../bodies/body.ts";
 import type { HttpDeps } from "../deps.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { parseFlags } from "../keys/flags.ts";
+import { failureOf } from "../keys/key-failure.ts";
 import { expiryFields, keyFields } from "../keys/key-fields.ts";
 import { checkKey, checkPrefix, checkWrittenKey, parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
 import { CAS, parameter, READ, type QueryParameter } from "../parameters.ts";
@@ -20,8 +14,8 @@ import { pageElsewhere } from "../keys/page-elsewhere.ts";
 import { putWithTtl } from "../keys/put-with-ttl.ts";
 import { answerList, MAX_AGE } from "../lists.ts";
 import { MOMENT, momentOf } from "../past/moments.ts";
-import { keyAt, keysAt } from "../past/past-keys.ts";
-import { revertKeys } from "../past/revert.ts";
+import { keyAt } from "../past/past-keys.ts";
+import { unerased } from "../past/past-row.ts";
 import { versionsOf } from "../past/versions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
@@ -30,8 +24,9 @@ import type { Responder } from "../respond.ts";
 import { toDelete, toList, toListAll, toRevert } from "../rights.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
+import { eraseHistory, pastPage, revertKey, revertPrefix } from "./kv-history.ts";
 import { putLocked } from "./locks.ts";
-import { resultOf, termsOf, unexpected, write, type WriteCall } from "../write.ts";
+import { resultOf, termsOf, write, type WriteCall } from "../write.ts";
 
 /** The most that the command format allows. */
 const KEYS_DELETED_MAX = 100_000;
@@ -81,16 +76,19 @@ export function keyRoutes(router: Router): void {
       ],
       answers: { 200: "a page", 410: "that is forgotten" },
     })
-    .put("/kv/", revertAll, {
+    .put("/kv/", revertPrefix, {
       needs: toRevert,
-      summary: "Gives all keys under a prefix back what they had",
+      summary: "Reverts all keys under a prefix to a point in time",
       query: [
         parameter("prefix", "string", "only keys that start with it"),
-        { ...parameter("revert", "string", `the moment to go back to: ${MOMENT}`), required: true },
-        parameter("until", "string", `keys that changed behind this moment stay as they are; ${MOMENT}`),
+        { ...parameter("revert", "string", `the point in time to revert to: ${MOMENT}`), required: true },
+        parameter("until", "string", `keys that changed after this point in time are skipped: ${MOMENT}`),
+        DRY_RUN,
+        parameter("limit", "integer", "at most this many keys; the response then has the next one"),
+        parameter("from", "string", "the next of the previous response"),
       ],
       answers: {
-        200: "done; `left` names the keys that were left as they are",
+        200: "the numbers of created, changed and deleted keys; `skipped` names the others, and why",
         410: "that is forgotten",
         ...WRITE_FAILURES,
       },
@@ -104,10 +102,13 @@ export function keyRoutes(router: Router): void {
     });
 }
 
+const DRY_RUN = parameter("dry_run", "boolean", "with revert: only report what it would do");
+
 const DELETED = [
   CAS,
   parameter("recurse", "boolean", "all keys that start with it"),
   parameter("limit", "integer", "with recurse: at most this many"),
+  parameter("history", "boolean", "erase the past values on all servers instead; needs cluster:admin, too"),
 ];
 
 /** The key of `?key=`. It is empty where all keys are to be deleted. */
@@ -156,6 +157,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         parameter("flags", "string", "0 to 2^64-1"),
         parameter("ttl", "string", "the key is deleted after this time, such as 60s, unless it is written again"),
         parameter("revert", "string", `instead of a value: back to what it was then; ${MOMENT}`),
+        DRY_RUN,
         ...LOCK,
       ],
       body: KEY_REQUEST,
@@ -187,6 +189,7 @@ export interface KvCall extends WriteCall, NamedKey {
 
 async function putKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Response> {
   if (query.has("revert")) return revertKey(deps, call, query);
+  if (query.has("dry_run")) throw badRequest("dry_run", "goes with revert");
   const key = checkWrittenKey(call.key, deps.limits.keyBytesMax);
   const body = await readValue(call.request, deps.limits.valueBytesMax);
   const written =
@@ -205,21 +208,6 @@ async function putKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Respo
   }
   const command: KvCommand = { kind: "kv-set", key, value, flags };
   return stored(deps, stores, await write(deps, call, cas === undefined ? command : { ...command, cas }));
-}
-
-async function revertKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Response> {
-  for (const name of ["flags", "ttl", "acquire", "release"])
-    if (query.has(name)) throw badRequest(name, "does not go with revert");
-  const to = (await momentOf(deps, query, "revert")) ?? 0;
-  const row = await keyAt(deps, call.key, to);
-  if (row === undefined) {
-    await call.caller.demand([{ resource: "kv", capability: "delete", scope: { exact: call.keyText } }]);
-    return deleteKey(deps, call, query);
-  }
-  const cas = query.index("cas");
-  const { value, flags } = row;
-  const command = { kind: "kv-set", key: call.key, value, flags, ...(cas === undefined ? {} : { cas }) } as const;
-  return stored(deps, { ...call, hint: undefined }, await write(deps, call, command));
 }
 
 /** The answer to a write of a value. @throws ApiError if it did not happen */
@@ -264,7 +252,7 @@ function answerKey(deps: HttpDeps, call: KvCall, query: Query): Response | Promi
 async function answerPast(deps: HttpDeps, call: KvCall, query: Query): Promise<Response> {
   if (!query.flag("versions")) {
     const at = (await momentOf(deps, query, "at")) ?? 0;
-    return answerRow(deps, call, await keyAt(deps, call.key, at), query);
+    return answerRow(deps, call, unerased(await keyAt(deps, call.key, at)), query);
   }
   const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
   const found = await versionsOf(deps, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
@@ -284,6 +272,7 @@ function answerRow({ replica }: HttpDeps, call: KvCall, row: KvRow | undefined, 
 }
 
 export async function deleteKey(deps: HttpDeps, call: KvCall, query: Query): Promise<Response> {
+  if (query.flag("history")) return eraseHistory(deps, call, query);
   if (query.flag("recurse")) return deleteTree(deps, call, query);
   if (query.has("limit")) throw badRequest("limit", "goes with recurse");
   const key = checkKey(call.key);
@@ -356,34 +345,4 @@ async function listKeys(deps: HttpDeps, call: Call, query: Query): Promise<Respo
   const page = await pageElsewhere(deps, call);
   if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
   return call.respond.json(await pastPage(deps, query, at, caller.gate));
-}
-
-async function revertAll(deps: HttpDeps, call: Call, query: Query): Promise<Response> {
-  const to = await momentOf(deps, query, "revert");
-  if (to === undefined) throw badRequest("revert", "must name the moment to go back to");
-  const until = await momentOf(deps, query, "until");
-  const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
-  return call.respond.json({ message: "Reverted", ...(await revertKeys(deps, call, { prefix, to, until })) });
-}
-
-async function pastPage(deps: HttpDeps, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
-  const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
-  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? deps.limits.page;
-  const after = query.text("after");
-  const { pairs, next } = await keysAt(deps, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
-  const items = query.flag("keys")
-    ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
-    : { entries: pairs.map(({ key, row }) => keyFields(fromUtf8(key), row, gate)) };
-  return { ...items, ...(next === undefined ? {} : { next: gate.keyName(next) }), at };
-}
-
-/** The outcomes that any write to a key can have. */
-function failureOf(result: KvResult): ApiError {
-  if (result.kind === "not-found") return new ApiError("not_found", "There is no such key");
-  if (result.kind === "cas-conflict") {
-    const { modifyIndex } = result;
-    const now = modifyIndex === 0 ? "the key does not exist" : `its modify_index is ${modifyIndex}`;
-    return new ApiError("cas_conflict", `The key was not changed: ${now}`, { fields: { modify_index: modifyIndex } });
-  }
-  return unexpected(result);
 }

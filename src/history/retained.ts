@@ -1,0 +1,172 @@
+import { fromUtf8, utf8, type LogIndex } from "../base/index.ts";
+import { readErasure, readRecorded, RECORDED_TABLES, TIME_OF_DAY, type Erasure } from "../fsm/index.ts";
+import { eachChange, readBatch, withoutErased, type Batch, type Stretch } from "./batch.ts";
+import type { Calls, HistoryLimits, HistoryState } from "./calls.ts";
+import type { FoundHealth, HealthQuery } from "./health-table.ts";
+import { indexAt, type IndexAt } from "./index-at.ts";
+import { RowPages } from "./row-pages.ts";
+import { findChanges, type ChangeQuery, type FoundChanges, type MomentQuery, type OldRows } from "./scan.ts";
+import type { Segments } from "./segments.ts";
+import { hashOfKey } from "./summary.ts";
+import type { IndexTime } from "./times-table.ts";
+
+/**
+ * The stored changes as readers may see them: with corrected times, without erased values, and without those that are
+ * older than `history.keep`. Those are hidden at once, and deleted only when the clock can be trusted.
+ */
+export class Retained {
+  readonly segments: Segments;
+  readonly #limits: HistoryLimits;
+  readonly #pages: RowPages;
+  /** The newest change that is too old, by the time that was its limit. */
+  #expired: (IndexAt & { readonly cutoff: number }) | undefined;
+
+  constructor(segments: Segments, limits: HistoryLimits) {
+    this.segments = segments;
+    this.#limits = limits;
+    this.#pages = new RowPages(segments);
+    // 0.3.0 wrote clock readings only among the changes.
+    const unnoted = { behind: Number(segments.fact("noted_until") ?? 0), until: segments.until };
+    for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY)))) this.#noteSettings(bytes);
+    segments.setFact("noted_until", segments.until);
+  }
+
+  /** Call this before each read, with the time of day. */
+  expire(now: number): void {
+    // In whole seconds, so that a busy server does not search for each read.
+    const cutoff = Math.ceil((now - this.#limits.keptMs) / 1000) * 1000;
+    if (cutoff === this.#expired?.cutoff) return;
+    const isAnyOlder = (this.#begun() ?? Infinity) <= cutoff;
+    this.#expired = { cutoff, ...(isAnyOlder ? indexAt(this.segments, cutoff) : NOTHING_EXPIRED) };
+  }
+
+  get state(): HistoryState {
+    const { until, gaps, sizeBytes } = this.segments;
+    const floor = this.#floor;
+    const begun = floor > this.segments.floor ? this.#expired?.time : this.#begun();
+    return { floor, until, gaps: gaps.filter((gap) => gap.until > floor), sizeBytes, begun };
+  }
+
+  /** The time of the newest change, if it is exact and in the last batch; otherwise 0. */
+  get latestTime(): number {
+    let latest = 0;
+    const [bytes] = this.segments.read({ behind: 0, until: this.segments.until }, true);
+    if (bytes !== undefined)
+      eachChange(bytes, ({ time, dating }) => void (latest = dating === "before" ? latest : time));
+    return latest;
+  }
+
+  append({ batch, until, time }: Calls["append"]["ask"]): void {
+    // Before the file counts the entry as stored: after a crash it is then read from the log again.
+    const erasures = batch === undefined ? [] : this.#noteSettings(batch.bytes);
+    this.erase(erasures);
+    this.segments.append(batch && clean(batch, erasures), until, time);
+  }
+
+  /** `erasures`: the other server may not have applied them yet. */
+  mend({ gap, batches, behind, erasures }: Calls["mend"]["ask"]): void {
+    const missed = batches.flatMap(({ bytes }) => this.#noteSettings(bytes));
+    this.#erase(missed);
+    this.segments.mend(
+      gap,
+      batches.map((batch) => clean(batch, erasures)),
+      behind,
+    );
+    this.#changed();
+  }
+
+  /** Carries out those that are new. `erasures`: oldest first. */
+  erase(erasures: readonly Erasure[]): void {
+    const newest = erasures.at(-1)?.index;
+    if (newest === undefined) return;
+    const done = Number(this.segments.fact("erased_until") ?? 0);
+    this.#erase(erasures.filter(({ index }) => index > done));
+    this.segments.setFact("erased_until", Math.max(done, newest));
+  }
+
+  /** Deletes what exceeds the limits. `isClockSure`: also what is too old. */
+  trim(isClockSure: boolean): void {
+    this.#pages.dropIdle();
+    const { index, time } = this.#expired ?? NOTHING_EXPIRED;
+    if (isClockSure && index !== undefined) this.segments.forget(index, time);
+    this.segments.trim(this.#limits.bytesMax);
+  }
+
+  indexAt(time: number): IndexAt {
+    const found = indexAt(this.segments, time);
+    return (found.index ?? 0) >= this.#floor ? found : { ...NOTHING_EXPIRED, isCertain: false };
+  }
+
+  *changes(query: ChangeQuery): Generator<undefined, FoundChanges> {
+    const { changes, hasMore } = yield* findChanges(this.segments, this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { changes: changes.map((change) => timeline.correct(change)), hasMore };
+  }
+
+  *rows(query: MomentQuery): Generator<undefined, OldRows> {
+    const { rows, next } = yield* this.#pages.find(this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { rows: rows.map((row) => ({ ...row, last: timeline.correct(row.last) })), next };
+  }
+
+  health(query: HealthQuery): FoundHealth {
+    const { changes, next } = this.segments.health(this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { changes: changes.map((one) => ({ ...one, time: timeline.timeOf(one.index, one.time) })), next };
+  }
+
+  times(after: LogIndex): readonly IndexTime[] {
+    const { timeline } = this.segments.clock;
+    const found = this.segments.times.after(Math.max(after, this.#floor));
+    return found.map(([index, time]) => [index, timeline.timeOf(index, time)]);
+  }
+
+  get #floor(): LogIndex {
+    return Math.max(this.segments.floor, this.#expired?.index ?? 0);
+  }
+
+  #begun(): number | undefined {
+    const { floor, floorTime, oldest, clock } = this.segments;
+    if (floorTime !== undefined) return clock.timeline.timeOf(floor, floorTime);
+    return oldest && clock.timeline.timeOf(oldest.first, oldest.begun);
+  }
+
+  #visible<Query extends Stretch>(query: Query): Query {
+    return { ...query, behind: Math.max(query.behind, this.#floor) };
+  }
+
+  /** Notes the clock readings of a batch, and returns its erasures. */
+  #noteSettings(bytes: Uint8Array): readonly Erasure[] {
+    const erasures: Erasure[] = [];
+    for (const { index, time, sub, key, after } of readBatch(bytes, { table: RECORDED_TABLES.settings })) {
+      // A restore changes several settings in one entry, and none of them is news.
+      if (sub > 0 || !(after instanceof Uint8Array)) continue;
+      const row = readRecorded.settings(after);
+      const erasure = readErasure(key, row);
+      if (erasure !== undefined) erasures.push(erasure);
+      if (fromUtf8(key) !== TIME_OF_DAY) continue;
+      this.segments.clock.add({ index, time, offset: Number(row.text) });
+      this.#expired = undefined;
+    }
+    return erasures;
+  }
+
+  #erase(erasures: readonly Erasure[]): void {
+    if (erasures.length === 0) return;
+    const hashes = erasures.some(({ isPrefix }) => isPrefix) ? undefined : erasures.map(({ key }) => hashOfKey(key));
+    this.segments.rewrite((bytes) => withoutErased(bytes, erasures), hashes);
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#pages.clear();
+    this.#expired = undefined;
+  }
+}
+
+const NOTHING_EXPIRED: IndexAt = { index: undefined, time: 0, isCertain: true };
+
+function clean(batch: Batch, erasures: readonly Erasure[]): Batch {
+  const bytes = erasures.length === 0 ? undefined : withoutErased(batch.bytes, erasures);
+  return bytes === undefined ? batch : { ...batch, bytes };
+}

@@ -1,0 +1,122 @@
+import { isSameBytes, type LogIndex } from "../base/index.ts";
+import {
+  findChanges,
+  findOldRows,
+  firstRows,
+  withChange,
+  type MomentQuery,
+  type OldRow,
+  type OldRows,
+} from "./scan.ts";
+import type { Segments } from "./segments.ts";
+
+/** The result of one search, large enough for many pages. */
+interface Window {
+  readonly query: MomentQuery;
+  /** The rows include the changes up to this index. */
+  until: LogIndex;
+  readonly rows: OldRow[];
+  readonly next: Uint8Array | undefined;
+  isUsed: boolean;
+}
+
+const WINDOW = { limit: 128 * 1024, bytesMax: 64 * 1024 * 1024 } as const;
+const WINDOWS_MAX = 4;
+/** A larger page is a search of its own. So many new changes make a window obsolete. */
+const PAGE_MAX = 10_000;
+
+/**
+ * Pages of old rows. Changes are stored in log order, so each search reads all of them. A client that asks for a second
+ * page gets it, and the following ones, from a single search.
+ */
+export class RowPages {
+  readonly #segments: Segments;
+  #windows: Window[] = [];
+
+  constructor(segments: Segments) {
+    this.#segments = segments;
+  }
+
+  *find(query: MomentQuery): Generator<undefined, OldRows> {
+    if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix))
+      return yield* findOldRows(this.#segments, query);
+    const windows = this.#windows;
+    const at = windows.findIndex((one) => covers(one, query));
+    // Other searches run between the steps, and must not see a window that is being updated.
+    const [cached] = at === -1 ? [] : windows.splice(at, 1);
+    const isUsable = cached !== undefined && (yield* this.#update(cached, query.until)) && hasPage(cached, query);
+    const window = isUsable ? cached : yield* this.#search(query);
+    window.isUsed = true;
+    if (windows.push(window) > WINDOWS_MAX) windows.shift();
+    return pageOf(window, query);
+  }
+
+  /** Call this when stored changes were added, erased or deleted. A search that is running is not cached either. */
+  clear(): void {
+    this.#windows = [];
+  }
+
+  /** Frees the windows that were not used since the last call. */
+  dropIdle(): void {
+    const used = this.#windows.filter(({ isUsed }) => isUsed);
+    for (const window of used) window.isUsed = false;
+    this.#windows.splice(0, Infinity, ...used);
+  }
+
+  *#search(query: MomentQuery): Generator<undefined, Window> {
+    const { rows, next } = yield* findOldRows(this.#segments, { ...query, ...WINDOW });
+    return { query, until: query.until, rows: [...rows], next, isUsed: true };
+  }
+
+  /** Adds the changes since the window was made, such as those of a revert in progress. False: there are too many. */
+  *#update(window: Window, until: LogIndex): Generator<undefined, boolean> {
+    if (until === window.until) return true;
+    const { table, prefix, from } = window.query;
+    const newer = { table, prefix, behind: window.until, until, limit: 2 * PAGE_MAX };
+    const { changes, hasMore } = yield* findChanges(this.#segments, newer);
+    if (hasMore) return false;
+    for (const change of changes) {
+      const { key } = change;
+      if (Buffer.compare(key, from) < 0 || (window.next !== undefined && Buffer.compare(key, window.next) >= 0))
+        continue;
+      const at = positionOf(window.rows, key);
+      const found = window.rows[at];
+      const known = found !== undefined && isSameBytes(found.key, key) ? found : undefined;
+      window.rows.splice(at, known === undefined ? 0 : 1, withChange(known, change));
+    }
+    window.until = until;
+    return window.rows.length <= 2 * WINDOW.limit;
+  }
+}
+
+function covers({ query, until }: Window, wanted: MomentQuery): boolean {
+  const isSameSearch = query.table === wanted.table && query.behind === wanted.behind;
+  return (
+    isSameSearch &&
+    until <= wanted.until &&
+    isSameBytes(query.prefix, wanted.prefix) &&
+    Buffer.compare(query.from, wanted.from) <= 0
+  );
+}
+
+/** Whether the window does not end in the middle of the page. */
+function hasPage(window: Window, query: MomentQuery): boolean {
+  return window.next === undefined || pageOf(window, query).next !== window.next;
+}
+
+function pageOf({ rows, next }: Window, query: MomentQuery): OldRows {
+  const start = positionOf(rows, query.from);
+  const page = firstRows(rows.slice(start, start + query.limit + 1), query);
+  return { rows: page.rows, next: page.next ?? next };
+}
+
+/** Of the first row whose key is not below this one. */
+function positionOf(rows: readonly OldRow[], key: Uint8Array): number {
+  let [low, high] = [0, rows.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (Buffer.compare(rows[middle]?.key ?? key, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
