@@ -1,4 +1,4 @@
-import { InvalidCommand, type AclResult, type Command, type ResultOf } from "../fsm/index.ts";
+import { ENDS_LEASES_SINCE, InvalidCommand, type AclResult, type Command, type ResultOf } from "../fsm/index.ts";
 import { editAcl, patiently, unrepeated, write as writeOnce, type ComputeAcl } from "../http/index.ts";
 import type { WriteTerms } from "../replica/index.ts";
 import { badRequest } from "./consul-error.ts";
@@ -9,7 +9,9 @@ import type { Call } from "./route.ts";
  * unknown
  */
 export async function write<C extends Command>(call: Call, command: C): Promise<ResultOf<C>> {
-  return attempt(call, async () => writeOnce(call.deps, call, command, termsOf(call)));
+  const endsLeases = command.kind === "txn" && call.deps.replica.clusterVersion() >= ENDS_LEASES_SINCE;
+  const written = endsLeases ? { ...command, endsLeases } : command;
+  return attempt(call, async () => writeOnce(call.deps, call, written, termsOf(call)));
 }
 
 /** Changes tokens and policies by what follows from the present ones, as `editAcl` of `http` says. @throws Failure */

@@ -59,7 +59,7 @@ export { BackupDifference } from "./restore/backup-difference.ts";
 export { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";
 export type * from "./once/once-command.ts";
 export { resultFromText, resultToText } from "./once/result-text.ts";
-export { isOnKey, KEY_VERBS, REGISTRY_VERBS } from "./txn/txn-command.ts";
+export { ENDS_LEASES_SINCE, isOnKey, KEY_VERBS, REGISTRY_VERBS } from "./txn/txn-command.ts";
 export type * from "./txn/txn-command.ts";
 export { readErasure, type Erasure } from "./settings/erasures.ts";
 export type * from "./settings/settings-command.ts";

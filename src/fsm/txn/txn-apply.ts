@@ -24,12 +24,16 @@ export interface TxnTables {
 }
 
 /** Applies a transaction. One without writing verbs changes nothing, so a read may call it at the applied index. */
-export function applyTxn({ sessions, registry }: TxnTables, moment: Moment, { operations }: Txn): TxnResult {
+export function applyTxn(
+  { sessions, registry }: TxnTables,
+  moment: Moment,
+  { operations, endsLeases }: Txn,
+): TxnResult {
   const delayed = operations.flatMap((one, at) =>
     isDelayed(sessions, moment, one) ? [failure(at, { reason: "delayed" })] : [],
   );
   if (delayed.length > 0) return { kind: "txn-failed", errors: delayed };
-  const keys = new KeyRun(sessions, moment.index);
+  const keys = new KeyRun(sessions, moment.index, endsLeases === true);
   const rows: TxnRow[] = [];
   const errors: TxnError[] = [];
   const runAll = (): boolean => {
@@ -64,10 +68,12 @@ class KeyRun {
   readonly #tables: SessionTables;
   readonly #overlay: KvOverlay;
   readonly #index: LogIndex;
+  readonly #endsLeases: boolean;
   /** How many more keys the prefixes may hold: every node applies the whole entry in one go. */
   #treeKeysLeft: number = COMMAND_LIMITS.deletePrefixMax;
 
-  constructor(tables: SessionTables, index: LogIndex) {
+  constructor(tables: SessionTables, index: LogIndex, endsLeases: boolean) {
+    this.#endsLeases = endsLeases;
     this.#tables = tables;
     this.#overlay = new KvOverlay(tables.kv);
     this.#index = index;
@@ -126,6 +132,7 @@ class KeyRun {
     if (
       old !== undefined &&
       old.flags === flags &&
+      (old.lease === undefined || !this.#endsLeases) &&
       old.lock?.session === lock?.session &&
       isSameBytes(old.value, value)
     ) {

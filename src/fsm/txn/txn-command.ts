@@ -69,8 +69,9 @@ const anyOperation: format.Format<TxnOperation> = {
 };
 
 const onKeys = record({ operations: list(keyOperation, COMMAND_LIMITS.txnOperationsMax) });
+const any = record({ operations: list(anyOperation, COMMAND_LIMITS.txnOperationsMax) });
 const mixed = where(
-  record({ operations: list(anyOperation, COMMAND_LIMITS.txnOperationsMax) }),
+  any,
   "A transaction on keys alone must be written as one",
   ({ operations }) => !operations.every(isOnKey),
 );
@@ -86,7 +87,15 @@ export function isOnKey(operation: TxnOperation): operation is KeyOperation {
 export interface Txn {
   readonly kind: "txn";
   readonly operations: readonly TxnOperation[];
+  /**
+   * Writing the same value again ends the TTL or lease of a key, as every other write does. This is a command of its own
+   * in the log, and must be set only from `ENDS_LEASES_SINCE` on.
+   */
+  readonly endsLeases?: true;
 }
+
+/** The lowest cluster version for `endsLeases`. */
+export const ENDS_LEASES_SINCE = 4;
 
 /** The result of a transaction. */
 export type TxnResult =
@@ -132,16 +141,18 @@ export type TxnFailure = Pick<TxnError, "reason"> & Partial<TxnError>;
 export type TxnOutcome = readonly TxnFound[] | TxnFailure;
 
 /** Type bytes 0x90 to 0x9f belong to this domain. Part of the format: never reused. */
-const TYPES = { onKeys: 0x90, mixed: 0x91 } as const;
+const TYPES = { onKeys: 0x90, mixed: 0x91, endingLeases: 0x92 } as const;
 
 /** Writes type byte and fields. @throws MalformedBytes when a field is out of its bounds */
-export function writeTxn(writer: Parameters<typeof mixed.write>[0], { operations }: Txn): void {
-  if (operations.every(isOnKey)) onKeys.write(writer.u8(TYPES.onKeys), { operations });
+export function writeTxn(writer: Parameters<typeof mixed.write>[0], { operations, endsLeases }: Txn): void {
+  if (endsLeases === true) any.write(writer.u8(TYPES.endingLeases), { operations });
+  else if (operations.every(isOnKey)) onKeys.write(writer.u8(TYPES.onKeys), { operations });
   else mixed.write(writer.u8(TYPES.mixed), { operations });
 }
 
 /** Reads the fields behind a type byte; undefined: not of this domain. @throws MalformedBytes */
 export function readTxn(type: number, reader: Parameters<typeof mixed.read>[0]): Txn | undefined {
+  if (type === TYPES.endingLeases) return { kind: "txn", ...any.read(reader), endsLeases: true };
   if (type === TYPES.onKeys) return { kind: "txn", ...onKeys.read(reader) };
   return type === TYPES.mixed ? { kind: "txn", ...mixed.read(reader) } : undefined;
 }
