@@ -111,9 +111,11 @@ function valueText({ value, value_base64: base64, erased }: Fields): string {
 
 /** The first line that differs. */
 function changeText({ was, now, binary, lines, erased }: Fields): string {
-  if (erased === true) return "(erased)";
   if (binary === true) return "(binary)";
-  if (lines === 0 && was !== null && now !== null) return "(same value)";
-  const [old, young] = [was, now].map((value) => (typeof value === "string" ? valueText({ value }) : "(none)"));
+  if (lines === 0 && erased !== true && was !== null && now !== null) return "(same value)";
+  // An erased value comes as an empty one.
+  const [old, young] = [was, now].map((value) =>
+    typeof value === "string" ? valueText({ value, erased: erased === true && value === "" }) : "(none)",
+  );
   return `${old} -> ${young}`;
 }

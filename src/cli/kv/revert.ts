@@ -125,9 +125,10 @@ async function revertPages(client: Client, change: BulkChange, range: Range, sta
     const path = pathOf(undefined, { ...terms, dry_run: change.isDryRun ? "true" : undefined });
     const response = await client.request("PUT", path);
     if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, String(to));
-    if (response.status >= 300) throw failure(response);
     const page = toRecord(response.bytes);
-    add(change, page);
+    // An error has counts, too, if the page was partly written.
+    if ("reverted" in page) add(change, page);
+    if (response.status >= 300) throw failure(response);
     if ("undo" in page) {
       const written = toFields(page["undo"]);
       undo = { to: written["to"], ...undo, until: written["until"] };

@@ -1,5 +1,5 @@
 import { list, number, object, or } from "./decode.ts";
-import { ask, Problem } from "./request.ts";
+import { ask, Problem, withQuery } from "./request.ts";
 
 /** What a key holds. A value that is no text is in base64. */
 export interface Content {
@@ -7,6 +7,8 @@ export interface Content {
   readonly value_base64?: string;
   /** Digits: they may be larger than a number of JavaScript holds. */
   readonly flags: string;
+  /** Such as `60s`. It starts again when the key is written. */
+  readonly ttl?: string | undefined;
 }
 
 export interface Change {
@@ -17,6 +19,8 @@ export interface Change {
   readonly was: Content | undefined;
   /** Undefined: the key is deleted. */
   readonly now: Content | undefined;
+  /** The undo leaves it out. */
+  readonly isFinal?: boolean;
 }
 
 /** Gives all keys back what they had, unless somebody changed them since. */
@@ -34,24 +38,45 @@ const ERRORS = or(list(object({ operation: number })), []);
  */
 export async function changeKeys(changes: readonly Change[], done: string): Promise<WayBack> {
   const back: Change[] = [];
-  while (back.length < changes.length) {
-    const part: Change[] = [];
-    const operations: string[] = [];
-    for (let size = 0; part.length < CHANGES_MAX && size < CHARACTERS_MAX;) {
-      const change = changes[back.length + part.length];
-      if (change === undefined) break;
-      const operation = operationOf(change);
-      operations.push(JSON.stringify({ op: "check-index", key: change.key, index: change.index }), operation);
-      part.push(change);
-      size += operation.length;
-    }
-    const body = new Blob([`{"operations":[${operations.join(",")}]}`], { type: "application/json" });
-    const { modify_index: index } = await ask("/kv/txn", DONE, { method: "POST", body }).catch((cause: unknown) => {
-      throw new Problem("partial", `${back.length} of ${changes.length} keys were ${done}, then: ${why(cause, part)}`);
+  for (let count = 0; count < changes.length;) {
+    const part = partAt(changes, count);
+    const { modify_index: index } = await write(part).catch((cause: unknown) => {
+      throw new Problem("partial", `${count} of ${changes.length} keys were ${done}, then: ${why(cause, part)}`);
     });
-    back.push(...part.map(({ key, was, now }) => ({ key, index: now === undefined ? 0 : index, was: now, now: was })));
+    for (const { key, was, now, isFinal = false } of part)
+      if (!isFinal) back.push({ key, index: now === undefined ? 0 : index, was: now, now: was });
+    count += part.length;
   }
   return async () => changeKeys(back.toReversed(), "put back");
+}
+
+/** The changes of one request. A transaction has no TTLs, so a key with one goes alone. */
+function partAt(changes: readonly Change[], from: number): readonly Change[] {
+  const part: Change[] = [];
+  let size = 0;
+  for (const change of changes.slice(from, from + CHANGES_MAX)) {
+    if (change.now?.ttl !== undefined) return part.length === 0 ? [change] : part;
+    part.push(change);
+    size += operationOf(change).length;
+    if (size >= CHARACTERS_MAX) break;
+  }
+  return part;
+}
+
+async function write(part: readonly Change[]): Promise<ReturnType<typeof DONE>> {
+  const [first] = part;
+  if (first?.now?.ttl !== undefined) {
+    const { value, value_base64: encoded = "", flags, ttl } = first.now;
+    const bytes = value ?? Uint8Array.from(atob(encoded), (byte) => byte.charCodeAt(0));
+    const body = new Blob([bytes], { type: "application/octet-stream" });
+    return ask(withQuery("/kv", { key: first.key, flags, ttl, cas: first.index }), DONE, { method: "PUT", body });
+  }
+  const operations = part.flatMap((change) => [
+    JSON.stringify({ op: "check-index", key: change.key, index: change.index }),
+    operationOf(change),
+  ]);
+  const body = new Blob([`{"operations":[${operations.join(",")}]}`], { type: "application/json" });
+  return ask("/kv/txn", DONE, { method: "POST", body });
 }
 
 function operationOf({ key, now }: Change): string {
@@ -62,7 +87,7 @@ function operationOf({ key, now }: Change): string {
 }
 
 function why(cause: unknown, part: readonly Change[]): string {
-  if (!(cause instanceof Problem) || cause.code !== "conflict")
+  if (!(cause instanceof Problem) || !["conflict", "cas_conflict"].includes(cause.code))
     return String(cause instanceof Error ? cause.message : cause);
   const [first] = ERRORS(cause.fields["errors"], "the errors");
   const change = part[Math.floor((first?.operation ?? 0) / 2)];

@@ -1,4 +1,4 @@
-import { flag, list, map, nullable, number, object, or, text, type Decoder } from "./decode.ts";
+import { CHANGE_TIME, flag, list, map, nullable, number, object, or, text, type Decoder } from "./decode.ts";
 import { shared } from "../state/own-changes.ts";
 import { ask, withQuery } from "./request.ts";
 
@@ -13,10 +13,11 @@ export const KEY_CHANGE = object({
   key: text,
   /** The log index at which it happened. */
   index: number,
-  time: text,
-  was: nullable(text),
-  now: nullable(text),
-  lines: number,
+  ...CHANGE_TIME,
+  was: or(nullable(text), null),
+  now: or(nullable(text), null),
+  lines: or(number, 1),
+  erased: or(flag, false),
   binary: or(flag, false),
   by_name: or(text, ""),
   by: or(nullable(text), null),

@@ -64,3 +64,6 @@ function record(value: unknown, at: string): Readonly<Record<string, unknown>> {
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
+
+/** The fields that date a change. If its time is not known, `before` may bound it. */
+export const CHANGE_TIME = { time: nullable(text), before: or(nullable(text), null) };

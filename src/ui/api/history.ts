@@ -1,5 +1,5 @@
 import { KEY_CHANGE } from "./cluster.ts";
-import { flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
+import { CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
 import { ask, withQuery } from "./request.ts";
 
 export interface Span {
@@ -45,7 +45,8 @@ const EVERY = object({
       now: or(nullable(text), null),
       lines: or(number, 1),
       binary: or(flag, false),
-      time: text,
+      erased: or(flag, false),
+      ...CHANGE_TIME,
       by_name: or(text, ""),
       modify_index: number,
     }),
@@ -81,17 +82,38 @@ export async function readCounts(since: string, signal: AbortSignal): Promise<Co
   return ask(withQuery("/changes", { counts: true, since }), COUNTS, { signal });
 }
 
-const REVERTED = object({ reverted: number, left: list(text) });
+const REVERTED = object({
+  reverted: number,
+  created: number,
+  changed: number,
+  deleted: number,
+  skipped: list(object({ key: text, reason: text })),
+  undo: or(object({ to: number, until: number }), undefined),
+  next: or(text, undefined),
+});
+export type Reverted = ReturnType<typeof REVERTED>;
 
-/** Gives all keys under a prefix back what they had. Those that changed after `until` stay as they are. */
-export async function putAllBack({
-  since,
-  until,
-  prefix,
-}: {
-  readonly since: number;
-  readonly until: number;
-  readonly prefix: string;
-}): Promise<ReturnType<typeof REVERTED>> {
-  return ask(withQuery("/kv/", { prefix, revert: since, until }), REVERTED, { method: "PUT", timeoutMs: 120_000 });
+/** Reverts all keys under a prefix to the index `to`, page by page. Those that changed after `until` are skipped. */
+export async function revertPrefix(
+  { prefix, to, until }: { readonly prefix: string; readonly to: number; readonly until: number },
+  isDryRun = false,
+): Promise<Reverted> {
+  const read = async (from: string | undefined): Promise<Reverted> => {
+    const query = { prefix, revert: to, until, limit: 2000, from, dry_run: isDryRun || undefined };
+    return ask(withQuery("/kv/", query), REVERTED, { method: "PUT", timeoutMs: 120_000 });
+  };
+  let all = await read(undefined);
+  while (all.next !== undefined) {
+    const page = await read(all.next);
+    all = {
+      reverted: all.reverted + page.reverted,
+      created: all.created + page.created,
+      changed: all.changed + page.changed,
+      deleted: all.deleted + page.deleted,
+      skipped: [...all.skipped, ...page.skipped],
+      undo: all.undo && page.undo ? { to: all.undo.to, until: page.undo.until } : (all.undo ?? page.undo),
+      next: page.next,
+    };
+  }
+  return all;
 }

@@ -1,4 +1,4 @@
-import { list, nullable, number, object, or, text } from "./decode.ts";
+import { CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
 import { shared } from "../state/own-changes.ts";
 import { ask, send, withQuery } from "./request.ts";
 
@@ -116,20 +116,21 @@ export async function readKey(name: string, signal?: AbortSignal, at?: number): 
 const VERSION = object({
   modify_index: number,
   kind: text,
-  time: text,
+  ...CHANGE_TIME,
   by_name: or(text, ""),
-  was: nullable(text),
-  now: nullable(text),
-  lines: number,
+  was: or(nullable(text), null),
+  now: or(nullable(text), null),
+  lines: or(number, 1),
+  erased: or(flag, false),
   binary: or((value) => value === true, false),
 });
-const VERSIONS = object({ versions: list(VERSION), more: (value) => value === true });
+const VERSIONS = object({ versions: list(VERSION), more: or(flag, false), complete: or(flag, true) });
 export type Version = ReturnType<typeof VERSION>;
 export type Versions = ReturnType<typeof VERSIONS>;
 
 /** Who changed a key, when, and the first line that changed; newest first. */
 export async function readVersions(name: string, signal: AbortSignal): Promise<Versions> {
-  const { versions, more } = await ask(
+  const { versions, ...rest } = await ask(
     withQuery("/kv", { key: name, versions: true, brief: true, limit: 50 }),
     VERSIONS,
     {
@@ -137,7 +138,7 @@ export async function readVersions(name: string, signal: AbortSignal): Promise<V
     },
   );
   // To take a lock or to give it back changes no value.
-  return { versions: versions.filter(({ kind }) => kind === "set" || kind === "delete"), more };
+  return { versions: versions.filter(({ kind }) => kind === "set" || kind === "delete"), ...rest };
 }
 
 const STORED = object({ modify_index: number });

@@ -7,7 +7,8 @@ beforeAll(() => void Object.assign(globalThis, { sessionStorage: storage }));
 
 async function read(content: string) {
   const { readImport } = await import("./many-keys.ts");
-  return readImport(content);
+  const { entries, isConsul } = readImport(content);
+  return { entries, isConsul };
 }
 
 test("an export of konsul keeps flags beyond 2^53, and text that looks like a field", async () => {

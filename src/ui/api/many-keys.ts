@@ -1,5 +1,6 @@
+import type { Skipped } from "../text/skipped.ts";
 import { changeKeys, type Change, type Content, type WayBack } from "./change-keys.ts";
-import { list, map, nullable, number, object, or, text } from "./decode.ts";
+import { flag, list, map, nullable, number, object, or, text } from "./decode.ts";
 import { Problem, send, withQuery } from "./request.ts";
 
 /** A key as `konsul kv export` writes it, one object of JSON a line, and `konsul kv import` reads it. */
@@ -8,6 +9,29 @@ export interface Entry extends Content {
 }
 
 const PAGE = 1000;
+const LIFETIME = {
+  ttl: or(text, undefined),
+  expires: or(nullable(text), undefined),
+  session: or(text, ""),
+  leased: or(flag, false),
+};
+type Lifetime = { readonly key: string } & {
+  readonly [Name in keyof typeof LIFETIME]: ReturnType<(typeof LIFETIME)[Name]>;
+};
+
+/** The key, if a copy of it would outlive its holder or its TTL; else none. */
+function skippedOf({ key, ttl, expires, session, leased }: Lifetime): Skipped[] {
+  if (session !== "" || leased) return [{ key, reason: session === "" ? "leased" : "locked" }];
+  return expires !== undefined && ttl === undefined ? [{ key, reason: "unknown_ttl" }] : [];
+}
+
+function isPortable(one: Lifetime): boolean {
+  return skippedOf(one).length === 0;
+}
+
+/** A result, and the keys that it leaves out. */
+type WithSkipped<Result> = Result & { readonly skipped: readonly Skipped[] };
+
 const ENTRIES = object({
   entries: list(
     object({
@@ -16,6 +40,7 @@ const ENTRIES = object({
       value_base64: or(text, ""),
       flags: text,
       modify_index: number,
+      ...LIFETIME,
     }),
   ),
   next: or(text, ""),
@@ -42,13 +67,16 @@ async function readAll(prefix: string): Promise<readonly Read[]> {
 }
 
 /** Keys of this list, or all below the prefix, in the format of `konsul kv export`. */
-export async function exportKeys(prefix: string, names: ReadonlySet<string> | undefined): Promise<Blob> {
+export async function exportKeys(
+  prefix: string,
+  names: ReadonlySet<string> | undefined,
+): Promise<WithSkipped<{ readonly file: Blob }>> {
   const all = names === undefined ? await readAll(prefix) : (await Promise.all([...names].map(readExactly))).flat();
-  const lines = all.map(({ key, value, value_base64: encoded, flags }) => {
+  const lines = all.filter(isPortable).map(({ key, value, value_base64: encoded, flags, ttl }) => {
     const content = value === null ? { key, value_base64: encoded } : { key, value };
-    return `${JSON.stringify(content).slice(0, -1)},"flags":${flags}}\n`;
+    return `${JSON.stringify(content).slice(0, -1)},"flags":${flags}${ttl === undefined ? "" : `,"ttl":"${ttl}"`}}\n`;
   });
-  return new Blob(lines, { type: "application/x-ndjson" });
+  return { file: new Blob(lines, { type: "application/x-ndjson" }), skipped: all.flatMap(skippedOf) };
 }
 
 async function readExactly(name: string): Promise<readonly Read[]> {
@@ -56,10 +84,16 @@ async function readExactly(name: string): Promise<readonly Read[]> {
   return ENTRIES({ entries: [withTextFlags(await answer.text())] }, name).entries;
 }
 
-/** Deletes keys that are still as they are read now. */
+/** Deletes keys that are still as they are read now. The undo does not bring back locks and leased keys. */
 export async function deleteKeys(names: ReadonlySet<string>): Promise<WayBack> {
   const found = await presentOf([...names]);
-  const changes = [...found.values()].map((was) => ({ key: was.key, index: was.modify_index, was, now: undefined }));
+  const changes = [...found.values()].map((was) => ({
+    key: was.key,
+    index: was.modify_index,
+    was,
+    now: undefined,
+    isFinal: !isPortable(was),
+  }));
   return changeKeys(changes, "deleted");
 }
 
@@ -71,19 +105,22 @@ export interface Transfer {
 }
 
 /** Gives a key or all keys of a folder another name. Nothing that is there already is overwritten. */
-export async function transferKeys({ from, to, keepsOld }: Transfer): Promise<WayBack> {
+export async function transferKeys({ from, to, keepsOld }: Transfer): Promise<WithSkipped<{ readonly undo: WayBack }>> {
   const isFolder = from.endsWith("/");
   if (isFolder !== to.endsWith("/"))
     throw new Error(`The new name ${isFolder ? "needs a / at its end" : "is a folder"}`);
   if (isFolder && to.startsWith(from))
     throw new Error(to === from ? "That is the old name" : `It would lie within ${from}`);
   const found = isFolder ? await readAll(from) : await readExactly(from);
-  const changes = found.flatMap((one): Change[] => {
+  const skipped = found.flatMap(skippedOf);
+  if (skipped.length > 0 && skipped.length === found.length)
+    throw new Error("Locks and keys attached to a lease stay where they are");
+  const changes = found.filter(isPortable).flatMap((one): Change[] => {
     const made = { key: to + one.key.slice(from.length), index: 0, was: undefined, now: one };
     const gone = { key: one.key, index: one.modify_index, was: one, now: undefined };
     return keepsOld ? [made] : [made, gone];
   });
-  return changeKeys(changes, keepsOld ? "copied" : "moved");
+  return { undo: await changeKeys(changes, keepsOld ? "copied" : "moved"), skipped };
 }
 
 /** The present keys by name. A key that does not exist is missing. */
@@ -103,15 +140,19 @@ export interface ImportPlan {
   readonly added: number;
   readonly changed: number;
   readonly same: number;
+  readonly skipped: readonly Skipped[];
   readonly run: () => Promise<WayBack>;
 }
 
 /** Compares the entries of an import with the present keys. Nothing is written before `run`. */
-export async function planImport(entries: readonly Entry[]): Promise<ImportPlan> {
-  const now = await currentOf(entries);
-  const isSame = ({ key, value, value_base64: encoded = "", flags }: Entry): boolean => {
+export async function planImport(file: ImportFile): Promise<ImportPlan> {
+  const now = await currentOf(file.entries);
+  const held = file.entries.flatMap(({ key }) => [now.get(key) ?? []].flat().flatMap(skippedOf));
+  const heldKeys = new Set(held.map(({ key }) => key));
+  const entries = file.entries.filter(({ key }) => !heldKeys.has(key));
+  const isSame = ({ key, value, value_base64: encoded = "", flags, ttl }: Entry): boolean => {
     const there = now.get(key);
-    if (there === undefined || there.flags !== flags) return false;
+    if (there === undefined || there.flags !== flags || (ttl ?? there.ttl) !== undefined) return false;
     return value === undefined ? there.value_base64 === encoded : there.value === value;
   };
   const different = entries.filter((entry) => !isSame(entry));
@@ -120,6 +161,7 @@ export async function planImport(entries: readonly Entry[]): Promise<ImportPlan>
     added: different.length - changed,
     changed,
     same: entries.length - different.length,
+    skipped: [...file.skipped, ...held],
     run: async () =>
       changeKeys(
         different.map((entry) => {
@@ -151,12 +193,19 @@ async function currentOf(entries: readonly Entry[]): Promise<ReadonlyMap<string,
   );
 }
 
-const ENTRY = object({ key: text, value: or(nullable(text), null), value_base64: or(text, ""), flags: or(text, "0") });
+const ENTRY = object({
+  key: text,
+  value: or(nullable(text), null),
+  value_base64: or(text, ""),
+  flags: or(text, "0"),
+  ...LIFETIME,
+});
 
 export interface ImportFile {
   readonly entries: readonly Entry[];
   /** Written by `consul kv export`: its values are in base64. */
   readonly isConsul: boolean;
+  readonly skipped: readonly Skipped[];
 }
 
 /**
@@ -170,11 +219,13 @@ export function readImport(content: string): ImportFile {
   const found = isList ? withTextFlags(file) : linesOf(file);
   const given = list(ENTRY)(found, "the file");
   if (given.some(({ key }) => key === "")) throw new Error("A key in the file has no name");
-  const isConsul = isList && given.every(({ value }) => value === null || isBase64(value));
-  const entries = given.map(({ key, value, value_base64: encoded, flags }) =>
-    isConsul || value === null ? { key, flags, value_base64: value ?? encoded } : { key, flags, value },
-  );
-  return { entries, isConsul };
+  const isConsul = isList && given.every(({ value, ttl }) => ttl === undefined && (value === null || isBase64(value)));
+  const entries = given
+    .filter(isPortable)
+    .map(({ key, value, value_base64: encoded, flags, ttl }) =>
+      isConsul || value === null ? { key, flags, ttl, value_base64: value ?? encoded } : { key, flags, ttl, value },
+    );
+  return { entries, isConsul, skipped: given.flatMap(skippedOf) };
 }
 
 function isBase64(value: string): boolean {

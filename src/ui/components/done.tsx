@@ -25,6 +25,7 @@ export function Done({ action, onClose }: { readonly action: Action; readonly on
         <b>
           {state.text} at {clock(state.at, true)}.
         </b>
+        {!state.isOver && (action.note ?? "") !== "" && ` ${action.note}`}
       </p>
       <div class="acts">
         <button ref={button} type="button" onClick={() => (state.isOver ? onClose() : void undo())}>

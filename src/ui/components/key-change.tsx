@@ -9,7 +9,7 @@ import { useRights } from "../state/rights.ts";
 import { Path } from "../text/path.tsx";
 import { Question } from "./question.tsx";
 
-type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary">;
+type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased">;
 
 /** The name of a key as a link, its folder softer than its own name. */
 export function KeyLink({ name }: { readonly name: string }): JSX.Element {
@@ -25,11 +25,13 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
 }
 
 /** What a value was, and what it is. */
-export function Delta({ of: { was, now, lines, binary } }: { readonly of: Sides }): JSX.Element {
+export function Delta({ of: { was, now, lines, binary, erased } }: { readonly of: Sides }): JSX.Element {
+  // An erased value comes as an empty one.
+  const empty = erased ? "erased" : "empty";
   if (now === null) {
     return (
       <>
-        <span class="soft code">{was === "" ? "empty" : was}</span>
+        <span class="soft code">{was === "" ? empty : was}</span>
         <span class="soft"> → </span>gone
       </>
     );
@@ -38,10 +40,10 @@ export function Delta({ of: { was, now, lines, binary } }: { readonly of: Sides 
   if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines`}</>;
   return (
     <>
-      {was === null ? <span class="soft">new:</span> : <span class="soft code">{was === "" ? "empty" : was}</span>}
+      {was === null ? <span class="soft">new:</span> : <span class="soft code">{was === "" ? empty : was}</span>}
       {was !== null && <span class="soft"> → </span>}
       {was === null && " "}
-      <span class="code">{now === "" ? "empty" : now}</span>
+      <span class="code">{now === "" ? empty : now}</span>
     </>
   );
 }
@@ -65,19 +67,21 @@ export function usePutBack(
   const mayWrite = mayDo(useRights({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX;
   const label = isShort ? `Put ${was} back…` : "Put back…";
-  const what = isShort ? <span class="code">{was}</span> : was === null ? "nothing" : "its old value";
+  const what = isShort ? <span class="code">{was}</span> : "its old value";
+  const key = <span class="code">{name}</span>;
   return {
-    button: mayWrite ? (
-      <button
-        type="button"
-        class={isMain ? "" : "plain"}
-        hidden={isAsked}
-        aria-label={`${label} ${name}`}
-        onClick={() => setAsked(true)}
-      >
-        {label}
-      </button>
-    ) : null,
+    button:
+      mayWrite && !(change.erased && was === "") ? (
+        <button
+          type="button"
+          class={isMain ? "" : "plain"}
+          hidden={isAsked}
+          aria-label={`${label} ${name}`}
+          onClick={() => setAsked(true)}
+        >
+          {label}
+        </button>
+      ) : null,
     question: isAsked ? (
       <Question
         yes="Put it back"
@@ -87,7 +91,14 @@ export function usePutBack(
         }}
         onClose={() => setAsked(false)}
       >
-        Put {what} back into <span class="code">{name}</span>? If somebody has changed it since, nothing happens.
+        {was === null ? (
+          <>Delete {key}, which did not exist then?</>
+        ) : (
+          <>
+            Put {what} back into {key}?
+          </>
+        )}{" "}
+        If somebody has changed it since, nothing happens.
       </Question>
     ) : null,
   };

@@ -3,24 +3,31 @@ import { useRef, useState } from "preact/hooks";
 import type { ImportPlan } from "../api/many-keys.ts";
 import { messageOf } from "../text/message.ts";
 import { saveFile } from "../text/save-file.ts";
+import { skippedText } from "../text/skipped.ts";
 
 export function ExportButton({ prefix }: { readonly prefix: string }): JSX.Element {
   const [label, setLabel] = useState("Export");
+  const [note, setNote] = useState("");
   const save = async (): Promise<void> => {
     setLabel("Reading…");
     try {
       // The first view needs none of it.
       const { exportKeys } = await import("../api/many-keys.ts");
-      saveFile(await exportKeys(prefix, undefined), `${prefix.split("/").findLast(Boolean) ?? "keys"}.jsonl`);
+      const { file, skipped } = await exportKeys(prefix, undefined);
+      setNote(skippedText(skipped));
+      saveFile(file, `${prefix.split("/").findLast(Boolean) ?? "keys"}.jsonl`);
       setLabel("Export");
     } catch (cause) {
       setLabel(`Not exported: ${messageOf(cause)}`);
     }
   };
   return (
-    <button type="button" disabled={label === "Reading…"} onClick={() => void save()}>
-      {label}
-    </button>
+    <>
+      <button type="button" disabled={label === "Reading…"} onClick={() => void save()}>
+        {label}
+      </button>
+      {note !== "" && <span role="status">{note}</span>}
+    </>
   );
 }
 
@@ -38,8 +45,8 @@ export function ImportButton({ onPlan }: { readonly onPlan: (planned: Planned | 
     if (file === undefined) return;
     try {
       const { planImport, readImport, textIn } = await import("../api/many-keys.ts");
-      const { entries, isConsul } = readImport(textIn(await file.arrayBuffer()));
-      onPlan({ name: file.name, isConsul, plan: await planImport(entries) });
+      const content = readImport(textIn(await file.arrayBuffer()));
+      onPlan({ name: file.name, isConsul: content.isConsul, plan: await planImport(content) });
     } catch (cause) {
       onPlan(new Error(`${file.name} cannot be imported: ${messageOf(cause)}`));
     }

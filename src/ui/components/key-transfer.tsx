@@ -9,6 +9,7 @@ import { useRights } from "../state/rights.ts";
 import { messageOf } from "../text/message.ts";
 import { many } from "../text/numbers.tsx";
 import { saveFile } from "../text/save-file.ts";
+import { skippedText } from "../text/skipped.ts";
 import { Done } from "./done.tsx";
 import type { Planned } from "./key-files.tsx";
 import { Question } from "./question.tsx";
@@ -30,7 +31,10 @@ export function Selection({ prefix }: { readonly prefix: string }): JSX.Element 
   const save = (): void => {
     setProblem("");
     exportKeys("", names).then(
-      (file) => saveFile(file, "keys.jsonl"),
+      ({ file, skipped }) => {
+        saveFile(file, "keys.jsonl");
+        return setProblem(skippedText(skipped).slice(0, -1));
+      },
       (cause: unknown) => setProblem(messageOf(cause)),
     );
   };
@@ -100,7 +104,7 @@ export function ImportQuestion({ planned, onClose }: ImportQuestionOptions): JSX
     >
       {name}
       {isConsul && ", written by Consul,"} adds {many(added, "key")} and changes {changed}. {same}{" "}
-      {same === 1 ? "is" : "are"} the same already.
+      {same === 1 ? "is" : "are"} the same already. {skippedText(plan.skipped)}
     </Question>
   );
 }
@@ -136,15 +140,22 @@ export function MoveQuestion({ from, onClose }: MoveQuestionOptions): JSX.Elemen
         </>
       }
       onYes={async () => {
-        const undo = await transferKeys({ from, to, keepsOld });
+        const { undo, skipped } = await transferKeys({ from, to, keepsOld });
         const open = isFolder ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
-        return noteAction({ text: `${keepsOld ? "Copied" : "Moved"} to ${to}`, name: "", open, undo });
+        return noteAction({
+          text: `${keepsOld ? "Copied" : "Moved"} to ${to}`,
+          name: "",
+          open,
+          undo,
+          note: skippedText(skipped),
+        });
       }}
       onClose={onClose}
     >
       {keepsOld
-        ? `The copy has the same ${isFolder ? "keys" : "value"}. No lock and no time to end goes with it.`
-        : `Whoever reads the old name finds nothing there. No lock and no time to end goes with it.`}
+        ? `The copy has the same ${isFolder ? "keys" : "value"}.`
+        : "Whoever reads the old name finds nothing there."}{" "}
+      A TTL starts again. Locks and keys attached to a lease are skipped.
     </Question>
   );
 }

@@ -37,6 +37,13 @@ export function Waiting({ problem }: { readonly problem: Error | undefined }): J
       </None>
     );
   }
+  if (problem instanceof Problem && problem.status === 410) {
+    return (
+      <None title="History does not go back so far">
+        <p>{problem.message}. A backup can show what was before.</p>
+      </None>
+    );
+  }
   if (problem !== undefined) {
     return (
       <None title="This cannot be shown now">

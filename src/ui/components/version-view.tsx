@@ -8,7 +8,7 @@ import { syntaxOf } from "../text/colours.tsx";
 import { bothChanges, difference } from "../text/difference.ts";
 import { messageOf } from "../text/message.ts";
 import { many } from "../text/numbers.tsx";
-import { when } from "../text/times.tsx";
+import { changeTime } from "../text/times.tsx";
 import { Folded } from "./folded.tsx";
 import { Hunks, linesOf } from "./hunks.tsx";
 import { None, Waiting } from "./none.tsx";
@@ -34,6 +34,8 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   /** The key as it was when the reader opened this version. */
   const [seen] = useState(latest);
   const [failure, setFailure] = useState("");
+  if (problem !== undefined && version?.erased === true && version.now === "")
+    return <None title="This version was erased" />;
   if (old === undefined) return <Waiting problem={problem} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
   const finish = (write: () => Promise<number>): void => {
@@ -52,7 +54,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   return (
     <>
       <p class="say">
-        As it was from {version === undefined ? "then" : when(Date.parse(version.time))} on
+        As it was from {version === undefined ? "then" : changeTime(version)} on
         {version !== undefined && version.by_name !== "" && `, saved by ${version.by_name}`}.
       </p>
       {isChanged && <Changed before={before} now={now} />}

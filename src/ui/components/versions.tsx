@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
-import { readVersions, type Version, type Versions } from "../api/keys.ts";
+import { readVersions, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
-import { when } from "../text/times.tsx";
+import { changeTime } from "../text/times.tsx";
 import { Delta } from "./key-change.tsx";
 import { width } from "./window.ts";
 
@@ -10,17 +10,20 @@ export function useVersions(name: string): Live<Versions> {
   return useLive({ name: `versions ${name}`, kind: "kv", load: async (left) => readVersions(name, left) });
 }
 
-export interface VersionListOptions {
+export interface VersionListOptions extends Versions {
   readonly name: string;
-  readonly versions: readonly Version[];
-  /** There are older ones. */
-  readonly hasMore: boolean;
   /** The index of the one that is shown; undefined: the present one. */
   readonly shown: number | undefined;
 }
 
 /** Stands beside the value: who changed what, and when. On a phone it is one line that opens. */
-export function VersionList({ name, versions, hasMore, shown }: VersionListOptions): JSX.Element | null {
+export function VersionList({
+  name,
+  versions,
+  more: hasMore,
+  complete: isComplete,
+  shown,
+}: VersionListOptions): JSX.Element | null {
   const isWide = width.value !== "narrow";
   const [last] = versions;
   if (last === undefined) return null;
@@ -31,14 +34,14 @@ export function VersionList({ name, versions, hasMore, shown }: VersionListOptio
         <span class="soft">
           {isWide
             ? `${versions.length}${hasMore ? "+" : ""}`
-            : `since ${when(Date.parse(last.time))}${last.by_name === "" ? "" : `, ${last.by_name}`}`}
+            : `since ${changeTime(last)}${last.by_name === "" ? "" : `, ${last.by_name}`}`}
         </span>
       </summary>
       <ol>
         {versions.map((version, place) => {
-          const { modify_index: index, time, by_name: by } = version;
+          const { modify_index: index, by_name: by } = version;
           const isShown = shown === undefined ? place === 0 : shown === index;
-          const at = when(Date.parse(time));
+          const at = changeTime(version);
           return (
             <li key={index}>
               <a
@@ -48,7 +51,8 @@ export function VersionList({ name, versions, hasMore, shown }: VersionListOptio
                 <span>{place === 0 && version.now !== null ? `Now, since ${at}` : at}</span>
                 <span class="soft">{by}</span>
                 <small class="cut">
-                  <Delta of={version} />
+                  {/* What preceded a version from before the history is not known: it was not "new". */}
+                  {version.time === null && version.was === null ? version.now : <Delta of={version} />}
                 </small>
               </a>
             </li>
@@ -56,6 +60,7 @@ export function VersionList({ name, versions, hasMore, shown }: VersionListOptio
         })}
       </ol>
       {hasMore && <p class="soft">Older ones are in History.</p>}
+      {!hasMore && !isComplete && <p class="soft">Older versions are not known.</p>}
     </details>
   );
 }

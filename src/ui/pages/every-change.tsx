@@ -7,7 +7,7 @@ import { None, Waiting } from "../components/none.tsx";
 import { refine, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { messageOf } from "../text/message.ts";
-import { timeOfDay } from "../text/times.tsx";
+import { changeTime, timeOfDay } from "../text/times.tsx";
 
 /** Each change in the chosen time, newest first. */
 export function EveryChangeList(query: EveryQuery): JSX.Element {
@@ -69,13 +69,13 @@ export function EveryChangeList(query: EveryQuery): JSX.Element {
 }
 
 function ChangeRow({ change }: { readonly change: EveryChange }): JSX.Element {
-  const { of, kind, time, by_name: by } = change;
+  const { of, kind, by_name: by } = change;
   const what = of === "keys" ? <Delta of={change} /> : <Text change={change} />;
   return (
     <tr>
       <td class="soft nowrap hung">
         <Mark of={kind} />
-        {timeOfDay(Date.parse(time))}
+        {changeTime(change, timeOfDay)}
       </td>
       <td class="medium">{kind}</td>
       <td>

@@ -1,4 +1,7 @@
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { parsePointInTime } from "../../base/point-in-time.ts";
+import { err, ok, type Result } from "../../base/result.ts";
 import { readCounts, type Span } from "../api/history.ts";
 import { groupOutages, readOutages } from "../api/outages.ts";
 import { query, refine } from "../router.ts";
@@ -6,7 +9,7 @@ import { lastVisit } from "../state/last-visit.ts";
 import { useLive } from "../state/live.ts";
 import { attention } from "../state/pulse.ts";
 import { timeNow } from "../state/time-now.ts";
-import { clock, fieldOf, fromField, when } from "../text/times.tsx";
+import { clock, fieldOf, isUtc, when } from "../text/times.tsx";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -22,15 +25,25 @@ export function spanOf(): Span & { readonly from: number; readonly to: number } 
   return { since: new Date(from).toISOString(), until: told, from, to: end ?? timeNow() };
 }
 
-const UNITS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };
-
-/** A date, or a time ago such as `2h`, as the API takes them. Undefined: it is neither. */
+/** Undefined: the address has none, or a wrong one. */
 function momentIn(text: string | null): number | undefined {
-  const [, count, unit = ""] = /^(\d{1,6})([smhd])$/.exec(text ?? "") ?? [];
-  // Each other moment is another question to the server.
-  const minute = Math.floor(timeNow() / 60_000) * 60_000;
-  const ms = count === undefined ? Date.parse(text ?? "") : minute - Number(count) * (UNITS[unit] ?? 0);
-  return Number.isNaN(ms) ? undefined : ms;
+  const time = timeIn(text ?? "", false);
+  return time.ok ? time.value : undefined;
+}
+
+/** A text without a zone is in the browser's, unless `isInUtc`. The error is a sentence. */
+function timeIn(text: string, isInUtc: boolean): Result<number, string> {
+  const point = parsePointInTime(text, {
+    // Each other time is another request to the server.
+    now: Math.floor(timeNow() / 60_000) * 60_000,
+    // Slow at the first use, and most texts have a zone.
+    get timeZone() {
+      return isInUtc ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone;
+    },
+  });
+  if (point.ok && point.value.kind === "time") return ok(point.value.timeMs);
+  const cause = point.ok ? "a number is an index, and this page takes a time, such as 2h or 22:00" : point.error;
+  return err(`“${text}” is no time: ${cause}.`);
 }
 
 function set(from: number, to: number | undefined): void {
@@ -56,8 +69,9 @@ const SPANS: readonly (readonly [label: string, span: () => readonly [from: numb
 export function SpanChoice(): JSX.Element {
   const { from, to, until } = spanOf();
   const wrong = ["since", "until"]
-    .map((name) => query.value.get(name))
-    .find((text) => text !== null && momentIn(text) === undefined);
+    .flatMap((name) => query.value.get(name) ?? [])
+    .map((text) => timeIn(text, false))
+    .find((time) => !time.ok);
   const days = timeNow() - from > DAY_MS ? 7 : 1;
   const { data } = useLive({
     name: `counts ${days}`,
@@ -100,7 +114,7 @@ export function SpanChoice(): JSX.Element {
       </div>
       {wrong !== undefined && (
         <p class="red" role="alert">
-          “{wrong}” is no time, such as 2h or 2026-12-22T06:00Z.
+          {wrong.error}
         </p>
       )}
       <SpanFields begun={data?.begun ?? null} />
@@ -139,20 +153,29 @@ function Down({ days, place }: DownOptions): JSX.Element {
 /** `begun`: the date of the oldest change that is known. */
 function SpanFields({ begun }: { readonly begun: string | null }): JSX.Element {
   const { from, to, until } = spanOf();
+  const [problem, setProblem] = useState("");
+  /** An empty field gives undefined. */
+  const take = (text: string, use: (ms: number | undefined) => void): void => {
+    const time = text === "" ? ok(undefined) : timeIn(text, isUtc.value);
+    setProblem(time.ok ? "" : `${time.error} The fields take such a time in UTC.`);
+    if (time.ok) use(time.value);
+  };
   return (
     <form class="bar" onSubmit={(event) => event.preventDefault()}>
       <input
         type="datetime-local"
         aria-label="From"
         value={fieldOf(from)}
-        onChange={(event) => set(fromField(event.currentTarget.value) ?? from, until === undefined ? undefined : to)}
+        onChange={(event) =>
+          take(event.currentTarget.value, (ms) => set(ms ?? from, until === undefined ? undefined : to))
+        }
       />
       <span class="soft">to</span>
       <input
         type="datetime-local"
         aria-label="Until"
         value={fieldOf(to)}
-        onChange={(event) => set(from, fromField(event.currentTarget.value))}
+        onChange={(event) => take(event.currentTarget.value, (ms) => set(from, ms))}
       />
       <div class="counts" role="group" aria-label="Time">
         {SPANS.map(([label, span]) => {
@@ -164,6 +187,11 @@ function SpanFields({ begun }: { readonly begun: string | null }): JSX.Element {
           );
         })}
       </div>
+      {problem !== "" && (
+        <span class="red" role="alert">
+          {problem}
+        </span>
+      )}
       {begun !== null && (
         <span class="soft">
           History of {attention.value?.cluster} since {when(Date.parse(begun))}

@@ -1,25 +1,22 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
-import { putAllBack, readDifferences, readOtherDifferences, type OtherDifference, type Span } from "../api/history.ts";
+import { readDifferences, readOtherDifferences, type OtherDifference, type Span } from "../api/history.ts";
 import { groupOutages, readOutages } from "../api/outages.ts";
-import { Problem } from "../api/request.ts";
-import { mayDo } from "../api/rights.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { Delta, KeyLink, usePutBack } from "../components/key-change.tsx";
 import { None, Waiting } from "../components/none.tsx";
 import { OutageItem } from "../components/outages.tsx";
-import { Question } from "../components/question.tsx";
 import { width } from "../components/window.ts";
 import { query, refine, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { changeOf } from "../state/slow-changes.ts";
-import { useRights } from "../state/rights.ts";
 import { useSettled } from "../state/settled.ts";
 import { many } from "../text/numbers.tsx";
-import { Time, when } from "../text/times.tsx";
+import { changeTime, Time, when } from "../text/times.tsx";
 import { EveryChangeList } from "./every-change.tsx";
 import { SpanChoice, spanOf } from "./history-span.tsx";
+import { RevertAll } from "./revert-all.tsx";
 
 const KINDS = ["keys", "services", "machines", "access", "cluster"] as const;
 
@@ -136,22 +133,26 @@ function Different(options: Span & { readonly prefix: string; readonly from: num
   });
   if (read === undefined) return <Waiting problem={undefined} />;
   const { rows, problem, isWhole } = read;
-  if (problem instanceof Problem && problem.status === 410) {
-    return (
-      <None title="History does not go back so far">
-        <p>{problem.message}. A backup can show what was before.</p>
-      </None>
-    );
-  }
   if (problem !== undefined) return <Waiting problem={problem} />;
   const shown = prefix === "" ? (others ?? []) : [];
-  if (rows.length === 0 && shown.length === 0 && isWhole) {
-    return (
-      <None title="Nothing differs">
-        <p>What changed in this time has come back since, or nothing did.</p>
-      </None>
-    );
-  }
+  const count = rows.length > 1 && isWhole ? rows.length : 0;
+  return (
+    <>
+      {rows.length === 0 && shown.length === 0 && isWhole ? (
+        <None title="Nothing differs">
+          <p>What changed in this time has come back since, or nothing did.</p>
+        </None>
+      ) : (
+        <DifferentKeys read={read} from={from} />
+      )}
+      <RevertAll key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
+      {shown.length > 0 && <OtherTable rows={shown} />}
+    </>
+  );
+}
+
+function DifferentKeys({ read, from }: { readonly read: Read; readonly from: number }): JSX.Element {
+  const { rows, isWhole } = read;
   return (
     <>
       <header>
@@ -166,8 +167,6 @@ function Different(options: Span & { readonly prefix: string; readonly from: num
         )}
       </header>
       {rows.length > 0 && <KeyTable read={read} from={from} />}
-      {rows.length > 1 && isWhole && <PutAllBack read={read} prefix={prefix} from={from} />}
-      {shown.length > 0 && <OtherTable rows={shown} />}
     </>
   );
 }
@@ -238,9 +237,7 @@ function DifferentRow({ change, moment }: { readonly change: KeyChange; readonly
         <td class="medium">
           <Delta of={change} />
         </td>
-        <td class="right soft medium">
-          <Time of={Date.parse(time)} />
-        </td>
+        <td class="right soft medium">{time === null ? changeTime(change) : <Time of={Date.parse(time)} />}</td>
         <td class="right soft wide">{by}</td>
         <td class="right">{button}</td>
       </tr>
@@ -250,42 +247,5 @@ function DifferentRow({ change, moment }: { readonly change: KeyChange; readonly
         </tr>
       )}
     </>
-  );
-}
-
-interface PutAllBackOptions {
-  readonly read: Read;
-  readonly prefix: string;
-  readonly from: number;
-}
-
-function PutAllBack({ read, prefix, from }: PutAllBackOptions): JSX.Element | null {
-  const mayWrite = mayDo(useRights({ resource: "kv", name: prefix }), "write");
-  const [isAsked, setAsked] = useState(false);
-  const [told, setTold] = useState("");
-  const { rows, since, until } = read;
-  if (!mayWrite) return null;
-  return (
-    <div class="bar">
-      <button type="button" hidden={isAsked} onClick={() => setAsked(true)}>
-        Put all {rows.length} keys back…
-      </button>
-      {isAsked && (
-        <Question
-          yes={`Put ${many(rows.length, "key")} back`}
-          onYes={async () => {
-            const { reverted, left } = await putAllBack({ since, until, prefix });
-            setTold(
-              `${many(reverted, "key")} put back.${left.length === 0 ? "" : ` ${left.length} stayed as they are.`}`,
-            );
-          }}
-          onClose={() => setAsked(false)}
-        >
-          Put {many(rows.length, "key")} back as they were at {when(from)}? Those that were changed again later, or are
-          locked, stay as they are.
-        </Question>
-      )}
-      <span role="status">{told}</span>
-    </div>
   );
 }

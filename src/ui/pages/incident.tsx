@@ -4,7 +4,7 @@ import { Delta, KeyLink, usePutBack } from "../components/key-change.tsx";
 import { Mark } from "../components/mark.tsx";
 import { width } from "../components/window.ts";
 import { to } from "../router.ts";
-import { gap, Time, timeOfDay } from "../text/times.tsx";
+import { changeTime, gap, Time, timeOfDay } from "../text/times.tsx";
 
 type Change = NonNullable<EarlierChanges>[number];
 
@@ -110,22 +110,22 @@ const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 
 function ChangeRow({ change, since, isFirst }: ChangeRowOptions): JSX.Element {
   const { key, time, by_name: by, service } = change;
-  const at = Date.parse(time);
+  const at = changeTime(change, timeOfDay);
   const { button, question } = usePutBack(change, { isMain: isFirst && service !== "" });
   const isNear = service !== "" && since !== null;
   return (
     <>
       <tr>
-        <td class="soft nowrap medium">{timeOfDay(at)}</td>
+        <td class="soft nowrap medium">{at}</td>
         <td>
           <KeyLink name={key} />
           <span class="below">
-            <Delta of={change} />, {timeOfDay(at)}
+            <Delta of={change} />, {at}
             {by !== "" && `, ${by}`}
           </span>
-          {isNear && (
+          {isNear && time !== null && (
             <small class="because">
-              {gap(Date.parse(since) - at)} before {service} failed
+              {gap(Date.parse(since) - Date.parse(time))} before {service} failed
             </small>
           )}
         </td>

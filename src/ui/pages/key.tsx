@@ -24,7 +24,7 @@ import { timeNow } from "../state/time-now.ts";
 import { syntaxOf } from "../text/colours.tsx";
 import { bytes, Digits, many } from "../text/numbers.tsx";
 import { saveFile } from "../text/save-file.ts";
-import { at as timeText, gap } from "../text/times.tsx";
+import { at as timeText, changeTime, gap } from "../text/times.tsx";
 
 function folderOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
@@ -104,7 +104,7 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
               />
             )}
           </div>
-          <VersionList name={name} versions={versions} hasMore={past?.more === true} shown={shown} />
+          {past !== undefined && <VersionList name={name} {...past} shown={shown} />}
         </div>
       )}
     </div>
@@ -133,10 +133,11 @@ function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: 
   );
 }
 
-function Deleted({ last: { time, by_name: by } }: { readonly last: Version }): JSX.Element {
+function Deleted({ last }: { readonly last: Version }): JSX.Element {
+  const { by_name: by } = last;
   return (
     <p class="say">
-      Deleted {timeText(Date.parse(time))}
+      Deleted {changeTime(last, timeText)}
       {by !== "" && ` by ${by}`}. This was its last value.
     </p>
   );

@@ -137,8 +137,9 @@ function ChangedBefore({ change, since }: { readonly change: KeyChange; readonly
   const { button, question } = usePutBack(change);
   return (
     <div>
-      {gap(Date.parse(since) - Date.parse(change.time))} before, {change.by_name === "" ? "somebody" : change.by_name}{" "}
-      changed <KeyLink name={change.key} /> <Delta of={change} /> {button}
+      {change.time === null ? "Some time" : gap(Date.parse(since) - Date.parse(change.time))} before,{" "}
+      {change.by_name === "" ? "somebody" : change.by_name} changed <KeyLink name={change.key} /> <Delta of={change} />{" "}
+      {button}
       {question}
     </div>
   );

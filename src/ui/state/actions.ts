@@ -11,6 +11,8 @@ export interface Action {
   readonly undo: () => Promise<unknown>;
   /** What it was done to. Empty: the text says it. */
   readonly name: string;
+  /** Sentences that follow the time. */
+  readonly note?: string;
   /** The address of the result, if it is elsewhere. */
   readonly open?: string;
 }

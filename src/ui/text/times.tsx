@@ -29,12 +29,6 @@ export function fieldOf(ms: number): string {
   return iso(ms).slice(0, 16);
 }
 
-/** Undefined: the field is empty, which means now. */
-export function fromField(text: string): number | undefined {
-  const ms = Date.parse(isUtc.value ? `${text}Z` : text);
-  return Number.isNaN(ms) ? undefined : ms;
-}
-
 export function clock(ms: number, hasSeconds = false): string {
   return iso(ms).slice(11, hasSeconds ? 19 : 16);
 }
@@ -76,6 +70,15 @@ export function gap(ms: number): string {
 export function at(ms: number): string {
   const text = when(ms);
   return `${text.includes(":") ? "at" : "on"} ${text}`;
+}
+
+/** The time of a change in the given form; if that is not known, `before 22:00` or `unknown time`. */
+export function changeTime(
+  { time, before }: { readonly time: string | null; readonly before: string | null },
+  form: (ms: number) => string = when,
+): string {
+  if (time !== null) return form(Date.parse(time));
+  return before === null ? "unknown time" : `before ${when(Date.parse(before))}`;
 }
 
 /** `ms` undefined: the time is unknown. */
