@@ -61,6 +61,7 @@ export class BulkChange {
       if (lines.length > 0) say.warn([`Stopped early. ${this.summary()}`, ...lines].join("\n"));
     };
     const interrupted = (): void => {
+      if (!this.isDryRun) say.warn("Interrupted. A write in flight may still happen; counts and undo leave it out");
       tellPart();
       process.kill(process.pid, "SIGINT");
     };
