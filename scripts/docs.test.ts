@@ -155,7 +155,7 @@ describe("pages link only to what is there:", () => {
   });
 
   test("pages and their headings", () => {
-    for (const page of pages) {
+    for (const page of [...pages, "CHANGELOG.md"]) {
       for (const [, path = "", heading] of read(page).matchAll(/\]\(([\w./-]*)(?:#([^)]*))?\)/g)) {
         const target = path === "" ? join(TOP, page) : join(TOP, dirname(page), path);
         expect([page, path, existsSync(target)]).toEqual([page, path, true]);

@@ -17,7 +17,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "kv list": { lines: ["konsul kv list app/"] },
   "kv history": { lines: ["konsul kv history app/port"] },
   "kv revert": { lines: ["konsul kv revert app/port"] },
-  "kv erase": { lines: ["konsul kv erase app/banner --yes"], notRun: "it cannot be undone" },
+  "kv erase": { lines: ["konsul kv erase app/banner --yes"] },
   "kv diff": { lines: ["INDEX=$(konsul kv history app/port | awk 'END { print $3 }')", "konsul kv diff app/ --from $INDEX"] },
   "kv copy": { lines: ["konsul kv copy app/ staging/"] },
   "kv move": { lines: ["konsul kv move staging/ test/"] },

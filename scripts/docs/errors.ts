@@ -15,7 +15,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   conflict:
     "The request conflicts with the state: a transaction failed (`errors`), an idempotency key was reused, or the feature needs a higher cluster version.",
   would_lose_quorum: "The membership change would leave the cluster without a quorum.",
-  forgotten: "The history does not cover the requested point in time.",
+  forgotten: "The history does not cover the requested point in time, or the value was erased.",
   too_large: "The request exceeds a [limit](limits.md#limits).",
   unsupported_media_type: "The route does not accept this `Content-Type` or `Content-Encoding`.",
   rate_limited: "The client address exceeded `http.rate_limit` or `limits.max_watchers_per_address`.",
