@@ -201,6 +201,8 @@ test("kv erase removes past values, and says that the current one remains", asyn
   expect((await kv(["history", "secret/a"])).out).toMatch(/"safe"\n.*\(erased\)/);
   expect((await kv(["history", "secret/b"])).out).toContain("hunter2");
   expect((await kv(["erase", "--prefix", "secret/"])).code).toBe(0);
+  for (const words of [["secert/a"], ["--prefix", "secert/"]])
+    expect((await kv(["erase", ...words])).problems).toContain("check the name");
   for (const words of [["secret/b"], ["--prefix", "secret/"]])
     expect((await kv(["history", ...words])).out).not.toContain("hunter2");
   expect(await state("secret/")).toEqual({ "secret/a": "safe 0 -", "secret/b": "safe 0 -" });

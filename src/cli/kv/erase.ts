@@ -1,11 +1,11 @@
 import { printable } from "../../base/index.ts";
 import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
-import { toRecord } from "../agent-api/json-record.ts";
+import { listIn, toRecord } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
 import { CommandFailed, UsageError } from "../failures.ts";
 import { answer } from "../terminal/output.ts";
 import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
-import { commandText } from "./command-text.ts";
+import { commandText, type Scope } from "./command-text.ts";
 import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 
@@ -27,7 +27,20 @@ export async function erase(call: Call): Promise<number> {
   const notes = [`Erased the past values of ${what}`];
   if (toRecord(response.bytes)["current"] === true)
     notes.push("A current value remains. If it is the secret, overwrite or delete it, then erase again");
+  else if (await hasNoChanges(client, scope)) notes.push("No such key exists or is in the history: check the name");
   if (!isPrefix && name.endsWith("/"))
     notes.push(printable(`The keys under it keep their history: ${commandText(call, "history", { prefix: name })}`));
   return answer(call, response.bytes, { note: notes });
+}
+
+/** An erasure with a misspelt name succeeds, too. False also if the token may not read the history. */
+async function hasNoChanges(client: Client, scope: Scope): Promise<boolean> {
+  const path =
+    "key" in scope
+      ? pathOf(scope.key, { versions: "true", limit: "1" })
+      : `/changes?${new URLSearchParams({ prefix: scope.prefix, limit: "1" }).toString()}`;
+  const response = await client.attempt("GET", path).catch(() => undefined);
+  if (response?.status !== 200) return false;
+  const body = toRecord(response.bytes);
+  return listIn(body, "key" in scope ? "versions" : "changes").length === 0 && body["next"] === undefined;
 }
