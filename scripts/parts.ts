@@ -88,6 +88,7 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
     needsBuild: true,
   },
+  { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
   {
     name: "simulator",

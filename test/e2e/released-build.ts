@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "./agent-process.ts";
+import { cleanUp, temporaryFolder } from "./agent-process.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 
@@ -34,4 +34,10 @@ export function buildReleased({ commit }: Pick<(typeof RELEASES)[number], "commi
   mkdirSync(join(ROOT, ".cache"), { recursive: true });
   run(`'${process.execPath}' scripts/build.ts '${executable}'`);
   return executable;
+}
+
+// scripts/test builds all releases before the tests that need them begin, as those would each build them at once.
+if (import.meta.main && hasReleasedSource) {
+  for (const release of RELEASES) buildReleased(release);
+  await cleanUp();
 }

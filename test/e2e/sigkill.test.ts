@@ -2,6 +2,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
+import { until } from "../until.ts";
 import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 
 const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 50;
@@ -98,8 +99,11 @@ test(`every acknowledged key is found with its exact bytes after ${KILLS} kills 
         used.delete(key);
       }
     };
+    const before = acknowledged;
     const writers = Array.from({ length: CLIENTS }, writer);
-    await Bun.sleep(prng.between(20, 250));
+    // On a busy machine, a fixed time may pass without any write.
+    const writing = until("writes are acknowledged", () => acknowledged - before, { is: (count) => count > 10 });
+    await Promise.all([writing, Bun.sleep(prng.between(20, 250))]);
     await agent.end("SIGKILL");
     isKilled = true;
     await Promise.all(writers);
