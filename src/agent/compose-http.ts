@@ -39,7 +39,7 @@ export interface HttpParts {
 }
 
 /** All APIs of the agent. A new one gets its place here, and its promises a test in `test/api/every-api.test.ts`. */
-function apisOf(config: Config): readonly Api[] {
+export function apisOf(config: Config): readonly Api[] {
   const { acl, etcd, hasSwagger, hasUi } = config;
   const native = nativeApi({ isMetricsPublic: acl.isMetricsPublic, hasSwagger, hasUi });
   return [native, CONSUL_API, ...(etcd.port === 0 ? [] : [etcdApiOf(config)]), ...(hasUi ? [PAGE_API] : [])];

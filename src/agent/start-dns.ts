@@ -1,5 +1,6 @@
 import { messageOf } from "../base/index.ts";
 import type { Clock } from "../base/index.ts";
+import { OutputGate } from "../fsm/index.ts";
 import type { Config } from "../config/index.ts";
 import { DnsRights } from "../consul/index.ts";
 import { startDnsServer, type DnsServer } from "../dns/index.ts";
@@ -74,6 +75,7 @@ function readTerms({ config, replica, access = config.acl, hasRights }: DnsParts
     rightsVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
     mayReadNode: (node: string) => !access.isEnabled || rights().mayReadNode(node),
     mayReadInstance: (service: string, node: string) => !access.isEnabled || rights().mayReadInstance(service, node),
+    gate: () => (access.isEnabled ? rights().gate : OutputGate.OPEN),
     isReadable: () => {
       // A client may keep the answer that a service does not exist: a state that is still replayed must not give it.
       if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;

@@ -70,12 +70,13 @@ export class Access {
   }
 
   /** The text of a refusal. */
-  denial({ resource, level, name }: Right): string {
+  denial({ resource, level, name, isImplied = false }: Right): string {
     const lacks = `lacks permission '${resource}:${level}'`;
     if (this.#caller.isAnonymous) {
       return `Permission denied: anonymous token ${lacks}. The anonymous token is used implicitly when a request does not specify a token.`;
     }
-    const on = name === "" ? "" : ` on "${name}"`;
+    const isHidden = isImplied && !this.allows({ resource, level: "read", name });
+    const on = name === "" || isHidden ? "" : ` on "${name}"`;
     return `Permission denied: token with AccessorID '${this.#caller.accessor ?? ""}' ${lacks}${on}`;
   }
 

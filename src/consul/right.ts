@@ -8,4 +8,6 @@ export interface Right {
   readonly level: Level;
   readonly name: string;
   readonly isPrefix?: boolean;
+  /** The name comes from the state, not from the request: a denial must not disclose it. */
+  readonly isImplied?: boolean;
 }

@@ -1,4 +1,5 @@
 import { copyBytes, type Clock } from "../base/index.ts";
+import { OutputDenied } from "../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../telemetry/index.ts";
 import { plain, type Answer } from "./answer.ts";
 import { AnswerLimit } from "./answer-limit.ts";
@@ -102,7 +103,13 @@ export class DnsResponder {
     // An empty answer makes the client use TCP, where senders cannot be forged.
     if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError));
     const bytesMax = transport === "tcp" ? TCP_BYTES_MAX : udpBytesMax(query);
-    return this.#answer({ ...question, bytesMax }, this.#zone.answer(query));
+    try {
+      return this.#answer({ ...question, bytesMax }, this.#zone.answer(query));
+    } catch (cause) {
+      if (!(cause instanceof OutputDenied)) throw cause;
+      this.#options.logger.error("A DNS query failed in an unexpected way", { error: cause.message });
+      return this.#write({ ...question, bytesMax }, plain(RCODE.serverFailure));
+    }
   }
 
   #answer(question: Question, answer: ZoneAnswer): Reply {

@@ -1,3 +1,4 @@
+import type { OutputGate } from "../fsm/index.ts";
 import { addressData, canonical, found, type Answer } from "./answer.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { isSameName, nameOf } from "./names.ts";
@@ -11,6 +12,7 @@ export interface ServiceQuestion {
   readonly home: Name;
   readonly ttlSeconds: number;
   readonly mayRead: (endpoint: Endpoint) => boolean;
+  readonly gate: OutputGate;
   /** Addresses of another name, as far as this server knows them. */
   readonly addressesOf: (name: Name) => Iterable<ResourceRecord>;
   /** From 0 to below 1. */
@@ -26,6 +28,7 @@ export function answerService(endpoints: Endpoint[], question: ServiceQuestion):
   if (isThere((one) => hasType(one, type))) return found(addresses(endpoints, question));
   const named = endpoints.find((one) => one.host !== "" && mayRead(one));
   if (named === undefined || isThere(({ address }) => address !== undefined)) return undefined;
+  question.gate.service(named.service);
   const alias = nameOf(named.host);
   // An instance whose address is the name of its own service is on its node.
   return canonical(name, isSameName(alias, name) ? nodeName(named.node, home) : alias, ttlSeconds);
@@ -41,20 +44,21 @@ function hasType({ address }: Endpoint, type: number): boolean {
 
 function* addresses(
   endpoints: Endpoint[],
-  { name, type, ttlSeconds, mayRead, random }: ServiceQuestion,
+  { name, type, ttlSeconds, mayRead, gate, random }: ServiceQuestion,
 ): IterableIterator<ResourceRecord> {
   const seen = new Set<string>();
   for (const endpoint of shuffled(endpoints, random)) {
     const { address, label } = endpoint;
     if (address === undefined || seen.has(label) || !hasType(endpoint, type) || !mayRead(endpoint)) continue;
     seen.add(label);
+    gate.service(endpoint.service);
     yield { name, ttlSeconds, ...addressData(address) };
   }
 }
 
 /** Ports with the names of their hosts, each place once, and the addresses of these names. */
 function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
-  const { name, ttlSeconds, mayRead, addressesOf, random } = question;
+  const { name, ttlSeconds, mayRead, gate, addressesOf, random } = question;
   const targets = new Map<string, { readonly target: Name; readonly address: Uint8Array | undefined }>();
   function* answers(): IterableIterator<ResourceRecord> {
     const seen = new Set<string>();
@@ -64,6 +68,7 @@ function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
       const key = target.join(".");
       if (host === "" || seen.has(`${key}:${port}`) || !mayRead(endpoint)) continue;
       seen.add(`${key}:${port}`);
+      gate.service(endpoint.service);
       targets.set(key, { target, address });
       yield { name, ttlSeconds, type: TYPE.srv, weight, port, target };
     }

@@ -7,6 +7,7 @@ import {
   pairsOf,
   type KonsulFsm,
   type RegistryRegister,
+  OutputGate,
 } from "../fsm/index.ts";
 import { RCODE, TYPE, type ResourceRecord } from "./record-types.ts";
 import { Zone, type ZoneOptions } from "./zone.ts";
@@ -84,6 +85,7 @@ function zoneOf(fsm: KonsulFsm, options: Partial<ZoneOptions> = {}): Zone {
     onlyPassing: false,
     mayReadInstance: () => true,
     mayReadNode: () => true,
+    gate: () => OutputGate.OPEN,
     wallMs: () => 5000,
     random: () => prng.next() / 2 ** 32,
     ...options,

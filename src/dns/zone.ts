@@ -1,4 +1,4 @@
-import { SERVERS, type PlacedInstance, type RegistryQueries } from "../fsm/index.ts";
+import { SERVERS, type PlacedInstance, type RegistryQueries, type OutputGate } from "../fsm/index.ts";
 import { addressText, labelAddress, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
@@ -15,6 +15,8 @@ export interface DnsRights {
   readonly mayReadNode: (node: string) => boolean;
   /** The instances of a service on a node. */
   readonly mayReadInstance: (service: string, node: string) => boolean;
+  /** Checks the service of each record once more, as it is written. */
+  readonly gate: () => OutputGate;
 }
 
 export interface ZoneOptions extends DnsRights {
@@ -171,8 +173,10 @@ export class Zone {
     };
     const mayRead = (one: Endpoint): boolean => this.#mayRead(one);
     const { name, type } = query;
+    const gate = this.#options.gate();
     return (
-      answerService(endpoints, { name, type, home, ttlSeconds, mayRead, addressesOf, random }) ?? this.#empty(question)
+      answerService(endpoints, { name, type, home, ttlSeconds, mayRead, gate, addressesOf, random }) ??
+      this.#empty(question)
     );
   }
 
@@ -215,7 +219,7 @@ export class Zone {
   #reverse(labels: readonly string[], query: Query): ZoneAnswer {
     const address = reversedAddress(labels.slice(0, -2), labels.at(-2) ?? "");
     if (address === undefined) return "elsewhere";
-    const { registry, domains, datacenter, mayReadNode, mayReadInstance } = this.#options;
+    const { registry, domains, datacenter, mayReadNode, mayReadInstance, gate } = this.#options;
     const home = [datacenter, ...(domains[0] ?? [])];
     const text = addressText(address);
     const nodes = registry.nodesAt(text);
@@ -225,7 +229,10 @@ export class Zone {
     const mayRead = ({ instance }: PlacedInstance): boolean => mayReadInstance(instance.service, instance.node);
     const service = node === undefined ? instances.find(mayRead)?.instance.service : undefined;
     if (node === undefined && service === undefined) return "elsewhere";
-    const target = service === undefined ? nodeName(node?.name ?? "", home) : [...nameOf(service), "service", ...home];
+    const target =
+      service === undefined
+        ? nodeName(node?.name ?? "", home)
+        : [...nameOf(gate().service(service)), "service", ...home];
     return query.type === TYPE.ptr || query.type === TYPE.any
       ? found([{ name: query.name, ttlSeconds: 0, type: TYPE.ptr, target }])
       : { ...plain(RCODE.noError), isAuthoritative: true };

@@ -21,6 +21,7 @@ interface Running<Request> {
 export interface StreamMethod {
   readonly name: string;
   readonly path: string;
+  readonly request: Message<unknown, unknown>;
   readonly answer: (terms: ApiTerms, deps: HttpDeps, asked: Asked) => Response;
 }
 
@@ -69,7 +70,7 @@ function stream<Q, QG, R, RG>(
     const headers = isGrpc(asked.request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
     return new Response(body, { headers: { "X-Request-Id": asked.requestId, ...headers } });
   };
-  return { name, path, answer };
+  return { name, path, request, answer };
 }
 
 /** In JSON there is one request. @throws Failure */

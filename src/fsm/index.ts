@@ -3,7 +3,7 @@ export type * from "./acl/acl-command.ts";
 export type { AclIdentity, AclQueries, AclRows } from "./acl/acl-queries.ts";
 export { ANONYMOUS, MANAGEMENT_POLICY, type AclPolicyRow, type AclTokenRow } from "./acl/acl-row.ts";
 export * from "./acl/acl-rule.ts";
-export { OutputGate } from "./acl/output-gate.ts";
+export { OutputDenied, OutputGate } from "./acl/output-gate.ts";
 export * from "./command-versions.ts";
 export * from "./commands.ts";
 export type * from "./etcd/etcd-txn-command.ts";

@@ -1,4 +1,4 @@
-import type { AclNeed, AclQueries } from "../../fsm/index.ts";
+import { OutputGate, type AclNeed, type AclQueries } from "../../fsm/index.ts";
 import type { Right } from "../right.ts";
 import { tokenRulesOf } from "./token-rules.ts";
 
@@ -15,6 +15,13 @@ export class DnsRights {
   /** Decisions, until access control changes. */
   readonly #known = new Map<string, boolean>();
   #version = -1;
+  /** DNS shows services alone, which need `service:read`. */
+  readonly gate = new OutputGate(
+    ({ resource, scope }) =>
+      resource === "service" &&
+      "exact" in scope &&
+      this.#recall(`\0${scope.exact}`, () => this.#mayRead("service", scope.exact, scope)),
+  );
 
   constructor(acl: () => AclQueries, isAllowedByDefault: boolean) {
     this.#acl = acl;

@@ -22,7 +22,12 @@ export function seesInstance(sees: Sees, { instance, node }: LocatedInstance): b
 
 /** The right for a check: it belongs to its service, or without one to its node. */
 export function checkRight({ service, node }: Pick<CheckRow, "service" | "node">, level: Right["level"]): Right {
-  return service === "" ? { resource: "node", level, name: node } : { resource: "service", level, name: service };
+  return service === "" ? { resource: "node", level, name: node } : serviceRight({ service }, level);
+}
+
+/** The right for the service of an instance or check that a request names by its id. */
+export function serviceRight({ service }: { readonly service: string }, level: Right["level"]): Right {
+  return { resource: "service", level, name: service, isImplied: true };
 }
 
 /** Whether a node has all of the `node-meta` pairs. */

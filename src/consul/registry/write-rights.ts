@@ -32,7 +32,12 @@ export function rightsOnService(
 ): readonly Right[] {
   const known = registry.instanceOn(node, id)?.instance.service;
   const names = new Set([service, known].filter((name) => name !== undefined && name !== ""));
-  return (names.size === 0 ? [id] : [...names]).map((name = "") => ({ resource: "service", level: "write", name }));
+  return (names.size === 0 ? [id] : [...names]).map((name = "") => ({
+    resource: "service",
+    level: "write",
+    name,
+    isImplied: name !== service && name !== id,
+  }));
 }
 
 /**

@@ -1,4 +1,5 @@
 import { listText, type Texts } from "../../base/index.ts";
+import { serviceRight } from "../registry/visible.ts";
 import { registryScope, type PlacedInstance, type RegistryMoment, type OutputGate } from "../../fsm/index.ts";
 import type { ListNote } from "../../replica/index.ts";
 import { json, type Answer } from "../answer.ts";
@@ -38,7 +39,7 @@ const ORDER: readonly Health[] = ["maintenance", "critical", "warning", "passing
 function healthOfOne(call: Call): Answer {
   const placed = ownInstance(call);
   if (placed === undefined) call.caller.open();
-  else call.access.demand({ resource: "service", level: "read", name: placed.instance.service });
+  else call.access.demand(serviceRight(placed.instance, "read"));
   const health = placed && healthOf(placed);
   const status = codeOf(health);
   if (wantsText(call)) return { status, body: { text: health ?? "critical" } };

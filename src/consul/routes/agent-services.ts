@@ -1,3 +1,4 @@
+import { serviceRight } from "../registry/visible.ts";
 import {
   checkDefinition,
   checkInput,
@@ -52,7 +53,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     query: MAINTENANCE,
     answer: async (call) => {
       const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
-      call.access.demand({ resource: "service", level: "write", name: instance.service });
+      call.access.demand(serviceRight(instance, "write"));
       return maintain(call, instance.node, {
         id: `_service_maintenance:${instance.id}`,
         name: "Service Maintenance Mode",
@@ -102,10 +103,6 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   },
 ];
 
-export function serviceRight({ instance }: PlacedInstance) {
-  return { resource: "service", level: "read", name: instance.service } as const;
-}
-
 async function register(call: Call): Promise<Answer> {
   const { request, query, access, deps } = call;
   const fields = await readFields(request);
@@ -148,7 +145,7 @@ function placeOf(call: Call, { id, service, address, port }: InstanceInput): str
 async function deregister(call: Call): Promise<Answer> {
   const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
   const { access, deps } = call;
-  access.demand({ resource: "service", level: "write", name: instance.service });
+  access.demand(serviceRight(instance, "write"));
   const sidecar = deps.replica.fsm.registry.instanceOn(instance.node, `${instance.id}-sidecar-proxy`)?.instance;
   await write(call, { kind: "registry-deregister", node: instance.node, serviceId: instance.id });
   // The service with this id may belong to another owner.
@@ -189,7 +186,7 @@ async function oneService(call: Call): Promise<Answer> {
   const find = (): PlacedInstance => {
     const placed = ownInstance(call);
     if (placed === undefined) throw new ConsulError(404, `unknown service ID: ${call.name}`);
-    call.access.demand(serviceRight(placed));
+    call.access.demand(serviceRight(placed.instance, "read"));
     return placed;
   };
   const look = (): { readonly hash: string; readonly fields: object } => {

@@ -2,7 +2,7 @@ import { fromUtf8 } from "../../base/index.ts";
 import type { AclNeed } from "./acl-rule.ts";
 
 /** A handler tried to return data that its client may not read. The message names no data: clients may see it. */
-class OutputDenied extends Error {
+export class OutputDenied extends Error {
   override readonly name = "OutputDenied";
 }
 

@@ -16,8 +16,10 @@ const TITLES: Readonly<Record<string, readonly [one: string, more: string]>> = {
 };
 const OTHER = ["reports a problem", "report a problem"] as const;
 
-/** Machines that do not answer, and those that cannot do their part. */
-export function* machineItems({ machines }: Pick<HttpDeps, "machines">): IterableIterator<Item> {
+const HIDDEN = "the log of the agent names the services and the cause.";
+
+/** Machines that do not answer, and those that cannot do their part. `seesServices`: the client may read all of them. */
+export function* machineItems({ machines }: Pick<HttpDeps, "machines">, seesServices: boolean): IterableIterator<Item> {
   const { held, critical: dead } = machines.silent();
   if (held.length > 0) {
     yield {
@@ -50,7 +52,7 @@ export function* machineItems({ machines }: Pick<HttpDeps, "machines">): Iterabl
       subject: {},
       since: undefined,
       title: names.length === 1 ? `1 machine ${one}` : `${names.length} machines ${more}`,
-      text: `${list(names)}: ${found[0]?.text ?? ""}`,
+      text: `${list(names)}: ${kind === "machine_not_synced" && !seesServices ? HIDDEN : (found[0]?.text ?? "")}`,
       command: null,
     };
   }

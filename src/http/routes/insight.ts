@@ -97,7 +97,7 @@ async function ownView(deps: HttpDeps, call: Call): Promise<Fields> {
       .map(({ name }) => name),
   );
   const items = [
-    ...(mayRead(CLUSTER_READ()) ? [...clusterItems(deps), ...machineItems(deps)] : []),
+    ...(mayRead(CLUSTER_READ()) ? [...clusterItems(deps), ...machineItems(deps, services !== undefined)] : []),
     ...serviceItems(states),
   ];
   return {
