@@ -1,0 +1,188 @@
+// No token gets what it may not read, from any route of any API.
+// LEAK_SEED varies the requests, and runs all of them. LEAK_ROUTE selects the routes whose path contains it.
+import { Resolver } from "node:dns/promises";
+import http2 from "node:http2";
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { createPrng } from "../../src/base/index.ts";
+import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
+import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { ADDRESSES, MARKERS, markersIn, maySee, NODE_NAMES, Planter, SERVICE_NAMES, TOKENS } from "./leaks/planted.ts";
+import { Generator, ROUTES } from "./leaks/requests.ts";
+import { sendGrpc, sendHttp, type Exchange } from "./leaks/send.ts";
+
+const SEED = Number(process.env["LEAK_SEED"] ?? 1);
+const AT_ONCE = 32;
+/** Streams and waiting calls are read for so long behind a change. A busy machine only makes the test see less. */
+const LISTEN_MS = 30;
+
+const checked = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("up") });
+const [serverDns, machineDns, etcd] = freePorts(3);
+const secrets = new Map<string, string>();
+/** Where a token has got a marker that it may see, as "PLACE ROUTE" and "PLACE OF PART". */
+const delivered = new Set<string>();
+let [agents, planter] = [undefined, undefined];
+
+beforeAll(async () => {
+  const common = { log_level: "info", "checks.allow": ["127.0.0.1/32"] };
+  const { peers, leader, token } = await startCluster(
+    { ...common, "raft.node_name": "s1", "acl.enabled": true, "etcd.port": 0, "dns.port": serverDns },
+    1,
+  );
+  const directory = temporaryFolder();
+  Planter.declare(directory);
+  const machine = await startMachine(peers, {
+    ...common,
+    "raft.node_name": "m1",
+    "etcd.port": etcd,
+    "dns.port": machineDns,
+    "machine.services": directory,
+  });
+  agents = { server: leader, machine };
+  planter = new Planter(agents, token, `http://127.0.0.1:${checked.port}`);
+  secrets.set("management", token);
+  for (const kind of Object.keys(TOKENS)) secrets.set(kind, await planter.token(kind));
+  await planter.keys();
+  await planter.services();
+  await until("the rejected service is reported", async () =>
+    JSON.stringify(await planter.ask("GET /cluster/attention")).includes("db-rejected"),
+  );
+});
+
+afterAll(async () => {
+  await stopAgents();
+  await checked.stop(true);
+});
+
+/** Sends the requests of one route, and has the data change while streams and waiting calls are open. */
+async function exchange(route, requests, send): Promise<Exchange[]> {
+  const all: Exchange[] = [];
+  for (let at = 0; at < requests.length; at += AT_ONCE) {
+    const sent: Exchange[] = requests.slice(at, at + AT_ONCE).map(send);
+    const ended = Promise.all(sent.map((one) => one.ended)).then(() => true);
+    const listen = async () => Promise.race([ended, Bun.sleep(LISTEN_MS)]);
+    const mayWait =
+      route.takesLong === true || route.path.endsWith("/monitor") || route.query.some(({ name }) => name === "hash");
+    if (!mayWait) await Promise.all(sent.map(({ begun }) => begun));
+    if ((mayWait || sent.some(({ isStream }) => isStream)) && (await listen()) !== true) {
+      await planter.keys();
+      await listen();
+      for (const { abort } of sent) abort();
+    }
+    await ended;
+    all.push(...sent);
+  }
+  if (route.method !== "GET" && all.some(({ status }) => status === 200)) await planter.repair();
+  return all;
+}
+
+/** By default, half of the tokens call a route at each place. Native routes with many parameters get all at both. */
+function routesFor(place: string, kind: string) {
+  const turn = Object.keys(TOKENS).indexOf(kind) + Number(place === "server");
+  return ROUTES.filter(({ path, query }) => {
+    const isEverywhere = "LEAK_SEED" in process.env || (query.length > 8 && !path.startsWith("/v1/"));
+    return path.includes(process.env["LEAK_ROUTE"] ?? "") && (isEverywhere || (turn + Bun.hash.crc32(path)) % 2 === 0);
+  });
+}
+
+for (const place of ["server", "machine"])
+  for (const [kind, token] of Object.entries(TOKENS))
+    test(`at a ${place}, the token "${kind}" gets no marker that it may not read (seed ${SEED})`, async () => {
+      const [agent, secret] = [agents[place], secrets.get(kind)];
+      const session = http2.connect(agent.etcd);
+      const problems = new Map<string, string>();
+      let [count, succeeded] = [0, 0];
+      for (const route of routesFor(place, kind)) {
+        const { method, path } = route;
+        const generator = new Generator(
+          createPrng(SEED + Bun.hash.crc32(place + kind + method + path)),
+          token.home,
+          planter,
+        );
+        const sendAs = (as) => (request) =>
+          request.grpc === undefined
+            ? sendHttp(path.startsWith("/v3/") ? agent.etcd : agent.url, method, request, as)
+            : sendGrpc(session, request, as);
+        const [send, simple] = [sendAs(secret), generator.plain(route)];
+        // What is cached for a token with all permissions must not reach the next one.
+        if (method === "GET" && !/debug|snapshot|monitor|watch|check\//.test(path))
+          await exchange(route, simple, sendAs(secrets.get("management")));
+        const first = await exchange(route, [...simple, ...generator.combined(route, false)], send);
+        const isThorough = first.some(
+          ({ status, text }) =>
+            status === 200 && (route.etcd !== undefined || route.hasBody || markersIn(text).size > 0),
+        );
+        const all = [...first, ...(isThorough ? await exchange(route, generator.combined(route, true), send) : [])];
+        for (const { request, status, text } of all) {
+          const found = [...markersIn(text)].map((marker) => MARKERS.get(marker));
+          const leaked = found.find((marked) => !maySee(token, marked));
+          const asked = `${method} ${request.path} ${request.grpc ?? String(request.body ?? "")}: ${status}`;
+          if (leaked !== undefined)
+            problems.set(`${method} ${path}`, `${asked} has the ${leaked.part} of the ${leaked.of} ${leaked.name}`);
+          // The check of responses has stopped a leak of the handler.
+          else if (/withheld|failed in an unexpected way/.test(text))
+            problems.set(`${method} ${path}`, `${asked} ${text.slice(-200)}`);
+          for (const { of, part } of found)
+            delivered.add(`${place} ${of} ${part}`).add(`${place} ${request.grpc ?? `${method} ${path}`}`);
+        }
+        count += all.length;
+        succeeded += all.filter(({ status }) => status === 200).length;
+      }
+      session.destroy();
+      expect([...problems.values()]).toEqual([]);
+      expect(agents.server.log() + agents.machine.log()).not.toContain("withheld");
+      expect(succeeded / count).toBeGreaterThan(0.1);
+    });
+
+test("the requests have reached the data: tokens got the markers that they may read", () => {
+  const parts = ["key", "service"].flatMap((of) => ["name", "value", "past"].map((part) => `${of} ${part}`));
+  const routes = [
+    ...["/kv/", "/kv/:key", "/watch", "/changes", "/sessions", "/services/", "/machines", "/find"].map(
+      (path) => `GET ${path}`,
+    ),
+    ...["kv/{key}", "catalog/services", "health/state/{name}", "agent/services"].map((path) => `GET /v1/${path}`),
+    "POST /kv/txn",
+    "PUT /v1/txn",
+    "POST /v3/kv/range",
+    "POST /v3/watch",
+    "KV/Range",
+    "KV/Txn",
+    "Watch/Watch",
+  ];
+  const wanted = ["server", "machine"].flatMap((place) => [...parts, ...routes].map((one) => `${place} ${one}`));
+  expect(wanted.filter((one) => !delivered.has(one))).toEqual([]);
+});
+
+for (const [place, port] of Object.entries({ server: serverDns, machine: machineDns }))
+  test(`at a ${place}, DNS answers have nothing that the anonymous token may not read`, async () => {
+    await planter.services();
+    const resolver = new Resolver({ timeout: 5000, tries: 1 });
+    resolver.setServers([`127.0.0.1:${port}`]);
+    const ask = async (name, type) => JSON.stringify(await resolver.resolve(name, type).catch(() => []));
+    await until("a readable service resolves", async () =>
+      (await ask("pub.service.consul", "A")).includes("127.77.0."),
+    );
+    const names = [
+      ...SERVICE_NAMES.flatMap((name) =>
+        [name, `tag.${name}`, `_${name}._tcp`, `_${name}._tag`].flatMap((one) => [
+          `${one}.service.consul`,
+          `${one}.service.dc1.konsul`,
+        ]),
+      ),
+      ...NODE_NAMES.map((name) => `${name}.node.consul`),
+      ...[...ADDRESSES.keys(), "127.77.1.1", "127.0.0.1"].map(
+        (address) => `${address.split(".").toReversed().join(".")}.in-addr.arpa`,
+      ),
+      "consul",
+      "service.consul",
+    ];
+    let text = "";
+    for (const name of names)
+      for (const type of ["A", "AAAA", "CNAME", "SRV", "TXT", "PTR", "NS", "ANY"]) text += await ask(name, type);
+    const services = [
+      ...[...markersIn(text)].map((marker) => MARKERS.get(marker).name),
+      ...[...ADDRESSES].flatMap(([address, name]) => (text.includes(`"${address}"`) ? [name] : [])),
+    ];
+    expect(markersIn(text).size).toBeGreaterThan(0);
+    expect(services.filter((name) => !TOKENS.anonymous.sees(name))).toEqual([]);
+  });
