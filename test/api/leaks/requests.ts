@@ -36,6 +36,7 @@ export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: 
 });
 
 const base64 = (text) => Buffer.from(text).toString("base64");
+const isBound = ({ name }) => name === "after" || name === "from";
 
 export class Generator {
   readonly #random: Prng;
@@ -65,7 +66,11 @@ export class Generator {
       query
         .flatMap((one, at) => query.slice(0, at).map((other) => [one, other]))
         // Consul's routes share most of their parameters, so each takes a part of the pairs.
-        .filter(() => !route.path.startsWith("/v1/") || random.chance(0.2));
+        .filter(() => !route.path.startsWith("/v1/") || random.chance(0.2))
+        // A range is only wrong for some of its bounds, so these pairs get many values.
+        .flatMap((pair) =>
+          this.#times(pair.some(isBound) && pair.every(({ schema }) => schema.type !== "boolean") ? 6 : 1, () => pair),
+        );
     const larger = () => query.map(() => query.filter(() => random.chance(4 / query.length)));
     const bodies = this.#times(route.hasBody ? 12 : 0, () => []);
     return [...query.map((one) => [one]), ...(isThorough ? [...pairs(), ...larger(), ...bodies] : [])].map((set) =>
