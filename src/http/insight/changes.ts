@@ -1,5 +1,5 @@
 import { fromUtf8 } from "../../base/index.ts";
-import { KEYS_TABLE } from "../../fsm/index.ts";
+import { KEYS_TABLE, type OutputGate } from "../../fsm/index.ts";
 import type { DatedEntry } from "../../history/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { shortText } from "../keys/value-text.ts";
@@ -23,6 +23,7 @@ export interface ChangeQuery {
   readonly after: Place | undefined;
   readonly limit: number;
   readonly mayRead: (resource: "kv" | "service", name: string) => boolean;
+  readonly gate: OutputGate;
   /** Whether a name is asked for. */
   readonly isWanted: (name: string) => boolean;
 }
@@ -53,7 +54,7 @@ export async function lastChanges(deps: HttpDeps, query: ChangeQuery): Found {
   return { changes: all.slice(0, limit), isComplete };
 }
 
-async function lastOfKeys(deps: HttpDeps, { after, limit, mayRead, isWanted }: ChangeQuery): Found {
+async function lastOfKeys(deps: HttpDeps, { after, limit, mayRead, gate, isWanted }: ChangeQuery): Found {
   const history = historyOf(deps);
   const { index, sub } = after ?? { index: 0, sub: 0 };
   const changes: FoundChange[] = [];
@@ -71,7 +72,7 @@ async function lastOfKeys(deps: HttpDeps, { after, limit, mayRead, isWanted }: C
         time: change.time,
         dating: change.dating,
         kind,
-        name,
+        name: gate.key(name),
         text,
       });
       // One more than is asked for shows that there are more.
@@ -85,19 +86,20 @@ async function lastOfKeys(deps: HttpDeps, { after, limit, mayRead, isWanted }: C
 
 /** What came after the day is read in addition. */
 async function lastOfServices(deps: HttpDeps, query: ChangeQuery, day: Day): Found {
-  const { after = { index: 0, sub: 0 }, mayRead, isWanted } = query;
+  const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
   const newer = new HealthBack(deps.replica);
   const way = { behind: day.until, until: deps.replica.fsm.stateIndex };
   await Array.fromAsync(goBack(historyOf(deps), newer, way));
   const changes = [...eventsIn(newer), ...eventsIn(day)]
-    .map(changeOf)
-    .filter((change) => isAfter(change, after) && isWanted(change.name))
-    .filter(({ name }) => mayRead("service", name.split("/", 1)[0] ?? name));
+    .filter(({ service }) => mayRead("service", service))
+    .map((event) => changeOf(event, gate))
+    .filter((change) => isAfter(change, after) && isWanted(change.name));
   return { changes, isComplete: after.index >= day.behind };
 }
 
-function changeOf(event: InstanceEvent & { readonly service: string }): FoundChange {
+function changeOf(event: InstanceEvent & { readonly service: string }, gate: OutputGate): FoundChange {
   const { index, sub, time, service, instance, from, to, text } = event;
+  gate.service(service);
   return {
     index,
     sub: SERVICE_SUB + sub,

@@ -85,5 +85,9 @@ export async function beforeFields(
   if (earlier.size > KEPT_MAX && oldest !== undefined) earlier.delete(oldest);
   return (await changes)
     ?.filter((change) => caller.may({ resource: "kv", capability: "read", scope: { exact: change.key } }))
-    .map(({ time, by, ...change }) => ({ ...change, ...authorOf(deps, { time, by, dating: "exact" }) }));
+    .map(({ time, by, ...change }) => ({
+      ...change,
+      key: caller.gate.key(change.key),
+      ...authorOf(deps, { time, by, dating: "exact" }),
+    }));
 }

@@ -70,13 +70,16 @@ function holds(told: KeyFields, text: string): boolean {
 }
 
 async function tellAny(deps: HttpDeps, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
+  const { gate } = caller;
   const about = { modify_index: change.index, ...authorOf(deps, change) };
   if (change.table === KEYS_TABLE) {
     const name = fromUtf8(change.key);
     if (!caller.may({ resource: "kv", capability: "read", scope: { exact: name } })) return undefined;
     const [before, after] = [rowOf(change.before), await afterOf(deps, change)];
-    return { of: "keys", name, kind: kindOf(before, after), ...changeText(before, after), ...about };
+    return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...changeText(before, after), ...about };
   }
   const told = tell(change);
-  return told === undefined || !caller.may(needOf(told)) ? undefined : { ...told, ...about };
+  if (told === undefined || !caller.may(needOf(told))) return undefined;
+  if (told.of === "services") gate.service(told.name);
+  return { ...told, ...about };
 }

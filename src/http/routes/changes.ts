@@ -64,6 +64,7 @@ async function changes(deps: HttpDeps, call: Call, query: Query): Promise<Respon
   const found = await lastChanges(deps, {
     after,
     limit,
+    gate: caller.gate,
     isWanted: (name) => name.toLowerCase().includes(filter),
     mayRead: (resource, name) => caller.may({ resource, capability: "read", scope: { exact: name } }),
   });

@@ -41,6 +41,8 @@ const KEYS = PREFIXES.flatMap((prefix) =>
   ["known", "*", "dir/*", "gone-*", "locked-*", "leased-*"].map((name) => entity("key", prefix + name)),
 );
 const SERVICES = ["db", "pub", "web"].flatMap((name) => [name, `${name}-*`]).map((name) => entity("service", name));
+/** Consul's API allows a slash, which elsewhere separates a service from its instance. */
+const SLASHED = entity("service", "web/*");
 const REJECTED = entity("service", "db-rejected-*");
 
 export const KEY_NAMES = PREFIXES.map((prefix) => `${prefix}known`);
@@ -237,6 +239,11 @@ export class Planter {
   }
 
   async services() {
+    await this.ask("PUT /v1/catalog/register", {
+      Node: "ext",
+      Address: "127.77.1.1",
+      Service: { Service: SLASHED.name, ID: "slashed" },
+    });
     // A release and an outage for the history.
     for (const isPast of [true, false])
       await Promise.all(SERVICES.map(async (one, at) => this.#service(one, at, isPast)));
