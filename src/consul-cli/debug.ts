@@ -102,6 +102,9 @@ async function recordLog(client: ConsulClient, add: Add, end: AbortSignal): Prom
   const { body } = await client.download("agent/monitor", { query: { loglevel: "debug" } });
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   end.addEventListener("abort", () => void reader?.cancel());
-  for (let part = await reader?.read(); part?.done === false; part = await reader?.read())
+  for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) {
     add("consul.log", part.value);
+    // The recording may have ended before the response began, and so before the listener was added.
+    if (end.aborted) await reader?.cancel();
+  }
 }

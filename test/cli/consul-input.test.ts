@@ -118,6 +118,24 @@ test("debug writes what the agent gives into an archive, and replaces no older o
   expect(await consul(...line)).toEqual([1, "", "record.tar.gz already exists: name another one with -output\n"]);
 });
 
+test("debug ends also if its duration is over before the agent's log begins", async () => {
+  const line = ["debug", "-duration=1ms", "-capture=logs", "-output=short"];
+  const agent = process.env["CONSUL_HTTP_ADDR"];
+  using slow = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: async ({ url }) => {
+      await Bun.sleep(50);
+      return fetch(`${agent}${new URL(url).pathname}`);
+    },
+  });
+  expect(await consul(...line, `-http-addr=${slow.url.origin}`)).toEqual([
+    0,
+    "Saved debug archive: short.tar.gz\n",
+    "",
+  ]);
+});
+
 test("a key that no path can name is refused, as its path would delete all keys", async () => {
   expect((await consul("kv", "put", "kept", "1"))[0]).toBe(0);
   for (const words of [
