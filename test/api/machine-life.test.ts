@@ -9,7 +9,8 @@ const stateOf = (name) => (body) => body.machines?.find((machine) => machine.nam
 test("a machine is in the registry as soon as it is there, and gone as soon as it leaves", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const machine = await startMachine(peers, { "raft.node_name": "m1", node_meta: ["rack=r1"], "machine.leave": "yes" });
-  for (const node of nodes) await untilBody(node, "GET /machines", (body) => stateOf("m1")(body) === "here");
+  for (const node of [...nodes, machine])
+    await untilBody(node, "GET /machines", (body) => stateOf("m1")(body) === "here");
   const [row] = (await machine.call("GET /machines")).body.machines;
   expect(row).toMatchObject({ name: "m1", address: "127.0.0.1", instances: 0 });
   expect((await nodes[0].call("GET /v1/catalog/node/m1")).body.Node).toMatchObject({

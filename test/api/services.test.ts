@@ -96,7 +96,7 @@ describe("the registry of one node", () => {
     const index = body.modify_index ?? 0;
     let isAwake = false;
     const watchOther = async () => {
-      await call(node, "GET", `/services/db?index=${index}&wait=2s`);
+      await call(node, "GET", `/services/db?index=${index}&wait=5m`);
       isAwake = true;
     };
     const other = watchOther();
@@ -106,7 +106,9 @@ describe("the registry of one node", () => {
     );
     await call(node, "PUT", "/health/check/service:web", { status: "warning" });
     expect((await waiting).body.instances?.[0]?.status).toBe("warning");
+    expect(await (await fetch(`${node.url}/metrics`)).text()).toContain("konsul_watchers 1");
     expect(isAwake).toBe(false);
+    await call(node, "PUT", "/register", { ...WEB, name: "db" });
     await other;
   });
 });

@@ -186,7 +186,11 @@ test("an agent starts from Consul's settings and registers the services in them"
     acl { enabled = true tokens { initial_management = "5c1d6b4c-0000-4000-8000-000000000001" } }
     service { name = "db" port = 5432 check { ttl = "30s" } }`;
   writeFileSync(join(folder, "agent.hcl"), settings);
-  expect(await consul("validate", "agent.hcl")).toEqual([0, "Configuration is valid!\n", ""]);
+  expect(await consul("validate", "agent.hcl")).toEqual([
+    0,
+    "Configuration is valid!\n",
+    expect.stringContaining("Without an encrypt key"),
+  ]);
   const at = `http://[::1]:${http}`;
   const agent = start(["agent", "-config-file", "agent.hcl"], at);
   try {
