@@ -170,7 +170,9 @@ describe("konsul", () => {
       return Bun.spawnSync(["bash", script]).stdout.toString().trim().split(" ");
     };
     expect(completed()).toContain("cluster");
-    expect(completed("kv")).toEqual("get put delete list history revert diff copy move watch export import".split(" "));
+    expect(completed("kv")).toEqual(
+      "get put delete list history revert erase diff copy move watch export import".split(" "),
+    );
     expect(completed("acl", "token")).toEqual(["create", "list", "get", "update", "delete"]);
     expect(completed("acl", "--json", "policy")).toEqual(["set", "list", "get", "delete"]);
     expect(completed("debug")).toContain("log");
