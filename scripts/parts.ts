@@ -56,9 +56,19 @@ function test(processes: number, paths: readonly string[], except: readonly stri
   ];
 }
 
-/** Short tests end before the last stage of the engine's compiler pays: without it they take a fifth less time. */
+/**
+ * Short tests end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time. An allocator
+ * that keeps freed memory, as in the image, saves a little more.
+ */
 function shortTest(processes: number, paths: readonly string[]): readonly string[] {
-  return ["env", "BUN_JSC_useFTLJIT=0", ...test(processes, paths), "--no-isolate"];
+  return [
+    "env",
+    "BUN_JSC_useFTLJIT=0",
+    "MIMALLOC_PURGE_DELAY=-1",
+    "MIMALLOC_PURGE_HOLES=0",
+    ...test(processes, paths),
+    "--no-isolate",
+  ];
 }
 
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */

@@ -34,6 +34,7 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
       staleMsMax: 1000,
       initialManagementToken: "",
       hasRight: ({ policies }, need) => isAllowed(fsm.acl.rulesOf(policies), need),
+      reachOf: ({ policies }) => ({ beginnings: [""], may: (need) => isAllowed(fsm.acl.rulesOf(policies), need) }),
     },
   };
   const needs: readonly AclNeed[] = [{ resource: "kv", capability: "read", scope: { exact: "k" } }];
@@ -72,7 +73,13 @@ test("a new leader that has not applied all entries of the last one denies no to
       },
     },
     clock: { wall: () => 0 },
-    access: { isEnabled: true, isAllowedByDefault: false, initialManagementToken: "", hasRight: () => true },
+    access: {
+      reachOf: ({ policies }) => ({ beginnings: [""], may: (need) => isAllowed(fsm.acl.rulesOf(policies), need) }),
+      isEnabled: true,
+      isAllowedByDefault: false,
+      initialManagementToken: "",
+      hasRight: () => true,
+    },
   };
   const event = encodeCommand({ kind: "acl-token-update", accessor: "anonymous", description: "", policies: [] });
   fsm.apply({ kind: "command", index: 1, time: 0, data: event });

@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { createPrng, utf8 } from "../../base/index.ts";
-import { createKonsulFsm, encodeCommand } from "../../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../../fsm/index.ts";
 import { ending, folders, rows, search } from "./kv-browse.ts";
+
+const gate = OutputGate.OPEN;
 
 function apply(fsm, command) {
   const data = encodeCommand({ flags: 0n, ...command });
@@ -38,13 +40,13 @@ test("folders and rows are those that a look at every key finds (seed 12)", () =
       const slash = name.indexOf("/", prefix.length);
       if (slash !== -1) counts[name.slice(0, slash + 1)] = (counts[name.slice(0, slash + 1)] ?? 0) + 1;
     }
-    expect(read(folders(moment, utf8(prefix)))).toMatchObject({
+    expect(read(folders(moment, utf8(prefix), gate))).toMatchObject({
       keys: below.length,
       folders: Object.entries(counts).map(([at, keys]) => ({ prefix: at, keys })),
       names: below.filter((name) => !name.includes("/", prefix.length)).slice(0, 200),
     });
     for (const offset of [0, 1, below.length - 1, below.length, below.length + 9].filter((one) => one >= 0)) {
-      const found = read(rows(moment, utf8(prefix), { offset, limit: 3 }));
+      const found = read(rows(moment, utf8(prefix), { offset, limit: 3, gate }));
       expect([found.total, found.rows.map(({ key }) => key)]).toEqual([below.length, below.slice(offset, offset + 3)]);
     }
   }
@@ -52,8 +54,8 @@ test("folders and rows are those that a look at every key finds (seed 12)", () =
 
 test("what an open page asks for after each change takes as long with many keys as with few", () => {
   const moment = momentWith(Array.from({ length: 9000 }, (_, at) => `f${at % 3}/${at}`));
-  expect(read(folders(moment, utf8("")))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
-  expect(read(rows(moment, utf8(""), { offset: 8000, limit: 5 }))).toMatchObject({ total: 9000, steps: 3 });
+  expect(read(folders(moment, utf8(""), gate))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
+  expect(read(rows(moment, utf8(""), { offset: 8000, limit: 5, gate }))).toMatchObject({ total: 9000, steps: 3 });
 });
 
 test("a search that ends for lack of time goes on behind the last key, and finds each once", () => {
@@ -63,7 +65,7 @@ test("a search that ends for lack of time goes on behind the last key, and finds
   // Each look at the clock takes 100 ms.
   const clock = { now: () => (now += 100) };
   do {
-    const slice = read(search(moment, utf8("s/"), { wanted: "seven", limit: 9, after, clock }));
+    const slice = read(search(moment, utf8("s/"), { wanted: "seven", limit: 9, after, clock, gate }));
     found = [...found, ...slice.rows.map(({ key }) => key)];
     seen = [...seen, slice.searched];
     next = slice.next;
@@ -83,9 +85,11 @@ test("keys that end by themselves are listed by when they do, without those that
   ] as const)
     apply(fsm, { kind: "lease-put", id: name, ttlMs, key: utf8(name), value: utf8("x") });
   for (const name of ["e/kept", "e/stays"]) apply(fsm, { kind: "kv-set", key: utf8(name), value: utf8("x") });
-  const { total, rows: found } = read(ending(fsm, { prefix: utf8("e/"), limit: 1, isSeen: () => true }));
+  const { total, rows: found } = read(ending(fsm, { prefix: utf8("e/"), limit: 1, isSeen: () => true, gate }));
   expect([total, found.map(({ key }) => key)]).toEqual([2, ["e/soon"]]);
   expect(
-    read(ending(fsm, { prefix: utf8(""), limit: 9, isSeen: (name) => name !== "e/late" })).rows.map(({ key }) => key),
+    read(ending(fsm, { prefix: utf8(""), limit: 9, isSeen: (name) => name !== "e/late", gate })).rows.map(
+      ({ key }) => key,
+    ),
   ).toEqual(["f/other", "e/soon"]);
 });

@@ -1,9 +1,11 @@
 import { expect, test } from "bun:test";
 import { createPrng, utf8 } from "../../base/index.ts";
-import { createKonsulFsm, encodeCommand, isAllowed } from "../../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, isAllowed, OutputGate } from "../../fsm/index.ts";
 import { ReadableNames } from "../readable.ts";
 import { folders, rows, search } from "./kv-browse.ts";
 import { seenKeys } from "./seen-keys.ts";
+
+const gate = OutputGate.OPEN;
 
 function momentWith(names) {
   const fsm = createKonsulFsm();
@@ -51,10 +53,10 @@ test("what a token may read is shown as if there were nothing else (seed 31)", (
     const views = [seenBy(names, rules), momentWith(names.filter(isOpen))];
     for (const prefix of ["", "a/", nameOf(2)].map(utf8)) {
       const [offset, limit, after] = [prng.between(0, 5), prng.between(1, 6), utf8(nameOf(2))];
-      const look = { wanted: "a", limit, after, clock: { now: () => 0 } };
+      const look = { gate, wanted: "a", limit, after, clock: { now: () => 0 } };
       const [seen, alone] = views.map((keys) => [
-        read(folders(keys, prefix)),
-        read(rows(keys, prefix, { offset, limit })),
+        read(folders(keys, prefix, gate)),
+        read(rows(keys, prefix, { offset, limit, gate })),
         read(search(keys, prefix, look)),
       ]);
       expect(seen).toEqual(alone);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createKonsulFsm, encodeCommand } from "../../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../../fsm/index.ts";
 import { SharedLists, type ReadTerms } from "../../replica/index.ts";
 import { Query } from "../query.ts";
 import type { Call } from "../route.ts";
@@ -17,7 +17,12 @@ test("a consistent read of tokens waits for what the leader has: who changes a t
   };
   const lists = new SharedLists(fsm, { now: () => 0, defer: setImmediate });
   const deps = { access: { isEnabled: true }, replica: { fsm, prepareRead, lists } };
-  const callOf = (rawName: string): Call => ({ request: new Request("http://localhost/"), respond, rawName });
+  const callOf = (rawName: string): Call => ({
+    request: new Request("http://localhost/"),
+    respond,
+    rawName,
+    caller: { sharedGate: OutputGate.OPEN },
+  });
   const list = async (query: string): Promise<unknown> =>
     (await listTokens(deps, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
   expect(await list("")).toEqual({ tokens: [] });
