@@ -18,6 +18,7 @@ import { localReads } from "./local-reads.ts";
 import { machines } from "./machines.ts";
 import { mistakes, options } from "./options.ts";
 import { past } from "./past.ts";
+import { revert } from "./revert.ts";
 import { prototype } from "./prototype.ts";
 import { sharedLists } from "./shared-lists.ts";
 import { restore } from "./restore.ts";
@@ -46,6 +47,7 @@ const ALL: readonly Bench[] = [
   heartbeats,
   expiry,
   past,
+  revert,
   watchers,
   sharedLists,
   machines,

@@ -1,6 +1,7 @@
 import { compareBytes, EMPTY_BYTES, type LogIndex } from "../../base/index.ts";
 import type { OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
+import { formatDuration } from "../duration.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
@@ -52,7 +53,7 @@ export async function revertKey(deps: HttpDeps, call: KeyCall, query: Query): Pr
   if (step.kind === "delete")
     await caller.demand([{ resource: "kv", capability: "delete", scope: { exact: keyText } }]);
   const report = new RevertReport();
-  const about = { key: keyText, ...target, ...(step.kind === "set-with-ttl" ? { ttl: `${step.ttlMs / 1000}s` } : {}) };
+  const about = { key: keyText, ...target, ...(step.kind === "set-with-ttl" ? { ttl: formatDuration(step.ttlMs) } : {}) };
   if (isDryRun) {
     const modifyIndex = current?.modifyIndex ?? 0;
     if (cas !== undefined && cas !== modifyIndex) throw failureOf({ kind: "cas-conflict", modifyIndex });

@@ -1,0 +1,42 @@
+import { expect, test } from "bun:test";
+import { ByteReader, createPrng, EMPTY_BYTES, utf8 } from "../base/index.ts";
+import { BatchWriter } from "./batch.ts";
+import { RowPages } from "./row-pages.ts";
+import { findOldRows } from "./scan.ts";
+import { Segments } from "./segments.ts";
+
+function resultOf(steps) {
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+  }
+}
+
+test("pages are those of separate searches while changes arrive, and read the old changes twice at most (seed 3)", () => {
+  const prng = createPrng(3);
+  const segments = new Segments(":memory:");
+  const change = (count) => {
+    const [writer, index] = [new BatchWriter(), segments.until + 1];
+    writer.entry({ index, time: index, dating: "exact", by: "" });
+    for (let at = 0; at < count; at += 1)
+      writer.row(1, utf8(`k${prng.between(0, 3000)}`), new ByteReader(utf8(`${index}.${at}`)), utf8(`${at}`));
+    segments.append({ first: index, last: index, begun: index, ended: index, bytes: writer.release() }, index, index);
+  };
+  change(2000);
+  let fullSearches = 0;
+  const read = (stretch) => {
+    if (stretch.behind === 0) fullSearches += 1;
+    return segments.read(stretch);
+  };
+  const pages = new RowPages({ read });
+  let count = 0;
+  for (let from = EMPTY_BYTES; from !== undefined; count += 1) {
+    const query = { table: 1, prefix: EMPTY_BYTES, from, limit: 100, behind: 0, until: segments.until };
+    const page = resultOf(pages.find(query));
+    expect(page).toEqual(resultOf(findOldRows(segments, query)));
+    from = page.next;
+    change(prng.between(1, 30));
+  }
+  expect([count > 10, fullSearches]).toEqual([true, 2]);
+  segments.close();
+});
