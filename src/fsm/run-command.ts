@@ -25,7 +25,7 @@ import { applyRestore } from "./restore/restore-apply.ts";
 import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts";
 import { applySession } from "./sessions/session-apply.ts";
 import { moveSessions } from "./sessions/session-state.ts";
-import { applyErasure } from "./settings/erasures.ts";
+import { applyErasure, keepingErasures } from "./settings/erasures.ts";
 import { applySettings } from "./settings/settings-apply.ts";
 import type { RowFollower } from "./state/row-follower.ts";
 import type { StateTables } from "./state/state-tables.ts";
@@ -93,7 +93,7 @@ export class Commands {
   #restore(entry: Moment, command: RestoreCommand): RestoreResult {
     const state = this.#state;
     const replace = (restore: () => RestoreResult): RestoreResult => {
-      const result = tellingReplaced(this.follower, state.followed, restore);
+      const result = tellingReplaced(this.follower, state.followed, () => keepingErasures(state.settings, restore));
       if (result.kind === "restore-done") {
         this.#isReplaced = true;
         state.forgetTimeOfDay();

@@ -51,7 +51,7 @@ export interface Calls {
     readonly ask: Backfill & { readonly erasures: readonly Erasure[] };
     readonly answer: void;
   };
-  /** The erasures in a snapshot, of which this server may have missed some. */
+  /** The erasures of the state, of which this server may have missed some. */
   erase: { readonly ask: readonly Erasure[]; readonly answer: void };
   /** Deletes what exceeds the limits. */
   trim: { readonly ask: { readonly isClockSure: boolean }; readonly answer: void };

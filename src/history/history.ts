@@ -44,6 +44,8 @@ export class History {
   #time: NodeTime;
   #fsm: FollowedState | undefined;
   #recorder: Recorder | undefined;
+  /** The changes up to this index were passed to the file, or left out. */
+  #handedUntil: LogIndex = 0;
   #waitingBytes = 0;
   /** Some changes were left out, and the file does not know it yet. */
   #hasLost = false;
@@ -67,10 +69,15 @@ export class History {
       dater,
       known: until,
       onBatch: this.#append.bind(this),
-      onInstalled: (index) => void this.#skip(index),
+      onInstalled: (index) => {
+        this.#handedUntil = Math.max(this.#handedUntil, index);
+        this.#erase().catch((cause: unknown) => this.#fail(cause));
+        void this.#skip(index);
+      },
     });
     this.#recorder = recorder;
     this.#fsm = fsm;
+    this.#handedUntil = until;
     fsm.follow(recorder);
     this.#stops.push(repeat(clock, FLUSH_MS, () => recorder.flushDated()));
   }
@@ -83,7 +90,7 @@ export class History {
     const trim = (): void => {
       const isClockSure = steady.isSure(clock.now(), time.isAgreed() ? time.wall() : undefined);
       // A failure that lasts shows when changes are written.
-      this.#thread.call("trim", { isClockSure }).catch(() => undefined);
+      Promise.all([this.#erase(), this.#thread.call("trim", { isClockSure })]).catch(() => undefined);
     };
     this.#stops.push(repeat(clock, Math.min(TRIM_MS, Math.max(FLUSH_MS, keptMs / 2)), trim));
   }
@@ -92,6 +99,12 @@ export class History {
   async settle(): Promise<void> {
     await this.#told();
     await this.#thread.call("settle", undefined).catch(() => undefined);
+  }
+
+  /** Resolves when all erasures that were applied so far are carried out here. Rejects if the file failed. */
+  async finishErasures(): Promise<void> {
+    await this.#told();
+    await this.#erase();
   }
 
   /** Forgets the older half of the changes, as the disk is full. */
@@ -172,6 +185,7 @@ export class History {
   }
 
   #append(batch: Batch | undefined, until: LogIndex, time: number): void {
+    this.#handedUntil = until;
     const size = batch?.bytes.length ?? 0;
     const isShort = this.#options.isShortOfSpace();
     if (isShort || this.#hasLost || this.#waitingBytes + size > WAITING_BYTES_MAX) {
@@ -179,7 +193,7 @@ export class History {
       this.#lostUntil = until;
       // The file has caught up: it goes on from here.
       if (this.#waitingBytes === 0 && !isShort) void this.#skip(until);
-      else this.#erase(until).catch(() => undefined);
+      this.#erase().catch(() => undefined);
       return;
     }
     this.#waitingBytes += size;
@@ -193,7 +207,7 @@ export class History {
 
   async #skip(until: LogIndex): Promise<void> {
     try {
-      await Promise.all([this.#erase(until), this.#thread.call("skip", until)]);
+      await this.#thread.call("skip", until);
       // Others may have been left out meanwhile.
       if (this.#lostUntil <= until) this.#hasLost = false;
     } catch (cause) {
@@ -201,9 +215,9 @@ export class History {
     }
   }
 
-  /** Carries out the erasures among changes that are missing. A later one must wait for the changes before it. */
-  async #erase(until: LogIndex): Promise<void> {
-    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= until) ?? []);
+  /** Carries out the erasures that were missed or have failed. A later one must wait for the changes before it. */
+  async #erase(): Promise<void> {
+    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= this.#handedUntil) ?? []);
   }
 
   #fail(cause: unknown): void {

@@ -1,4 +1,4 @@
-import { fromUtf8, utf8, type LogIndex } from "../base/index.ts";
+import { EMPTY_BYTES, fromUtf8, utf8, type LogIndex } from "../base/index.ts";
 import { readErasure, readRecorded, RECORDED_TABLES, TIME_OF_DAY, type Erasure } from "../fsm/index.ts";
 import { eachChange, readBatch, withoutErased, type Batch, type Stretch } from "./batch.ts";
 import type { Calls, HistoryLimits, HistoryState } from "./calls.ts";
@@ -8,6 +8,7 @@ import { RowPages } from "./row-pages.ts";
 import { findChanges, type ChangeQuery, type FoundChanges, type MomentQuery, type OldRows } from "./scan.ts";
 import type { Segments } from "./segments.ts";
 import { hashOfKey } from "./summary.ts";
+import type { ClockReading } from "./timeline.ts";
 import type { IndexTime } from "./times-table.ts";
 
 /**
@@ -18,6 +19,8 @@ export class Retained {
   readonly segments: Segments;
   readonly #limits: HistoryLimits;
   readonly #pages: RowPages;
+  /** Erasures that were carried out since the start, and are not yet noted in the file. */
+  readonly #erased = new Set<LogIndex>();
   /** The newest change that is too old, by the time that was its limit. */
   #expired: (IndexAt & { readonly cutoff: number }) | undefined;
 
@@ -27,7 +30,7 @@ export class Retained {
     this.#pages = new RowPages(segments);
     // 0.3.0 wrote clock readings only among the changes.
     const unnoted = { behind: Number(segments.fact("noted_until") ?? 0), until: segments.until };
-    for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY)))) this.#noteSettings(bytes);
+    for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY)))) this.#note(newsIn(bytes).readings);
     segments.setFact("noted_until", segments.until);
   }
 
@@ -57,31 +60,33 @@ export class Retained {
   }
 
   append({ batch, until, time }: Calls["append"]["ask"]): void {
-    // Before the file counts the entry as stored: after a crash it is then read from the log again.
-    const erasures = batch === undefined ? [] : this.#noteSettings(batch.bytes);
-    this.erase(erasures);
-    this.segments.append(batch && clean(batch, erasures), until, time);
+    const { readings, erasures } = newsIn(batch?.bytes ?? EMPTY_BYTES);
+    try {
+      // Before the file counts the entries as stored: after a crash they are then read from the log again.
+      this.#note(readings);
+      this.#erase(erasures);
+    } finally {
+      this.segments.append(batch && clean(batch, erasures), until, time);
+    }
   }
 
   /** `erasures`: the other server may not have applied them yet. */
   mend({ gap, batches, behind, erasures }: Calls["mend"]["ask"]): void {
-    const missed = batches.flatMap(({ bytes }) => this.#noteSettings(bytes));
-    this.#erase(missed);
-    this.segments.mend(
-      gap,
-      batches.map((batch) => clean(batch, erasures)),
-      behind,
-    );
+    this.#note(batches.flatMap(({ bytes }) => newsIn(bytes).readings));
+    const cleaned = batches.map((batch) => clean(batch, erasures));
+    this.segments.mend(gap, cleaned, behind);
     this.#changed();
   }
 
-  /** Carries out those that are new. `erasures`: oldest first. */
-  erase(erasures: readonly Erasure[]): void {
-    const newest = erasures.at(-1)?.index;
-    if (newest === undefined) return;
+  /** Carries out those erasures of the state that were missed or have failed. `erasures`: oldest first. */
+  catchUp(erasures: readonly Erasure[]): void {
     const done = Number(this.segments.fact("erased_until") ?? 0);
-    this.#erase(erasures.filter(({ index }) => index > done));
-    this.segments.setFact("erased_until", Math.max(done, newest));
+    const open = erasures.filter(({ index }) => index > done && !this.#erased.has(index));
+    this.#erase(open);
+    // Changes that the file lacks may come again after a restart, and their erasure must then be repeated.
+    const newest = erasures.findLast(({ index }) => index <= this.segments.until)?.index ?? 0;
+    for (const index of this.#erased) if (index <= newest) this.#erased.delete(index);
+    if (newest > done) this.segments.setFact("erased_until", newest);
   }
 
   /** Deletes what exceeds the limits. `isClockSure`: also what is too old. */
@@ -135,26 +140,16 @@ export class Retained {
     return { ...query, behind: Math.max(query.behind, this.#floor) };
   }
 
-  /** Notes the clock readings of a batch, and returns its erasures. */
-  #noteSettings(bytes: Uint8Array): readonly Erasure[] {
-    const erasures: Erasure[] = [];
-    for (const { index, time, sub, key, after } of readBatch(bytes, { table: RECORDED_TABLES.settings })) {
-      // A restore changes several settings in one entry, and none of them is news.
-      if (sub > 0 || !(after instanceof Uint8Array)) continue;
-      const row = readRecorded.settings(after);
-      const erasure = readErasure(key, row);
-      if (erasure !== undefined) erasures.push(erasure);
-      if (fromUtf8(key) !== TIME_OF_DAY) continue;
-      this.segments.clock.add({ index, time, offset: Number(row.text) });
-      this.#expired = undefined;
-    }
-    return erasures;
+  #note(readings: readonly ClockReading[]): void {
+    for (const reading of readings) this.segments.clock.add(reading);
+    if (readings.length > 0) this.#expired = undefined;
   }
 
   #erase(erasures: readonly Erasure[]): void {
     if (erasures.length === 0) return;
     const hashes = erasures.some(({ isPrefix }) => isPrefix) ? undefined : erasures.map(({ key }) => hashOfKey(key));
     this.segments.rewrite((bytes) => withoutErased(bytes, erasures), hashes);
+    for (const { index } of erasures) this.#erased.add(index);
     this.#changed();
   }
 
@@ -165,6 +160,20 @@ export class Retained {
 }
 
 const NOTHING_EXPIRED: IndexAt = { index: undefined, time: 0, isCertain: true };
+
+/** The settings in a batch that concern the history itself. */
+function newsIn(bytes: Uint8Array): { readonly readings: ClockReading[]; readonly erasures: Erasure[] } {
+  const news: ReturnType<typeof newsIn> = { readings: [], erasures: [] };
+  for (const { index, time, sub, key, after } of readBatch(bytes, { table: RECORDED_TABLES.settings })) {
+    // A restore changes several settings in one entry, and none of them is news.
+    if (sub > 0 || !(after instanceof Uint8Array)) continue;
+    const row = readRecorded.settings(after);
+    const erasure = readErasure(key, row);
+    if (erasure !== undefined) news.erasures.push(erasure);
+    if (fromUtf8(key) === TIME_OF_DAY) news.readings.push({ index, time, offset: Number(row.text) });
+  }
+  return news;
+}
 
 function clean(batch: Batch, erasures: readonly Erasure[]): Batch {
   const bytes = erasures.length === 0 ? undefined : withoutErased(batch.bytes, erasures);

@@ -1,13 +1,6 @@
 import { isSameBytes, type LogIndex } from "../base/index.ts";
-import {
-  findChanges,
-  findOldRows,
-  firstRows,
-  withChange,
-  type MomentQuery,
-  type OldRow,
-  type OldRows,
-} from "./scan.ts";
+import { findOldRows, firstRows, type MomentQuery, type OldRow, type OldRows } from "./scan.ts";
+import { withTtls } from "./old-ttls.ts";
 import type { Segments } from "./segments.ts";
 
 /** The result of one search, large enough for many pages. */
@@ -38,8 +31,7 @@ export class RowPages {
   }
 
   *find(query: MomentQuery): Generator<undefined, OldRows> {
-    if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix))
-      return yield* findOldRows(this.#segments, query);
+    if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix)) return yield* this.#rows(query);
     const windows = this.#windows;
     const at = windows.findIndex((one) => covers(one, query));
     // Other searches run between the steps, and must not see a window that is being updated.
@@ -63,26 +55,27 @@ export class RowPages {
     this.#windows.splice(0, Infinity, ...used);
   }
 
+  *#rows(query: MomentQuery): Generator<undefined, OldRows> {
+    const { rows, next } = yield* findOldRows(this.#segments, query);
+    return { rows: query.wantsTtls === true ? yield* withTtls(this.#segments, rows, query) : rows, next };
+  }
+
   *#search(query: MomentQuery): Generator<undefined, Window> {
-    const { rows, next } = yield* findOldRows(this.#segments, { ...query, ...WINDOW });
+    const { rows, next } = yield* this.#rows({ ...query, ...WINDOW });
     return { query, until: query.until, rows: [...rows], next, isUsed: true };
   }
 
   /** Adds the changes since the window was made, such as those of a revert in progress. False: there are too many. */
   *#update(window: Window, until: LogIndex): Generator<undefined, boolean> {
     if (until === window.until) return true;
-    const { table, prefix, from } = window.query;
-    const newer = { table, prefix, behind: window.until, until, limit: 2 * PAGE_MAX };
-    const { changes, hasMore } = yield* findChanges(this.#segments, newer);
-    if (hasMore) return false;
-    for (const change of changes) {
-      const { key } = change;
-      if (Buffer.compare(key, from) < 0 || (window.next !== undefined && Buffer.compare(key, window.next) >= 0))
-        continue;
-      const at = positionOf(window.rows, key);
-      const found = window.rows[at];
-      const known = found !== undefined && isSameBytes(found.key, key) ? found : undefined;
-      window.rows.splice(at, known === undefined ? 0 : 1, withChange(known, change));
+    const newer = yield* this.#rows({ ...window.query, behind: window.until, until, limit: 2 * PAGE_MAX });
+    if (newer.next !== undefined) return false;
+    for (const row of newer.rows) {
+      if (window.next !== undefined && Buffer.compare(row.key, window.next) >= 0) break;
+      const at = positionOf(window.rows, row.key);
+      const known = window.rows[at];
+      if (known !== undefined && isSameBytes(known.key, row.key)) window.rows[at] = { ...known, last: row.last };
+      else window.rows.splice(at, 0, row);
     }
     window.until = until;
     return window.rows.length <= 2 * WINDOW.limit;
@@ -90,7 +83,8 @@ export class RowPages {
 }
 
 function covers({ query, until }: Window, wanted: MomentQuery): boolean {
-  const isSameSearch = query.table === wanted.table && query.behind === wanted.behind;
+  const isSameSearch =
+    query.table === wanted.table && query.behind === wanted.behind && query.wantsTtls === wanted.wantsTtls;
   return (
     isSameSearch &&
     until <= wanted.until &&

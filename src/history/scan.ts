@@ -28,12 +28,16 @@ export interface MomentQuery extends Stretch {
   readonly limit: number;
   /** Of all rows together, but for the first one. */
   readonly bytesMax?: number;
+  /** Old rows of keys get their `ttlMs`. */
+  readonly wantsTtls?: boolean;
 }
 
 /** A row that changed since a moment, and what it was then; undefined: it was not there. */
 export interface OldRow {
   readonly key: Uint8Array;
   readonly row: RowChange["before"];
+  /** The TTL that the key had; missing: none, or it is not known. */
+  readonly ttlMs?: number | undefined;
   /** Its last change in the stretch. */
   readonly last: DatedEntry & Pick<RowChange, "after">;
 }
@@ -77,9 +81,9 @@ export function* findOldRows(segments: Segments, query: MomentQuery): Generator<
 }
 
 /** The row after one more of its changes. `known`: undefined for the first one. */
-export function withChange(known: OldRow | undefined, change: RowChange): OldRow {
+function withChange(known: OldRow | undefined, change: RowChange): OldRow {
   const { key, before, index, time, dating, by, after } = change;
-  return { key, row: known === undefined ? before : known.row, last: { index, time, dating, by, after } };
+  return { ...(known ?? { key, row: before }), last: { index, time, dating, by, after } };
 }
 
 type PageLimits = Pick<MomentQuery, "limit" | "bytesMax">;

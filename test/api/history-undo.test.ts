@@ -164,6 +164,8 @@ test("history.keep hides old values on an idle server", async () => {
     versions: [{ value: "80", time: null }],
     complete: false,
   });
+  for (const query of ["", "&outages"])
+    expect((await short.call(`GET /changes?since=1h${query}`)).body).toMatchObject({ is_complete: false });
 });
 
 test("the value from before the history begins is a version, and can be restored", async () => {

@@ -17,6 +17,13 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
     [/^consul kv get -recurse cli\/: printed "(.*)\n(cli\/d:[^"]*)", prints "\1\n\n\2"$/s, AS_CONSUL],
     [/^consul members -status=failed: printed "Node Address .*", prints ""$/, AS_CONSUL],
   ],
+  "0.3.0": [
+    [/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION],
+    [
+      /^past GET \/kv\/h\/port\?at=(?:2h|2000-)/,
+      "404 said that the key did not exist before the history begins: 410 says unknown",
+    ],
+  ],
 };
 
 /** The differences without a listed correction. */

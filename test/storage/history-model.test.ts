@@ -66,6 +66,14 @@ class Model {
     for (const one of KEYS) if (isPrefix ? one.startsWith(key) : one === key) this.erased.set(one, this.log.length);
   }
 
+  /** Restores the backup of an empty cluster. Its time of day goes with the other settings. */
+  restoreEmpty() {
+    const id = `restore-${this.log.length}`;
+    this.append({ kind: "restore-stage", id, stamp: this.log.length + 2 });
+    this.append({ kind: "restore-finish", id, count: 0 }, (keys) => keys.clear());
+    this.writeOffset();
+  }
+
   /** Cluster time continues from the last entry. */
   elect(downMs) {
     this.now += downMs;
@@ -93,6 +101,7 @@ class Model {
 /** A server's state machine and history. */
 class Server {
   isLive = true;
+  isShortOfSpace = false;
   #starts = 0;
 
   constructor(model, name, keptMs) {
@@ -112,7 +121,7 @@ class Server {
       path: this.path,
       lineage: "c",
       clock,
-      isShortOfSpace: () => false,
+      isShortOfSpace: () => this.isShortOfSpace,
       warn: (message) => expect.unreachable(message),
       ...limits,
     });
@@ -136,7 +145,8 @@ class Server {
   }
 
   async backfill(other) {
-    for (const gap of (await this.history.state()).gaps) {
+    const { gaps, until } = await this.history.state();
+    for (const gap of gaps.filter((one) => one.until <= until)) {
       const { batches } = await other.history.batches({ ...gap, bytesMax: 1e9 });
       await this.history.mend({ gap, batches, behind: gap.behind });
     }
@@ -207,9 +217,19 @@ async function run(seed, counts) {
       isConnected = false;
       writes(4, [10 * SECOND, HOUR]);
       if (prng.chance(0.3)) await faults.erase();
+      if (prng.chance(0.3)) await faults.restore();
       if (prng.chance(0.5)) restoreFrom(server.fsm, peer.fsm, 1e6);
       else server.apply(false);
       isConnected = true;
+    },
+    restore: async () => void (model.hasOffsets && live(() => model.restoreEmpty())),
+    "full disk": async () => {
+      server.isShortOfSpace = true;
+      writes(3, [10 * SECOND]);
+      await faults.erase();
+      await server.history.state();
+      server.isShortOfSpace = false;
+      if (prng.chance(0.5)) await restart(SECOND);
     },
     backfill: async () => server.backfill(peer),
     erase: async () => void (model.hasOffsets && live(() => model.erase(prng.pick(KEYS), prng.chance(0.3)))),

@@ -131,7 +131,12 @@ async function revertPages(client: Client, change: BulkChange, range: Range, sta
     if (response.status >= 300) throw failure(response);
     if ("undo" in page) {
       const written = toFields(page["undo"]);
-      undo = { to: written["to"], ...undo, until: written["until"] };
+      undo = {
+        to: written["to"],
+        ...undo,
+        until: written["until"],
+        writes: Number(undo?.["writes"] ?? 0) + Number(written["writes"]),
+      };
     }
     [to, from] = [page["to"], typeof page["next"] === "string" ? page["next"] : undefined];
   } while (from !== undefined);
@@ -149,8 +154,8 @@ function add(change: BulkChange, body: Fields): void {
   }
   for (const { key, reason } of listIn(body, "skipped"))
     change.skipped.push({ key: String(key), reason: String(reason) });
-  const { to, until } = toFields(body["undo"]);
-  if (typeof to === "number" && typeof until === "number") change.undo.wrote(until, to);
+  const { to, until, writes } = toFields(body["undo"]);
+  if (typeof to === "number" && typeof until === "number") change.undo.wrote(until, to, Number(writes));
 }
 
 /** A server of 0.3.0 has no dry run, no pages and no counts. Its differences are an upper limit of what it reverts. */

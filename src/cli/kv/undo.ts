@@ -22,10 +22,10 @@ export class Undo {
     this.#scopes.set(undefined, all);
   }
 
-  /** Writes happened after index `to`, up to `until`. */
-  wrote(until: number, to = until - 1): void {
+  /** So many writes happened after index `to`, up to `until`. */
+  wrote(until: number, to = until - 1, count = 1): void {
     [this.#to, this.#until] = [Math.min(this.#to, to), Math.max(this.#until, until)];
-    this.#writeCount += 1;
+    this.#writeCount += count;
   }
 
   /** Whether other clients may have written between the first and the last write. */

@@ -36,6 +36,14 @@ export function applyErasure(table: StateTable<SettingsRow>, index: LogIndex, co
   return { kind: "settings-changed", modifyIndex: index };
 }
 
+/** Runs a restore, and keeps this cluster's erasures: a server that is down has yet to learn of them. */
+export function keepingErasures<Result>(table: StateTable<SettingsRow>, restore: () => Result): Result {
+  const kept = [...table.range(ALL)].filter(([name, row]) => readErasure(name, row) !== undefined);
+  const result = restore();
+  for (const [name, row] of kept) table.set(name, row);
+  return result;
+}
+
 /** Oldest first. */
 export function erasuresOf(table: StateTable<SettingsRow>): readonly Erasure[] {
   return [...table.range(ALL)].flatMap(([name, row]) => readErasure(name, row) ?? []);

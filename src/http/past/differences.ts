@@ -11,6 +11,8 @@ export interface Difference extends DatedEntry {
   readonly key: Uint8Array;
   readonly before: PastRow;
   readonly after: PastRow;
+  /** With `wantsTtls`: the TTL of `before`, if its lease has ended. */
+  readonly ttlMs: number | undefined;
 }
 
 export interface Between {
@@ -22,6 +24,7 @@ export interface Between {
   readonly from?: Uint8Array;
   /** Keys that are looked at. */
   readonly limit: number;
+  readonly wantsTtls?: boolean;
 }
 
 /**
@@ -30,21 +33,21 @@ export interface Between {
  */
 export async function differences(
   deps: HttpDeps,
-  { since, until, prefix, from = prefix, limit }: Between,
+  { since, until, prefix, from = prefix, limit, wantsTtls = false }: Between,
 ): Promise<{ readonly found: readonly Difference[]; readonly next: Uint8Array | undefined }> {
   const { fsm } = deps.replica;
   const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
   const end = Math.min(until ?? now, now);
   const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: since, until: end };
-  const { rows, next } = await whileKnown(deps, since, async () => historyOf(deps).rows(query));
+  const { rows, next } = await whileKnown(deps, since, async () => historyOf(deps).rows({ ...query, wantsTtls }));
   const found: Difference[] = [];
   let size = 0;
-  for (const { key, row, last } of rows) {
+  for (const { key, row, last, ttlMs } of rows) {
     if (size >= PAGE_BYTES_MAX) return { found, next: key };
     const { after, ...change } = last;
     // A large value is not kept with its own change, and a restore gives rows new indexes without a change.
     const late = end === now ? present.get(key) : after === "large" ? await keyAt(deps, key, end) : rowOf(after);
-    const one = { key, before: rowOf(row), after: late, ...change };
+    const one = { key, before: rowOf(row), after: late, ttlMs, ...change };
     if (isSame(one)) continue;
     found.push(one);
     size += sizeOf(one.before) + sizeOf(late);

@@ -64,12 +64,12 @@ export async function indexOf(deps: HttpDeps, point: PointInTime, use: Use = "st
   const history = historyOf(deps);
   if (point.agoMs === 0 || point.timeMs >= deps.clock.wall()) return deps.replica.fsm.stateIndex;
   const { index, isCertain } = await history.indexAt(point.timeMs);
+  if (use === "list") return index ?? 0;
   const state = await history.state();
   const what = `the state at ${isoOf(point.timeMs)}`;
-  const mayBeEmpty = use === "list" || (use === "difference" && isCertain);
-  const found = index ?? (mayBeEmpty ? 0 : -1);
+  const found = index ?? (use === "difference" && isCertain ? 0 : -1);
   if (found < knownSince(state)) throw unknown(what, state);
-  if (isCertain || use === "list") return found;
+  if (isCertain) return found;
   const why = "Changes around that time have no exact time, after a restart or a change of the clock";
   throw new ApiError("forgotten", `This server does not know ${what}. ${why}. Use an index from the key's history`);
 }

@@ -11,7 +11,7 @@ import { changeText } from "./change-text.ts";
 import { countFields } from "./count-changes.ts";
 import { differences, type Between } from "./differences.ts";
 import { everyChange, KINDS } from "./every-change.ts";
-import { checkKnown, momentOf, pointOf } from "./moments.ts";
+import { checkKnown, historyOf, knownSince, momentOf, pointOf } from "./moments.ts";
 import { pastFields } from "./past-row.ts";
 import { pastOutages } from "./past-outages.ts";
 import { otherDifferences } from "./service-differences.ts";
@@ -36,7 +36,10 @@ export async function pastChanges(deps: HttpDeps, { caller }: Call, query: Query
     if (since === undefined) throw badRequest("since", "must name the first of the two moments");
     for (const name of ["by", "kind", "prefix", "differences", "from"])
       if (query.has(name)) throw badRequest(name, "does not go with outages");
-    return outageFields(deps, caller, { since, until, limit, text: query.raw("filter")?.toLowerCase() ?? "" });
+    const known = await listStart(deps, query, since);
+    const text = query.raw("filter")?.toLowerCase() ?? "";
+    const fields = await outageFields(deps, caller, { since: known, until, limit, text });
+    return known === since ? fields : { ...fields, is_complete: false };
   }
   if (query.flag("differences")) {
     if (since === undefined) throw badRequest("since", "must name the first of the two moments");
@@ -52,11 +55,17 @@ export async function pastChanges(deps: HttpDeps, { caller }: Call, query: Query
   }
   // With the right to all of them, a client may hear of keys that are no more as well.
   if (kind === "keys") await demandKeys(caller, prefix);
-  if (since !== undefined) await checkKnown(deps, since);
+  const isKnown = since !== undefined && (await listStart(deps, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
   const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
   const found = await everyChange(deps, caller, { ...filter, behind: since ?? 0, until, kind, text, limit });
-  return { ...found, is_complete: found.next === undefined && since !== undefined };
+  return { ...found, is_complete: found.next === undefined && isKnown };
+}
+
+/** Where a list has no gaps from. A time before that gives an incomplete list, an index an error. @throws ApiError */
+async function listStart(deps: HttpDeps, query: Query, since: LogIndex): Promise<LogIndex> {
+  if (pointOf(deps, query, "since")?.kind === "index") await checkKnown(deps, since);
+  return Math.max(since, knownSince(await historyOf(deps).state()));
 }
 
 function countedSince(deps: HttpDeps, query: Query): number {

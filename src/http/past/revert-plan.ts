@@ -1,5 +1,5 @@
-import { EMPTY_BYTES, fromUtf8, isSameBytes, utf8, type LogIndex } from "../../base/index.ts";
-import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow, type RecordedRow } from "../../fsm/index.ts";
+import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { historyOf } from "./moments.ts";
 import type { PastRow } from "./past-row.ts";
@@ -18,25 +18,22 @@ export type RevertStep =
 
 export interface RevertedKey {
   readonly key: Uint8Array;
-  /** The version at the index `to`. */
   readonly old: PastRow;
+  /** The TTL of the old version, if its lease has ended. */
+  readonly ttlMs: number | undefined;
   readonly current: KvRow | undefined;
 }
 
 /** Decides how a key is reverted. A key that was to expire never becomes permanent, and no lock is brought back. */
-export async function planRevert(
-  deps: HttpDeps,
-  { key, old, current }: RevertedKey,
-  to: LogIndex,
-): Promise<RevertStep | SkipReason> {
+export function planRevert(deps: HttpDeps, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
   if (old === undefined) return { kind: "delete" };
   if (old === "erased") return "erased";
   if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";
   const { lease } = old;
   if (lease === undefined) return { kind: "set", row: old };
   const existing = deps.replica.fsm.leases.get(lease);
-  const then = existing ?? (await leaseAt(deps, lease, to));
-  if (then?.isOfKey === true) return { kind: "set-with-ttl", row: old, ttlMs: then.ttlMs };
+  const ownTtlMs = existing?.isOfKey === true ? existing.ttlMs : ttlMs;
+  if (ownTtlMs !== undefined) return { kind: "set-with-ttl", row: old, ttlMs: ownTtlMs };
   if (existing === undefined) return "leased";
   // The key of an etcd lock or election is named after its lease, which outlives the release of the lock.
   const isReleasedLock = current === undefined && fromUtf8(key).endsWith(`/${leaseNumber(lease).toString(16)}`);
@@ -55,10 +52,11 @@ function holderOf(row: KvRow | undefined): string {
   return row?.lock?.session ?? "";
 }
 
-/** A lease that has ended since the index. Undefined: not known, as 0.3.0 recorded no leases. */
-async function leaseAt(deps: HttpDeps, id: string, at: LogIndex): Promise<RecordedRow<"leases"> | undefined> {
-  const from = utf8(id);
-  const query = { table: RECORDED_TABLES.leases, prefix: EMPTY_BYTES, from, limit: 1, behind: at };
-  const [found] = (await historyOf(deps).rows({ ...query, until: deps.replica.fsm.stateIndex })).rows;
-  return found?.row instanceof Uint8Array && isSameBytes(found.key, from) ? readRecorded.leases(found.row) : undefined;
+/** The TTL of one old version whose lease has ended. Undefined also where 0.3.0 wrote the history: it recorded no leases. */
+export async function ttlOf(deps: HttpDeps, old: PastRow, at: LogIndex): Promise<number | undefined> {
+  if (typeof old !== "object" || old.lease === undefined) return undefined;
+  const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), behind: at, limit: 1 };
+  const [ended] = (await historyOf(deps).changes({ ...query, until: deps.replica.fsm.stateIndex })).changes;
+  const lease = ended?.before instanceof Uint8Array ? readRecorded.leases(ended.before) : undefined;
+  return lease?.isOfKey === true ? lease.ttlMs : undefined;
 }

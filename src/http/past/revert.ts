@@ -24,23 +24,26 @@ export class RevertReport {
   changed = 0;
   deleted = 0;
   readonly skipped: { readonly key: Uint8Array; readonly reason: SkipReason }[] = [];
-  /** The indexes of the first and the last write. */
-  #written: { readonly first: LogIndex; readonly last: LogIndex } | undefined;
+  /** The indexes of the writes. */
+  readonly #written = new Set<LogIndex>();
 
   /** `index`: of the write; undefined in a dry run. */
   add({ step }: Pick<KeyStep, "step">, existed: boolean, index: LogIndex | undefined): void {
     if (step.kind === "delete") this.deleted += 1;
     else if (existed) this.changed += 1;
     else this.created += 1;
-    if (index === undefined) return;
-    const { first = index, last = index } = this.#written ?? {};
-    this.#written = { first: Math.min(first, index), last: Math.max(last, index) };
+    if (index !== undefined) this.#written.add(index);
   }
 
-  /** For responses. A revert with `undo.to` and `undo.until` undoes this one. */
+  /**
+   * For responses. A revert with `undo.to` and `undo.until` undoes this one, and whatever else was written to the prefix
+   * in between. `undo.writes` tells whether there can be any such entry.
+   */
   get fields(): Readonly<Record<string, unknown>> {
     const { created, changed, deleted } = this;
-    const undo = this.#written && { to: this.#written.first - 1, until: this.#written.last };
+    const indexes = [...this.#written].toSorted((a, b) => a - b);
+    const undo =
+      indexes[0] === undefined ? undefined : { to: indexes[0] - 1, until: indexes.at(-1), writes: indexes.length };
     return { reverted: created + changed + deleted, created, changed, deleted, undo };
   }
 }
@@ -89,11 +92,11 @@ async function planPage(
   report: RevertReport,
   { to, until = Infinity, prefix, from, limit }: RevertQuery,
 ): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
-  const { found, next } = await differences(deps, { since: to, prefix, from, limit });
+  const { found, next } = await differences(deps, { since: to, prefix, from, limit, wantsTtls: true });
   const steps: CheckedStep[] = [];
-  for (const { key, before, after, index } of found) {
-    const one = { key, old: before, current: after === "erased" ? undefined : after };
-    const step = presentHolder(deps, one) ?? (index > until ? "changed" : await planRevert(deps, one, to));
+  for (const { key, before, after, index, ttlMs } of found) {
+    const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
+    const step = presentHolder(deps, one) ?? (index > until ? "changed" : planRevert(deps, one));
     if (typeof step === "string") report.skipped.push({ key, reason: step });
     else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
   }

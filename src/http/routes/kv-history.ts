@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type LogIndex } from "../../base/index.ts";
+import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../base/index.ts";
 import type { OutputGate } from "../../fsm/index.ts";
 import type { HttpDeps } from "../deps.ts";
 import { formatDuration } from "../duration.ts";
@@ -9,7 +9,7 @@ import { checkKey, checkPrefix, type NamedKey } from "../keys/key-path.ts";
 import { indexOf, momentOf, pointOf } from "../past/moments.ts";
 import { keyAt, keysAt } from "../past/past-keys.ts";
 import { pastFields } from "../past/past-row.ts";
-import { planRevert, type SkipReason } from "../past/revert-plan.ts";
+import { planRevert, ttlOf, type SkipReason } from "../past/revert-plan.ts";
 import { writeStep } from "../past/revert-write.ts";
 import { revertKeys, RevertReport } from "../past/revert.ts";
 import { untilReadable } from "../prepare-read.ts";
@@ -47,13 +47,17 @@ export async function revertKey(deps: HttpDeps, call: KeyCall, query: Query): Pr
   const target = await targetOf(deps, call, query);
   const old = await keyAt(deps, key, target.to);
   const current = deps.replica.fsm.kv.get(key);
-  const step = await planRevert(deps, { key, old, current }, target.to);
+  const step = planRevert(deps, { key, old, current, ttlMs: await ttlOf(deps, old, target.to) });
   if (typeof step === "string")
     throw new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[step]}`, { fields: { reason: step } });
   if (step.kind === "delete")
     await caller.demand([{ resource: "kv", capability: "delete", scope: { exact: keyText } }]);
   const report = new RevertReport();
-  const about = { key: keyText, ...target, ...(step.kind === "set-with-ttl" ? { ttl: formatDuration(step.ttlMs) } : {}) };
+  const about = {
+    key: keyText,
+    ...target,
+    ...(step.kind === "set-with-ttl" ? { ttl: formatDuration(step.ttlMs) } : {}),
+  };
   if (isDryRun) {
     const modifyIndex = current?.modifyIndex ?? 0;
     if (cas !== undefined && cas !== modifyIndex) throw failureOf({ kind: "cas-conflict", modifyIndex });
@@ -117,7 +121,10 @@ export async function eraseHistory(deps: HttpDeps, call: KeyCall, query: Query):
   const isPrefix = query.flag("recurse");
   const key = isPrefix ? checkPrefix(call.key) : checkKey(call.key);
   const { modifyIndex } = await write(deps, call, { kind: "history-erase", key, isPrefix });
-  await deps.history?.settle();
+  await deps.history?.finishErasures().catch((cause: unknown) => {
+    const why = `The erasure is in the log, but this server could not rewrite its history yet and will retry: ${messageOf(cause)}`;
+    throw new ApiError("internal", why);
+  });
   const { kv } = deps.replica.fsm;
   const current = isPrefix ? kv.count(key, 1) > 0 : kv.get(key) !== undefined;
   return call.respond.json({ message: "Erased", key: call.keyText, modify_index: modifyIndex, current });
