@@ -73,9 +73,11 @@ export class Generator {
         );
     const larger = () => query.map(() => query.filter(() => random.chance(4 / query.length)));
     const bodies = this.#times(route.hasBody ? 12 : 0, () => []);
-    return [...query.map((one) => [one]), ...(isThorough ? [...pairs(), ...larger(), ...bodies] : [])].map((set) =>
-      this.#http(route, set),
-    );
+    const sets = [...query.map((one) => [one]), ...(isThorough ? [...pairs(), ...larger(), ...bodies] : [])];
+    // A prefix decides whether a request is allowed at all, so each set is also tried with one.
+    const prefix = query.find(({ name }) => name === "prefix");
+    const scoped = prefix === undefined ? [] : sets.map((set) => [...set, prefix]);
+    return [...sets, ...scoped].map((set) => this.#http(route, set));
   }
 
   #times<T>(count: number, make: () => T): T[] {
@@ -116,9 +118,7 @@ export class Generator {
   #http(route, chosen, name?: string): Generated {
     const random = this.#random;
     const names = this.#names(route.path);
-    const given = route.query.filter(
-      (one) => chosen.includes(one) || one.required === true || (one.name === "prefix" && random.chance(0.9)),
-    );
+    const given = route.query.filter((one) => chosen.includes(one) || one.required === true);
     const query = new URLSearchParams(given.map((one) => [one.name, String(this.#value(one))]));
     // No request waits for long.
     if (query.has("index")) query.set("wait", "1ms");
