@@ -1,12 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { join } from "node:path";
 import { createPrng, shellWord } from "../../src/base/index.ts";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { KONSUL } from "../executable.ts";
 import { konsul } from "./command.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-const MAIN = join(import.meta.dir, "..", "..", "src", "main.ts");
 
 let agent: TestAgent;
 beforeAll(async () => {
@@ -29,7 +28,7 @@ async function state(prefix = ""): Promise<State> {
 
 /** Runs a printed command as a user would: in a shell, with nothing but the text. */
 async function paste(command: string): Promise<string> {
-  const script = `konsul() { ${shellWord(process.execPath)} ${shellWord(MAIN)} "$@"; }; ${command}`;
+  const script = `konsul() { ${shellWord(KONSUL)} "$@"; }; ${command}`;
   const child = Bun.spawn(["sh", "-c", script], { env: { PATH: process.env["PATH"] ?? "" }, stderr: "pipe" });
   const problems = await new Response(child.stderr).text();
   expect([command, problems, await child.exited]).toEqual([command, problems, 0]);
