@@ -1,4 +1,4 @@
-import { flag, list, number, object, or, text } from "./decode.ts";
+import { flag, list, map, number, object, or, text } from "./decode.ts";
 import { ask, send } from "./request.ts";
 
 const BACKUPS = object({
@@ -18,6 +18,7 @@ export async function takeBackup(): Promise<Blob> {
 }
 
 const COUNTS = object({ keys: number, services: number, tokens: number, policies: number, sessions: number });
+const NAMED = object({ count: number, names: list(text) });
 const CHECKED = object({
   taken_at: text,
   index: number,
@@ -27,6 +28,7 @@ const CHECKED = object({
   returning: number,
   vanishing: number,
   token_stays: flag,
+  left_out: or(map(NAMED), new Map()),
 });
 export type CheckedBackup = ReturnType<typeof CHECKED>;
 

@@ -21,6 +21,14 @@ const ROWS = [
   ["Sessions", "sessions"],
 ] as const;
 
+const NAMES_SHOWN = 10;
+const LEFT_OUT: Readonly<Record<string, string>> = {
+  sessions: "Sessions (clients must create new ones)",
+  locks: "Locks (the keys are restored unlocked)",
+  session_keys: "Keys tied to a session",
+  expiring_keys: "Keys with a TTL or lease (to keep them, finalize the upgrade before the restore)",
+};
+
 /** Compares the cluster with the backup. It replaces everything, so that the reader types the name of the cluster. */
 export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element {
   const cluster = attention.value?.cluster ?? "";
@@ -58,6 +66,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
         <span class="soft">checked, complete, taken {at(Date.parse(checked.taken_at))}</span>
       </header>
       <Comparison checked={checked} />
+      <LeftOut checked={checked} />
       {!checked.token_stays && (
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
@@ -83,6 +92,20 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
         )}
       </form>
     </section>
+  );
+}
+
+function LeftOut({ checked }: { readonly checked: CheckedBackup }): JSX.Element {
+  const kinds = [...checked.left_out].filter(([, { count }]) => count > 0);
+  return (
+    <>
+      {kinds.map(([kind, { count, names }]) => (
+        <p key={kind}>
+          Left out: {LEFT_OUT[kind] ?? kind}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
+          {count > NAMES_SHOWN && ` and ${count - NAMES_SHOWN} more`}
+        </p>
+      ))}
+    </>
   );
 }
 

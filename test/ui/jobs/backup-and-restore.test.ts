@@ -7,6 +7,8 @@ testJob("back up, and restore once the name of the cluster is typed", {
   work: async (open) => {
     const agent = await startAgent({ datacenter: "eu-central" });
     await agent.call("PUT /kv/a", "saved");
+    const { id } = (await agent.call("POST /sessions", { ttl: "1h" })).body;
+    await agent.call(`PUT /kv/leader?acquire=${id}`, "me");
     const page = await open(`${agent.url}/ui/backups`);
     const download = page.waitForEvent("download");
     await page.getByRole("button", { name: "Save a backup" }).click();
@@ -17,6 +19,7 @@ testJob("back up, and restore once the name of the cluster is typed", {
     await (await chooser).setFiles(file);
     const replace = page.getByRole("button", { name: "Replace everything" });
     await replace.waitFor();
+    await sees(page, /Left out: Locks .*: leader/);
     expect(await replace.isDisabled()).toBe(true);
     await page.getByLabel(/^Type/).fill("eu-central");
     await replace.click();
