@@ -101,6 +101,42 @@ test("an undo leaves alone what was written later, and names it", async () => {
   expect(await state("later/")).toEqual({ "later/a": "1 0 -", "later/b": "2 0 -" });
 });
 
+test("the undo of a move keeps the copies if a source cannot be brought back", async () => {
+  for (const [name, from, to] of [
+    ["only/", "only/old/", "only/new/"],
+    ["sole/", "sole/old/a", "sole/new/a"],
+  ]) {
+    await put(`${name}old/a`, "1");
+    const { undo_command: undo } = JSON.parse((await kv(["move", "--json", from, to])).out);
+    await (name === "only/" ? kv(["erase", `${name}old/a`]) : put(`${name}old/a`, "other"));
+    expect(await paste(`${undo}; test $? = 1`)).toContain(`Skipped ${name}old/a`);
+    expect(await state(`${name}new/`)).toEqual({ [`${name}new/a`]: "1 0 -" });
+  }
+});
+
+test("a move to the parent prefix reuses the names that it frees, and overwrites no key that has yet to move", async () => {
+  for (const [at, [first, second]] of [
+    ["1h", ""],
+    ["1h", "2h"],
+    ["", "2h"],
+    ["", ""],
+  ].entries()) {
+    await put(`up${at}/b/a`, "1", first && `&ttl=${first}`);
+    await put(`up${at}/b/b/a`, "2", second && `&ttl=${second}`);
+    expect(await kv(["move", `up${at}/b/`, `up${at}/`])).toMatchObject({ code: 0 });
+    expect(await state(`up${at}/`)).toEqual({
+      [`up${at}/a`]: `1 0 ${first || "-"}`,
+      [`up${at}/b/a`]: `2 0 ${second || "-"}`,
+    });
+  }
+  // The two keys that collide are in different transactions.
+  const names = ["b/x", ...Array.from({ length: 40 }, (_, at) => `c${at}`), "x"];
+  await kv(["import"], names.map((name) => JSON.stringify({ key: `clash/b/${name}`, value: name })).join("\n"));
+  const before = await state("clash/");
+  expect((await kv(["move", "--overwrite", "clash/b/", "clash/"])).problems).toContain("before it is moved");
+  expect(await state("clash/")).toEqual(before);
+});
+
 test("a revert and a delete of several pages are counted and undone whole", async () => {
   const index = await put("pages/kept", "1");
   const lines = Array.from({ length: 4500 }, (_, at) => `{"key":"pages/${at}","value":"${at}"}`);

@@ -101,7 +101,12 @@ export class BulkChange {
     if (!this.#call.has("json")) for (const one of this.skipped) tellSkipped(one);
     const noUndo = command === undefined ? [] : ["This cannot be undone: the server retains no history"];
     const end = this.isDryRun ? ["Dry run: nothing was changed"] : canUndo ? this.#undoLines() : noUndo;
-    return answer(this.#call, json, { note: [this.summary(), ...notes, ...end] });
+    const fails = this.#call.has("strict") && this.skipped.length > 0;
+    const failed = fails
+      ? ["Failed because of --strict. Check the skipped keys before running any further revert"]
+      : [];
+    const code = answer(this.#call, json, { note: [this.summary(), ...notes, ...end, ...failed] });
+    return fails ? 1 : code;
   }
 
   #undoLines(): readonly string[] {

@@ -35,6 +35,7 @@ async function transfer(call: Call, verb: Verb): Promise<number> {
     const writer = new KeyWriter(async (...request) => client.write(...request), change);
     for (const name of verb === "move" ? [from, to] : [to])
       change.undo.covers(isPrefix ? { prefix: name } : { key: name }, name);
+    change.undo.stopsAtSkipped = verb === "move";
     await change.run(async () => {
       for await (const batch of batches(writesOf(client, call, verb, change), BATCH)) await writer.write(batch);
     }, total);
@@ -58,13 +59,20 @@ async function* writesOf(client: Client, call: Call, verb: Verb, change: BulkCha
   const isMeant = (key: string): boolean => isPrefix || key === from;
   const onSkip = (skipped: Skipped): void => void (isMeant(skipped.key) && change.skipped.push(skipped));
   const reading = { prefix: from, isConsistent: true, limit: isPrefix ? Infinity : 1, onSkip };
+  // In a move from a/b/ to a/, targets under a/b/ that are written before a key of that name is moved.
+  const early = new Set<string>();
   for await (const page of portableKeys(client, reading)) {
     for (const { entry, index } of page.filter((one) => isMeant(one.entry.key))) {
       const key = to + entry.key.slice(from.length);
-      // In a move from a/b/ to a/, a target under a/b/ may be free by the time that it is written.
-      const mayBeFreed = change.isDryRun && verb === "move" && isPrefix && key.startsWith(from) && key < entry.key;
+      if (early.has(entry.key))
+        throw new CommandFailed(
+          printable(`${entry.key} would be overwritten before it is moved. Move ${from} to an unused prefix first`),
+        );
+      const isOverlap = verb === "move" && isPrefix && key.startsWith(from);
+      const mayBeFreed = isOverlap && Buffer.compare(Buffer.from(key), Buffer.from(entry.key)) < 0;
+      if (isOverlap && !mayBeFreed) early.add(key);
       const source = verb === "move" ? { key: entry.key, index } : undefined;
-      yield { entry: { ...entry, key }, mustBeNew: !call.has("overwrite") && !mayBeFreed, source };
+      yield { entry: { ...entry, key }, mustBeNew: !call.has("overwrite") && !(mayBeFreed && change.isDryRun), source };
     }
   }
 }

@@ -33,6 +33,14 @@ export class KeyWriter {
 
   /** The keys without a TTL go in one transaction, which has no TTLs; the others go one by one. @throws CommandFailed */
   async write(batch: readonly KeyWrite[]): Promise<void> {
+    // A source with a TTL is deleted after the transaction, so a write that takes over its name has to wait.
+    const cut = batch.findIndex(({ entry: { key } }) =>
+      batch.some(({ entry, source }) => source?.key === key && entry.ttl !== undefined),
+    );
+    if (cut > 0 && !this.#change.isDryRun) {
+      await this.write(batch.slice(0, cut));
+      return this.write(batch.slice(cut));
+    }
     const writes = await this.#preview(batch);
     if (this.#change.isDryRun) return writes.forEach((one) => this.#count(one));
     const last = new Map(writes.map((one) => [one.entry.key, one]));

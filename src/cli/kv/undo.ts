@@ -11,6 +11,8 @@ export class Undo {
   #to = Infinity;
   #until = 0;
   #writeCount = 0;
+  /** For a move, whose source is named first: its copies must stay unless every key of the source is back. */
+  stopsAtSkipped = false;
 
   /** Names keys that may be written. Scopes stay narrow, so that the undo needs few permissions and hits little else. */
   covers(scope: Scope, mergedBy = nameOf(scope).split("/", 1)[0]): void {
@@ -40,8 +42,10 @@ export class Undo {
     const isCovered = (scope: Scope): boolean =>
       scopes.some((other) => other !== scope && "prefix" in other && isWithin(scope, other.prefix));
     const flags = ["--to", String(this.#to), "--keep-since", String(this.#until)];
-    const texts = scopes.filter((scope) => !isCovered(scope)).map((scope) => commandText(call, "revert", scope, flags));
-    return [...new Set(texts)].join(" && ");
+    const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
+    const flagsAt = (at: number): string[] =>
+      this.stopsAtSkipped && at < distinct.size - 1 ? [...flags, "--strict"] : flags;
+    return [...distinct.values()].map((scope, at) => commandText(call, "revert", scope, flagsAt(at))).join(" && ");
   }
 }
 
