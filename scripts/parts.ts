@@ -40,6 +40,8 @@ const TIMEOUTS = [
   "test/e2e/network-faults",
   "test/e2e/sabotage",
 ];
+/** Too much CPU time for the standard level. */
+const SLOW_API = ["test/api/leaks.test.ts"];
 const IN_OTHER_PARTS = [...UNIT, ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`)];
 
 /** Test files and directories in so many processes. Slow files begin first, as the others would end long before them. */
@@ -60,13 +62,13 @@ function test(processes: number, paths: readonly string[], except: readonly stri
  * Short tests end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time. An allocator
  * that keeps freed memory, as in the image, saves a little more.
  */
-function shortTest(processes: number, paths: readonly string[]): readonly string[] {
+function shortTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
   return [
     "env",
     "BUN_JSC_useFTLJIT=0",
     "MIMALLOC_PURGE_DELAY=-1",
     "MIMALLOC_PURGE_HOLES=0",
-    ...test(processes, paths),
+    ...test(processes, paths, except),
     "--no-isolate",
   ];
 }
@@ -82,14 +84,13 @@ function types(project: string, name: string): readonly string[] {
  */
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
-  { name: "api", command: shortTest(4, ["test/api"]), levels: STANDARD, counts: "tests", needsBuild: true },
+  { name: "api", command: shortTest(4, ["test/api"], SLOW_API), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
   { name: "cli", command: shortTest(3, ["test/cli"]), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   { name: "types", command: types(".", "types"), levels: EVERY, counts: "check" },
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
   { name: "format", command: ["oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
-  { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   {
     // Every test file that no other part has.
     name: "integration",
@@ -98,6 +99,8 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
     needsBuild: true,
   },
+  { name: "slow-api", command: test(1, SLOW_API), levels: ["all"], counts: "tests", needsBuild: true },
+  { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
   {

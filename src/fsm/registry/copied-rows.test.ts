@@ -4,6 +4,7 @@ import { createKonsulFsm } from "../index.ts";
 import { answersOf } from "../testing/answers.ts";
 import { applyNext } from "../testing/log.ts";
 import { checkDefinition } from "./check-row.ts";
+import { withoutSecrets } from "./copied-rows.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 import { randomRegistryCommand } from "../testing/registry-commands.ts";
 
@@ -85,4 +86,15 @@ test("a copy knows the rights of a token from its rows alone, and loses them wit
   take();
   expect(copy.acl.identify(secretHash)).toBeUndefined();
   expect(copy.kv.get(utf8("a"))).toBeUndefined();
+});
+
+test("secrets are removed from a catalog check's definition in any spelling, and text that is no JSON is dropped", () => {
+  const extraOf = (extra) => withoutSecrets({ definition: checkDefinition({ kind: "http" }), extra }).extra;
+  const secrets = { Header: { a: ["SECRET"] }, BODY: "SECRET", script_args: ["SECRET"], ScriptArgs: ["SECRET"] };
+  expect(extraOf(JSON.stringify({ Definition: { HTTP: "http://a/", ...secrets } }))).toBe(
+    '{"Definition":{"HTTP":"http://a/"}}',
+  );
+  expect(extraOf('{"Body": "SECRET"')).toBe("");
+  // It would be written with 21 digits.
+  expect(extraOf("1e20")).toBe("");
 });
