@@ -3,6 +3,7 @@ import { createPrng, shellWord } from "../../src/base/index.ts";
 import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { KONSUL } from "../executable.ts";
+import { until } from "../until.ts";
 import { konsul } from "./command.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
@@ -135,6 +136,38 @@ test("a move to the parent prefix reuses the names that it frees, and overwrites
   const before = await state("clash/");
   expect((await kv(["move", "--overwrite", "clash/b/", "clash/"])).problems).toContain("before it is moved");
   expect(await state("clash/")).toEqual(before);
+});
+
+test("after Ctrl-C during a write, the undo includes that write", async () => {
+  const lines = Array.from({ length: 200 }, (_, at) => `{"key":"stop/from/${at}","value":"${at}"}`);
+  await kv(["import"], lines.join("\n"));
+  const before = await state("stop/");
+  for (const words of [["move", "stop/from/", "stop/to/"], ["import"]]) {
+    let [problems, isSent] = ["", false];
+    // Holds back the response to the first write until the command has seen the signal.
+    using proxy = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: async (request) => {
+        const { pathname, search } = new URL(request.url);
+        const response = await fetch(new Request(agent.url + pathname + search, request));
+        if (pathname + search === "/kv/txn" && !isSent) {
+          isSent = true;
+          child.kill("SIGINT");
+          await until("the command reports the signal", () => problems !== "");
+        }
+        return response;
+      },
+    });
+    const child = Bun.spawn([KONSUL, "kv", ...words, "--http-addr", proxy.url.origin], {
+      stdin: Buffer.from(lines.join("\n").replaceAll("/from/", "/new/")),
+      stderr: "pipe",
+    });
+    for await (const chunk of child.stderr) problems += Buffer.from(chunk).toString();
+    expect([await child.exited, problems]).toEqual([130, expect.stringMatching(/Interrupted. \w+ (32|64) keys/)]);
+    await paste(/^Undo: (.*)$/m.exec(problems)![1]);
+    expect(await state("stop/")).toEqual(before);
+  }
 });
 
 test("a revert and a delete of several pages are counted and undone whole", async () => {

@@ -45,6 +45,8 @@ export class BulkChange {
   keyCount = 0;
   /** False: the server does not say which keys existed. */
   hasCounts = true;
+  #isInterrupted = false;
+  #restoreInterrupt: (() => void) | undefined;
   readonly #call: Call;
   readonly #verb: keyof typeof VERBS;
 
@@ -54,27 +56,48 @@ export class BulkChange {
     this.isDryRun = isDryRun;
   }
 
-  /** Shows the progress of `work`. If that fails or is interrupted, says what was done so far, and how to undo it. */
+  /**
+   * Shows the progress of `work`. If that fails or is interrupted, says what was done so far, and how to undo it. The
+   * first Ctrl-C waits for the write in flight, so that the counts and the undo include it.
+   */
   async run(work: () => Promise<void>, total?: number): Promise<void> {
-    const tellPart = (): void => {
-      const lines = this.#undoLines();
-      if (lines.length > 0) say.warn([`Stopped early. ${this.summary()}`, ...lines].join("\n"));
-    };
     const interrupted = (): void => {
-      if (!this.isDryRun) say.warn("Interrupted. A write in flight may still happen; counts and undo leave it out");
-      tellPart();
-      process.kill(process.pid, "SIGINT");
+      if (this.#isInterrupted) {
+        say.warn("A write in flight may still happen; counts and undo leave it out");
+        return this.#stop();
+      }
+      this.#isInterrupted = true;
+      say.warn("Stopping after the current write. Ctrl-C again stops at once");
     };
     const doing = this.isDryRun ? "Checking" : VERBS[this.#verb][0];
-    process.once("SIGINT", interrupted);
+    if (!this.isDryRun) this.#restoreInterrupt = takeOverInterrupt(interrupted);
     try {
       await withProgress(() => `${doing}: ${this.keyCount}${total === undefined ? "" : ` of ${total}`} keys`, work);
+      this.stopIfInterrupted();
     } catch (cause) {
-      tellPart();
+      this.#tellPart("Stopped early");
       throw cause;
     } finally {
-      process.off("SIGINT", interrupted);
+      this.#restoreInterrupt?.();
     }
+  }
+
+  /** To be called before each write. After Ctrl-C it ends the process. */
+  stopIfInterrupted(): void {
+    if (this.#isInterrupted) this.#stop();
+  }
+
+  #stop(): void {
+    this.#tellPart("Interrupted");
+    this.#restoreInterrupt?.();
+    // A listener would get the real signal only after the next write has begun.
+    process.emit("SIGINT");
+    process.kill(process.pid, "SIGINT");
+  }
+
+  #tellPart(cause: string): void {
+    const lines = this.#undoLines();
+    if (lines.length > 0) say.warn([`${cause}. ${this.summary()}`, ...lines].join("\n"));
   }
 
   /** `Moved 3 keys: 2 created, 1 changed, 3 deleted` */
@@ -119,6 +142,17 @@ export class BulkChange {
       `Undo: ${command}`,
     ];
   }
+}
+
+/** Suspends the other listeners, such as the one that removes a temporary file and exits. The result restores them. */
+function takeOverInterrupt(listener: () => void): () => void {
+  const others = process.listeners("SIGINT");
+  process.on("SIGINT", listener);
+  for (const other of others) process.off("SIGINT", other);
+  return () => {
+    for (const other of others) process.on("SIGINT", other);
+    process.off("SIGINT", listener);
+  };
 }
 
 async function hasHistory(client: Client): Promise<boolean> {

@@ -39,6 +39,7 @@ async function removeTree(call: Call, prefix: string): Promise<number> {
     last = toRecord(response.bytes);
     change.keyCount = change.counts.deleted += Number(last["deleted"]);
     if (last["deleted"] !== 0) change.undo.wrote(Number(last["modify_index"]));
+    change.stopIfInterrupted();
   };
   change.undo.covers({ prefix });
   await change.run(async () => {

@@ -42,6 +42,7 @@ export class KeyWriter {
       return this.write(batch.slice(cut));
     }
     const writes = await this.#preview(batch);
+    this.#change.stopIfInterrupted();
     if (this.#change.isDryRun) return writes.forEach((one) => this.#count(one));
     const last = new Map(writes.map((one) => [one.entry.key, one]));
     const expiring = new Set([...last.values()].filter(({ entry }) => entry.ttl !== undefined));

@@ -121,6 +121,7 @@ async function revertPages(client: Client, change: BulkChange, range: Range, sta
   let [to, from]: [unknown, string | undefined] = [start, undefined];
   let undo: Fields | undefined;
   do {
+    change.stopIfInterrupted();
     const terms = { prefix: range.prefix, revert: String(to), until: range.until?.parameter(), limit: PAGE, from };
     const path = pathOf(undefined, { ...terms, dry_run: change.isDryRun ? "true" : undefined });
     const response = await client.request("PUT", path);
