@@ -141,6 +141,11 @@ test("kv export shows one moment behind a load balancer that asks another server
   // As JSON, a page of these is larger than one server hands to another.
   const large = "\0".repeat(400 * 1024);
   for (let at = 0; at < 4; at += 1) await leader.call(`PUT /kv/m/10/${at}`, large, headers);
+  for (const { call } of nodes)
+    await until(
+      "the server has the last key",
+      async () => (await call("GET /kv/m/10/3?raw", undefined, headers)).status === 200,
+    );
   let asked = 0;
   const balancer = Bun.serve({
     port: 0,
