@@ -36,7 +36,8 @@ export async function versionsOf(
   const history = historyOf(deps);
   const name = fromUtf8(gate.key(key));
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
-  const behind = knownSince(await history.state());
+  const state = await history.state();
+  const behind = knownSince(state);
   const found = await history.changes({ table: KEYS_TABLE, key, behind, until, isNewestFirst: true, limit });
   const versions: KeyFields[] = [];
   let after: PastRow = now;
@@ -51,7 +52,8 @@ export async function versionsOf(
   if (oldest !== undefined && !more) {
     const value = isBrief ? changeText(undefined, oldest) : pastFields(name, oldest, gate);
     const next = found.changes.at(-1);
-    const before = next === undefined || next.dating === "after" ? null : new Date(next.time).toISOString();
+    const latest = state.gaps.length === 0 ? state.begun : next?.dating === "after" ? undefined : next?.time;
+    const before = latest === undefined ? null : new Date(latest).toISOString();
     versions.push({ modify_index: oldest.modifyIndex, ...value, kind: "set", time: null, before, by: null });
   }
   return { versions, more, complete: behind === 0 && (await history.state()).floor === 0 };
