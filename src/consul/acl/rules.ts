@@ -40,8 +40,12 @@ export class Rules {
    * shorter one.
    */
   levelOf(resource: string, name: string): RuleLevel | undefined {
-    const exact = this.#exact.get(`${resource}\0${name}`);
-    if (exact !== undefined) return exact;
+    return this.#exact.get(`${resource}\0${name}`) ?? this.levelOfPrefix(resource, name);
+  }
+
+  /** The level of the longest prefix rule that covers all names with this prefix. An exact rule covers only one. */
+  levelOfPrefix(resource: string, name: string): RuleLevel | undefined {
+    if (NAMELESS.has(resource)) return this.#exact.get(`${resource}\0`);
     for (let length = Math.min(name.length, this.#prefixLengthMax); length >= 0; length -= 1) {
       const level = this.#prefixes.get(`${resource}\0${name.slice(0, length)}`);
       if (level !== undefined) return level;

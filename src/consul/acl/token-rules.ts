@@ -36,8 +36,9 @@ class HeldRules {
 
   /** `isByDefault`: whether a request without a matching rule is allowed. */
   decide(right: Right, need: AclNeed, isByDefault: boolean): boolean {
-    const level = this.#rules.levelOf(right.resource, right.name);
-    const levels = right.isPrefix === true ? [...this.#rules.levelsBelow(right.resource, right.name)] : [];
+    const { resource, name, isPrefix = false } = right;
+    const level = isPrefix ? this.#rules.levelOfPrefix(resource, name) : this.#rules.levelOf(resource, name);
+    const levels = isPrefix ? [...this.#rules.levelsBelow(resource, name)] : [];
     if (level !== undefined) levels.push(level);
     if (levels.includes("deny")) return false;
     const isGranted = (level !== undefined || isByDefault) && levels.every((one) => suffices(one, right.level));
