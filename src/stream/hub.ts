@@ -182,7 +182,7 @@ export class MachineHub {
     if (method === "services") {
       // What this server has not heard of yet would be gone for good.
       const failure = await this.#options.replica.prepareRead({ isConsistent: true });
-      return failure === undefined ? servicesOf(fsm, asker) : EMPTY_BYTES;
+      return failure === undefined ? servicesOf(fsm, asker, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
     }
     const judge = this.#judge;
     if (method !== "write" || judge === undefined) return EMPTY_BYTES;

@@ -135,16 +135,17 @@ export function indexOfService(
 
 /**
  * The commands that register all that is on the machine's node, for an agent that has lost its own memory. The agent has
- * proved a join token alone, so it gets no secrets of checks.
+ * proved a join token alone, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
  */
-export function servicesOf(fsm: Replica["fsm"], asker: Asker): Uint8Array {
+export function servicesOf(fsm: Replica["fsm"], asker: Asker, hasAcls: boolean): Uint8Array {
   const node = nodeOf(fsm, asker);
   if (node === undefined) return EMPTY_BYTES;
   const { instances, checks } = rowsOn(fsm.registry, node);
   // Services that were there before the agent belong to it from now on: `konsul migrate` may have brought them.
   const own = instances.filter(isOfMachine);
   const ids = new Set(["", ...own.map(({ id }) => id)]);
-  const wanted = { instances: own, checks: checks.filter(({ serviceId }) => ids.has(serviceId)).map(withoutSecrets) };
+  const ownChecks = checks.filter(({ serviceId }) => ids.has(serviceId));
+  const wanted = { instances: own, checks: hasAcls ? ownChecks.map(withoutSecrets) : ownChecks };
   const commands = differences(node, wanted, { instances: [], checks: [] });
   return encode(
     commandsFormat,

@@ -73,6 +73,25 @@ test("an agent takes over a node with a token for its services, and gets no secr
   expect(statSync(file).mode & 0o777).toBe(0o600);
 });
 
+test("without ACLs, an agent without a data directory sends the headers of its checks after a restart", async () => {
+  const seen = [];
+  await using target = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ headers }) => new Response(String(seen.push(headers.get("authorization")))),
+  });
+  const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
+  const first = await startMachine(peers, { "raft.node_name": "m1" });
+  const Check = { HTTP: target.url.href, Header: { Authorization: ["SECRET"] }, Interval: "1s" };
+  expect((await first.call("PUT /v1/agent/service/register", { Name: "web", Check })).status).toBe(200);
+  await until("the check passes", async () => (await leader.call("GET /v1/health/service/web?passing")).body.length);
+  await first.stop();
+  const before = seen.length;
+  await startMachine(peers, { "raft.node_name": "m1" });
+  await until("the check runs again", () => seen.length > before + 1);
+  expect(new Set(seen)).toEqual(new Set(["SECRET"]));
+});
+
 test("the cache of a client agent has no secrets of catalog checks, and a consistent read gets them", async () => {
   const { peers, ask, root } = await securedServer();
   await ask("PUT /v1/catalog/register", EXTERNAL);
