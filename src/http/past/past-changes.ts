@@ -118,9 +118,11 @@ async function outageFields(
   const mayHear = (name: string): boolean =>
     name.toLowerCase().includes(text) && caller.may(needOf({ of: "services", name, kind: "" }));
   const { outages, isWhole } = await pastOutages(deps, { since, until }, mayHear);
+  const { gate } = caller;
   return {
     outages: outages.slice(0, limit).map(({ from, to, ...outage }) => ({
       ...outage,
+      service: gate.service(outage.service),
       from: from === 0 ? null : new Date(from).toISOString(),
       to: to === null ? null : new Date(to).toISOString(),
     })),
@@ -136,5 +138,8 @@ async function otherFields(
 ): Promise<KeyFields> {
   await caller.demand([]);
   const found = await otherDifferences(deps, span);
-  return { differences: found.filter((one) => caller.may(needOf({ ...one, kind: "" }))), ...span };
+  const { gate } = caller;
+  const shown = found.filter((one) => caller.may(needOf({ ...one, kind: "" })));
+  for (const { of, name } of shown) if (of === "services") gate.service(name);
+  return { differences: shown, ...span };
 }

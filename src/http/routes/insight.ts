@@ -89,6 +89,9 @@ async function ownView(deps: HttpDeps, call: Call): Promise<Fields> {
   const services = mayRead(onEveryService("service")()) ? await deps.insight.outages.look() : undefined;
   const { since, ...verdict } = verdictOf(deps, services);
   const { states = [], outages = [] } = services ?? {};
+  const { gate } = call.caller;
+  for (const { name } of states) gate.service(name);
+  for (const { culprit } of outages) if (culprit !== undefined) gate.service(culprit.instance.service);
   const grouped = new Set(outages.flatMap((outage) => outage.services));
   const explained = new Set(
     states
