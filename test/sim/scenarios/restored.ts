@@ -21,7 +21,7 @@ function restoreOfOneKey(stamp: number): readonly Command[] {
   applyNext(source, { kind: "kv-set", key: utf8("a"), value: utf8("1"), flags: 0n });
   const frozen = source.freeze();
   const { bytes, hash } = drain(frozen);
-  const rows = new BackupRows(readState);
+  const rows = new BackupRows(readState, NEW_VERSION);
   const claim = { ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion };
   const batches = [...rows.part(bytes), ...rows.end(claim)];
   return [
