@@ -1,5 +1,5 @@
 import type { FollowedEntry } from "../fsm/index.ts";
-import type { EntryTime } from "./batch.ts";
+import type { DatedEntry } from "./batch.ts";
 import { CLOCK_TOLERANCE_MS } from "./timeline.ts";
 
 /** What a server knows of the present time. */
@@ -37,17 +37,17 @@ export class EntryDater {
     this.#offset = offset;
   }
 
-  timeOf(clusterTime: number): EntryTime {
+  date({ index, by, clusterTime }: FollowedEntry): DatedEntry {
     if (this.#offset !== undefined) {
       this.#latest = clusterTime + this.#offset;
-      return { time: this.#latest, dating: "exact" };
+      return { index, time: this.#latest, dating: "exact", by };
     }
     const wall = Math.floor(this.#present.wall());
-    if (wall < this.#latest - CLOCK_TOLERANCE_MS) return { time: this.#latest, dating: "after" };
+    if (wall < this.#latest - CLOCK_TOLERANCE_MS) return { index, time: this.#latest, dating: "after", by };
     const time = Math.max(wall, this.#latest);
-    if (!this.#present.isLive()) return { time, dating: "before" };
+    if (!this.#present.isLive()) return { index, time, dating: "before", by };
     this.#latest = time;
-    return { time, dating: "exact" };
+    return { index, time, dating: "exact", by };
   }
 
   /**

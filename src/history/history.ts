@@ -2,7 +2,7 @@ import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../bas
 import type { KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
 import type { Backfill, HistoryLimits, HistoryState } from "./calls.ts";
-import { EntryDater, type Present } from "./entry-dater.ts";
+import type { Present } from "./entry-dater.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { HistoryThread } from "./history-thread.ts";
 import type { IndexAt } from "./index-at.ts";
@@ -63,10 +63,10 @@ export class History {
     const { path, lineage, keptMs, bytesMax, clock, warn } = this.#options;
     const { until, latestTime, note } = await this.#thread.call("open", { path, lineage, keptMs, bytesMax });
     if (note !== undefined) warn(note);
-    const dater = new EntryDater({ wall: () => this.#time.wall(), isLive: () => this.#time.isLive() }, latestTime);
     const recorder = new Recorder({
-      clock,
-      dater,
+      clock: { now: () => clock.now(), defer: (task) => clock.defer(task), wall: () => this.#time.wall() },
+      isLive: () => this.#time.isLive(),
+      latestTime,
       known: until,
       onBatch: this.#append.bind(this),
       onInstalled: (index) => {

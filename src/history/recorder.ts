@@ -1,7 +1,7 @@
 import { runSlowly, type ByteReader, type Clock, type LogIndex, type Steps } from "../base/index.ts";
 import type { FollowedEntry, RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
-import type { EntryDater } from "./entry-dater.ts";
+import { EntryDater, type Present } from "./entry-dater.ts";
 
 /** A batch of this size leaves at once. It makes a whole segment. */
 const BATCH_BYTES = 512 * 1024;
@@ -11,8 +11,11 @@ const UNDATED_WAIT_MS = 3000;
 const ROOM_BYTES = 16 * 1024;
 
 export interface RecorderOptions {
-  readonly clock: Pick<Clock, "now" | "defer">;
-  readonly dater: EntryDater;
+  readonly clock: Pick<Clock, "now" | "wall" | "defer">;
+  /** Missing: no entry is live. */
+  readonly isLive?: Present["isLive"];
+  /** The time of the last known entry. */
+  readonly latestTime?: number;
   /** Entries up to this index are known already: a node replays its log at its start. */
   readonly known: LogIndex;
   /**
@@ -27,6 +30,7 @@ export interface RecorderOptions {
 /** Writes down what each entry changes. */
 export class Recorder implements RowFollower {
   readonly #options: RecorderOptions;
+  readonly #dater: EntryDater;
   #writer = new BatchWriter();
   /** The entry that is being applied, and whether its head is written. */
   #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
@@ -48,18 +52,17 @@ export class Recorder implements RowFollower {
 
   constructor(options: RecorderOptions) {
     this.#options = options;
+    const { clock, isLive = (): boolean => false, latestTime = 0 } = options;
+    this.#dater = new EntryDater({ wall: () => clock.wall(), isLive }, latestTime);
   }
 
   entry(entry: FollowedEntry): void {
-    const { index, by, clusterTime } = entry;
-    const { dater, known } = this.#options;
-    dater.follow(entry);
+    this.#dater.follow(entry);
     this.#isOpen = false;
     if (entry.isTermStart) this.#undated = [];
     else if (entry.timeOfDay !== undefined) this.#dateEarlier();
-    const { time, dating } = index > known ? dater.timeOf(clusterTime) : this.#entry;
-    this.#entry = { index, time, dating, by };
-    this.#clusterTime = clusterTime;
+    if (entry.index > this.#options.known) this.#entry = this.#dater.date(entry);
+    this.#clusterTime = entry.clusterTime;
   }
 
   row(table: number, key: Uint8Array, before: ByteReader | undefined, after: Uint8Array | undefined): void {
@@ -122,7 +125,7 @@ export class Recorder implements RowFollower {
   }
 
   installed(index: LogIndex, timeOfDay: number | undefined): void {
-    this.#options.dater.restart(timeOfDay);
+    this.#dater.restart(timeOfDay);
     this.flush();
     this.#until = index;
     // Nobody knows when the state was at this index.
@@ -159,7 +162,7 @@ export class Recorder implements RowFollower {
 
   #dateEarlier(): void {
     for (const [at, clusterTime] of this.#undated) {
-      const time = this.#options.dater.lateTimeOf(clusterTime);
+      const time = this.#dater.lateTimeOf(clusterTime);
       if (time === undefined) continue;
       this.#writer.date(at, time);
       if (at === 0) this.#begun = time;
