@@ -1,5 +1,5 @@
 export { CATALOGUE, type MetricEntry } from "./catalogue.ts";
-export { createLogger, type Logger, type LogReader } from "./logger.ts";
+export { createLogger, type Logger, type LogFields, type LogReader } from "./logger.ts";
 export type { BoundHistogram } from "./bound-histogram.ts";
 export { Metrics, type BoundCounter } from "./metrics.ts";
 export { profileProcessor } from "./processor-profile.ts";

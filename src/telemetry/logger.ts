@@ -17,7 +17,10 @@ export interface Logger {
   follow(reader: LogReader): Following;
 }
 
-export interface LogReader extends Pick<LoggerOptions, "level" | "format" | "write"> {}
+export interface LogReader extends Pick<LoggerOptions, "level" | "format" | "write"> {
+  /** Gives the fields of a line that this reader may see. Missing: all. */
+  readonly redact?: (fields: LogFields) => LogFields;
+}
 
 export interface Following {
   /** Writes a line to this reader alone. */
@@ -52,9 +55,9 @@ export function createLogger(options: LoggerOptions): Logger {
   const isEnabled = (level: LogLevel): boolean => isWritten(level) || isRead(level);
   const log = (level: LogLevel, message: string, given: LogFields = {}): void => {
     if (isWritten(level)) consola[level](lineOf(options, { level, message }, given));
-    for (const { level: wanted, format, write } of readers) {
+    for (const { level: wanted, format, write, redact } of readers) {
       if (LogLevels[level] > LogLevels[wanted]) continue;
-      write(lineOf({ ...options, format }, { level, message }, given));
+      write(lineOf({ ...options, format }, { level, message }, redact?.(given) ?? given));
     }
   };
   return {

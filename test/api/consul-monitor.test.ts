@@ -53,3 +53,20 @@ test("the stream ends when its reader may not see the log any more", async () =>
   await closed.call(`DELETE /v1/acl/token/${made.AccessorID}`, undefined, root);
   expect((await reader.read()).done).toBe(true);
 });
+
+test("the log names keys only to a token that may read all keys and services", async () => {
+  const closed = await startAgent({ "acl.enabled": true });
+  const { SecretID: root } = (await closed.call("PUT /v1/acl/bootstrap")).body;
+  const policy = { Name: "log", Rules: 'agent_prefix "" { policy = "read" }' };
+  await closed.call("PUT /v1/acl/policy", policy, { "x-consul-token": root });
+  const made = await closed.call("PUT /v1/acl/token", { Policies: [{ Name: "log" }] }, { "x-consul-token": root });
+  const open = async (token) => fetch(`${closed.url}/v1/agent/monitor`, { headers: { "x-consul-token": token } });
+  const streams = await Promise.all([root, made.body.SecretID].map(open));
+  await closed.call("GET /kv/payroll/ada");
+  const denials = streams.map(async ({ body }) => {
+    let seen = "";
+    for await (const part of body.pipeThrough(new TextDecoderStream())) if (/denied.*\n/.test((seen += part))) break;
+    return /denied .*path=(\S+)/.exec(seen)?.[1];
+  });
+  expect(await Promise.all(denials)).toEqual(["/kv/payroll/ada", "(hidden)"]);
+});

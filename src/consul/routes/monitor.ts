@@ -1,6 +1,6 @@
 import { utf8 } from "../../base/index.ts";
 import { isDenial } from "../../http/index.ts";
-import type { LogReader } from "../../telemetry/index.ts";
+import type { LogFields, LogReader } from "../../telemetry/index.ts";
 import type { Answer } from "../answer.ts";
 import { byteStream } from "../archive/byte-stream.ts";
 import { badRequest } from "../consul-error.ts";
@@ -24,6 +24,19 @@ const LEVELS: ReadonlyMap<string, LogReader["level"]> = new Map([
   ["warn", "warn"],
   ["err", "error"],
   ["error", "error"],
+]);
+
+/** Text fields that never name a key or a service. */
+const WITHOUT_DATA = new Set([
+  "actor",
+  "address",
+  "leader",
+  "member",
+  "method",
+  "request_id",
+  "role",
+  "route",
+  "server",
 ]);
 
 /** A reader that is slower than the log misses lines. */
@@ -53,6 +66,22 @@ function isDenied({ caller }: Call): boolean {
   }
 }
 
+function readsAllData({ caller }: Call): boolean {
+  return (["kv", "service"] as const).every((resource) =>
+    caller.may({ resource, capability: "read", scope: { prefix: "" } }),
+  );
+}
+
+/** Paths and reasons in the log name keys and services, which the permission to read the log does not cover. */
+function withoutData(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value !== "string" || WITHOUT_DATA.has(name) ? value : "(hidden)",
+    ]),
+  );
+}
+
 async function* linesOf(
   call: Call,
   { level, format }: Pick<LogReader, "level" | "format">,
@@ -64,12 +93,15 @@ async function* linesOf(
     if (lines.length < LINES_MAX) lines.push(`${format === "json" ? toJsonLine(line) : toTextLine(line)}\n`);
     waiting.abort();
   };
-  const { say, stop } = deps.logger.follow({ level, format, write });
+  let showsData = readsAllData(call);
+  const redact = (fields: LogFields): LogFields => (showsData ? fields : withoutData(fields));
+  const { say, stop } = deps.logger.follow({ level, format, write, redact });
   try {
     // Clients wait for the head of the answer, which leaves with its first byte.
     say("The lines of the log follow");
     while (!request.signal.aborted) {
       if (isDenied(call)) return;
+      showsData = readsAllData(call);
       if (lines.length > 0) {
         yield utf8(lines.splice(0).join(""));
         continue;

@@ -137,6 +137,15 @@ export const TOKENS = {
     sees: all,
   },
   "cluster:read": { rules: [everywhere("cluster", "read")], home: "", lists: none, reads: none, sees: none },
+  "Consul's exact rules": {
+    rules: `key "" { policy = "read" } key "web/" { policy = "write" } key "web/known" { policy = "read" }
+      service "" { policy = "read" } service "web" { policy = "read" } node_prefix "" { policy = "read" }
+      agent_prefix "" { policy = "read" } operator = "read"`,
+    home: "web/",
+    lists: none,
+    reads: (name) => name === "web/known",
+    sees: (name) => name === "web",
+  },
   anonymous: {
     rules: [rule("kv", "prefix", "pub/", "read", "list"), rule("service", "prefix", "pub", "read")],
     home: "pub/",
