@@ -113,7 +113,8 @@ export class ServerClocks {
   }
 
   #isComplete(): boolean {
-    return this.#known().length === this.#voters.length;
+    // A node that is still joining knows no voters.
+    return this.#voters.length > 0 && this.#known().length === this.#voters.length;
   }
 
   /** Of the present voters, this node included. */

@@ -28,7 +28,9 @@ export class TimeKeeper {
   readonly leading: WhileLeading;
   readonly #options: TimeKeeperOptions;
   readonly #time: ClusterTime;
+  #settledTerm: Term | undefined;
   #isWrittenInTerm = false;
+  #isWriting = false;
 
   constructor(options: TimeKeeperOptions) {
     this.#options = options;
@@ -40,19 +42,25 @@ export class TimeKeeper {
     );
   }
 
-  /** Call this when entries were applied. Without it, dates are late by up to `LOOK_MS`. */
+  /** Call this when entries were applied: it makes the offset exact, and a new leader writes it at once. */
   onApplied(): void {
     this.#time.now();
+    const { clock, leadingTerm, isSettledLeader } = this.#options;
+    if (leadingTerm() === this.#settledTerm || !isSettledLeader()) return;
+    this.#settledTerm = leadingTerm();
+    clock.defer(() => void this.leading.look());
   }
 
   async #look(): Promise<void> {
     const { fsm, clock, isTimeAgreed, isSettledLeader, clusterVersion, write } = this.#options;
-    if (!isTimeAgreed() || !isSettledLeader()) return;
+    if (this.#isWriting || !isTimeAgreed() || !isSettledLeader()) return;
     // The release before would take the setting of a backup for one of its own.
     if (clusterVersion() < commandSince("authored")) return;
     const began = Math.round(clock.wall() - this.#time.now());
     if (this.#isWrittenInTerm && Math.abs(began - Number(fsm.settings(TIME_OF_DAY) ?? 0)) < DIFFERENCE_MS) return;
+    this.#isWriting = true;
     const outcome = await write({ kind: "settings-set", name: TIME_OF_DAY, text: String(began) });
+    this.#isWriting = false;
     this.#isWrittenInTerm = outcome.kind === "done";
   }
 }

@@ -48,6 +48,11 @@ test("all servers tell the same history, after kill -9, a new leader, an install
   const killed = nodes.indexOf(leader);
   await leader.end("SIGKILL");
   const others = urls.filter((_, at) => at !== killed);
+  // Until a new leader has written the time of day, which it does before this note, each server uses its own clock.
+  const elected = `node-${await nextLeader(others[0] ?? "", killed)} leads`;
+  await until("the election is noted", async () =>
+    JSON.stringify(await json(others[0] ?? "", "/cluster/servers")).includes(elected),
+  );
   for (let at = 0; at < 200; at += 1) await write(others, `app/${at % 5}`, `second ${at}`);
   // Then the killed node cannot go on with the leader's log.
   const firstIn = async (url: string) => Object(await json(url, "/cluster/status")).stats.first_log_index;

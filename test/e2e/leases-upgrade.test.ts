@@ -5,18 +5,12 @@ import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "./agent-process.ts";
 import { buildReleased, RELEASE_HISTORY } from "./released-build.ts";
+import { expectSameState } from "./state-hashes.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
 
 const save = async (url: string) => (await fetch(`${url}/snapshot`)).bytes();
-
-/** Waits until the servers report one state hash. */
-async function untilSame(urls: readonly string[]) {
-  const hashOf = async (url) =>
-    JSON.parse((await konsul(["snapshot", "save", join(temporaryFolder(), "b"), "--json"], { url })).out).state_hash;
-  await until("all servers have one state", async () => new Set(await Promise.all(urls.map(hashOf))).size === 1);
-}
 
 test.if(requires(RELEASE_HISTORY))(
   "a backup of 0.3.0 is restored with its TTLs once the upgrade is final",
@@ -48,12 +42,12 @@ test.if(requires(RELEASE_HISTORY))(
       const retried = async () => (await call(urls[1], "PUT /kv/a?ttl=1h", "1", { "Idempotency-Key": "job" })).body;
       expect(await retried()).toEqual({ ...(await retried()), message: "Stored" });
       expect((await call(urls[1], "PUT /v1/kv/a", "1")).body).toBe(true);
-      await untilSame(urls);
+      await expectSameState(urls);
       const { body } = await call(urls[1], "PUT /snapshot", backup);
       expect(body).toMatchObject({ keys: 1, left_out: { expiring_keys: { count: 1, names: ["long"] } } });
       await call(urls[1], "PUT /kv/brief?ttl=1s", "1");
       for (const url of urls) await until("it expires", async () => (await call(url, "GET /kv/brief")).status === 404);
-      await untilSame(urls);
+      await expectSameState(urls);
     }
 
     for (const at of [0, 2]) await upgrade(at);
@@ -64,7 +58,7 @@ test.if(requires(RELEASE_HISTORY))(
     await until("all know it", async () => (await call(urls[1], "GET /cluster/upgrade")).body.cluster_version >= 4);
     expect((await call(urls[1], "PUT /snapshot", backup)).body.keys).toBe(2);
     for (const url of urls) expect((await call(url, "GET /kv/long?consistent")).body).toHaveProperty("expires");
-    await untilSame(urls);
+    await expectSameState(urls);
   },
 );
 

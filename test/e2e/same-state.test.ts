@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
-import { until } from "../until.ts";
-import { cleanUp, konsul, temporaryFolder, type AgentProcess } from "./agent-process.ts";
+import { cleanUp, type AgentProcess } from "./agent-process.ts";
+import { expectSameState } from "./state-hashes.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
@@ -70,25 +70,5 @@ test("after one command of every kind all nodes hold the same, in memory, in sna
   const wanted = await stateOf(leader);
   expect(wanted.join()).not.toContain("tree/");
   for (const node of nodes) expect(await stateOf(node)).toEqual(wanted);
-  // A backup holds the state in memory. The log alone would be applied anew. Each backup is noted in the state, so only
-  // those of one index can be compared.
-  const file = temporaryFolder();
-  const states = await until(
-    "all nodes are at the same index",
-    async () => {
-      const bodies = await Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/snapshot?stale`)).bytes()));
-      return Promise.all(
-        bodies.map(async (bytes, at) => {
-          await Bun.write(`${file}/${at}`, bytes);
-          const { out } = await konsul(["snapshot", "inspect", `${file}/${at}`, "--json"]);
-          const fields: { readonly index?: number; readonly state_hash?: string } = Object(JSON.parse(out));
-          return fields;
-        }),
-      );
-    },
-    { is: (seen) => new Set(seen.map(({ index }) => index)).size === 1 },
-  );
-  const hashes = states.map(({ state_hash: hash }) => hash);
-  expect(hashes[0]).toMatch(/^[0-9a-f]{16}$/);
-  expect(hashes).toEqual([hashes[0], hashes[0], hashes[0]]);
+  await expectSameState(nodes.map(({ url }) => url));
 }, 300_000);

@@ -88,6 +88,7 @@ describe("the same fault on all nodes at once makes no new cluster and deletes n
     for (const at of [0, 1]) {
       await untilLogged(cluster.nodeAt(at), "Cannot join the cluster yet");
     }
+    await untilLogged(cluster.nodeAt(2), "Listening");
     const write = await fetch(`${cluster.urls[2]}/kv/new`, { method: "PUT", body: "x" });
     expect([503, 504]).toContain(write.status);
     await until("the cluster has an ID", async () => (await clusterIds(cluster)).length, {
