@@ -9,12 +9,15 @@ export interface IndexAt {
   readonly index: LogIndex | undefined;
   /** Its corrected time; 0: there is none. */
   readonly time: number;
-  /** False: a change next to it has no exact time, and may lie on the other side. */
+  /** False: a change next to it has no exact time and may lie on the other side, or the time occurred twice. */
   readonly isCertain: boolean;
 }
 
-/** Finds the last change that is not newer than a time, in ms since 1970. */
-export function indexAt(segments: Segments, time: number): IndexAt {
+/** Servers whose clocks differ by more take the time of their majority. */
+const SKEW_MS_MAX = 60_000;
+
+/** Finds the last change that is not newer than a time. Times are ms since 1970. */
+export function indexAt(segments: Segments, time: number, now: number): IndexAt {
   const { timeline } = segments.clock;
   const { floor, floorTime } = segments;
   const isAfterFloor = floorTime !== undefined && timeline.timeOf(floor, floorTime) <= time;
@@ -28,12 +31,14 @@ export function indexAt(segments: Segments, time: number): IndexAt {
       const { index, dating, time: changedAt } = timeline.correct(place);
       // A new leader notes itself before the time is known. That must not put the quiet time before it in doubt.
       if (dating !== "exact" && changedAt > time && place.table === RECORDED_TABLES.settings) return;
-      if (changedAt > time) next = dating;
+      // A change in the future was written at some earlier time: the clock was just set back.
+      if (changedAt > time) next = changedAt > now + SKEW_MS_MAX ? "before" : dating;
       else if (index !== last?.index) last = { index, time: changedAt, dating };
     });
     if (next !== undefined) break;
   }
-  return { index: last?.index, time: last?.time ?? 0, isCertain: last?.dating !== "after" && next !== "before" };
+  const isLastCertain = last === undefined || (last.dating !== "after" && !timeline.isRepeated(time, last, now));
+  return { index: last?.index, time: last?.time ?? 0, isCertain: isLastCertain && next !== "before" };
 }
 
 /** The index before the last batch that begins no later than the time. Corrected times ascend, so it bisects. */

@@ -40,7 +40,7 @@ export class Retained {
     const cutoff = Math.ceil((now - this.#limits.keptMs) / 1000) * 1000;
     if (cutoff === this.#expired?.cutoff) return;
     const isAnyOlder = (this.#begun() ?? Infinity) <= cutoff;
-    this.#expired = { cutoff, ...(isAnyOlder ? indexAt(this.segments, cutoff) : NOTHING_EXPIRED) };
+    this.#expired = { cutoff, ...(isAnyOlder ? indexAt(this.segments, cutoff, now) : NOTHING_EXPIRED) };
   }
 
   get state(): HistoryState {
@@ -97,8 +97,8 @@ export class Retained {
     this.segments.trim(this.#limits.bytesMax);
   }
 
-  indexAt(time: number): IndexAt {
-    const found = indexAt(this.segments, time);
+  indexAt(time: number, now: number): IndexAt {
+    const found = indexAt(this.segments, time, now);
     return (found.index ?? 0) >= this.#floor ? found : { ...NOTHING_EXPIRED, isCertain: false };
   }
 

@@ -22,6 +22,13 @@ interface Period {
   readonly trustsBounds: boolean;
 }
 
+/** A step back that was not reversed. The clock had shown `until` before it. */
+interface StepBack {
+  readonly index: LogIndex;
+  readonly until: number;
+  readonly stepMs: number;
+}
+
 /** `wrong`: the clock was behind. `doubtful`: either that, or it was ahead before. */
 type Verdict = "wrong" | "doubtful";
 
@@ -36,10 +43,12 @@ type Verdict = "wrong" | "doubtful";
 export class Timeline {
   /** Newest first. */
   readonly #periods: Period[] = [];
+  readonly #stepsBack: readonly StepBack[];
 
   /** `readings`: in log order. */
   constructor(readings: readonly ClockReading[]) {
-    const verdicts = judge(readings);
+    const { verdicts, stepsBack } = judge(readings);
+    this.#stepsBack = stepsBack;
     let [trustedUntil, latest, trustsBounds] = [Infinity, Infinity, true];
     for (const reading of readings.toReversed()) {
       const verdict = verdicts.get(reading);
@@ -64,14 +73,28 @@ export class Timeline {
     return { ...entry, time: period.latest, dating: isExact ? "exact" : "before" };
   }
 
+  /**
+   * Whether a time may have occurred twice, given the last entry that seems no newer. Once the clock is past a step back,
+   * it has either caught up or was just corrected, which no leader has noted yet. Downtime hides a part of the step.
+   */
+  isRepeated(time: number, last: { readonly index: LogIndex; readonly time: number }, now: number): boolean {
+    return this.#stepsBack.some(
+      ({ index, until, stepMs }) => last.index >= index && last.time <= until && until <= now && time <= until + stepMs,
+    );
+  }
+
   /** The corrected time alone, for statistics, where a bound will do. */
   timeOf(index: LogIndex, time: number): number {
     return this.correct({ index, time, dating: "exact" }).time;
   }
 }
 
-/** The readings that cannot be trusted. */
-function judge(readings: readonly ClockReading[]): ReadonlyMap<ClockReading, Verdict> {
+/** `verdicts`: the readings that cannot be trusted. */
+function judge(readings: readonly ClockReading[]): {
+  readonly verdicts: ReadonlyMap<ClockReading, Verdict>;
+  readonly stepsBack: readonly StepBack[];
+} {
+  const stepsBack: StepBack[] = [];
   const verdicts = new Map<ClockReading, Verdict>();
   let offsets: readonly number[] = [];
   for (const [at, reading] of readings.entries()) {
@@ -80,11 +103,15 @@ function judge(readings: readonly ClockReading[]): ReadonlyMap<ClockReading, Ver
     // With a right clock, offsets only rise. So the earlier ones that are not above this one remain plausible.
     const plausible = offsets.filter((offset) => offset <= reading.offset + CLOCK_TOLERANCE_MS);
     const isReturn = reading.offset - (plausible.at(-1) ?? -Infinity) <= CLOCK_TOLERANCE_MS;
-    const reversed = isReturn || plausible.length === offsets.length ? [] : untilReversal(readings.slice(at), previous);
+    const isStepBack = !isReturn && plausible.length < offsets.length;
+    const reversed = isStepBack ? untilReversal(readings.slice(at), previous) : [];
     for (const one of reversed) verdicts.set(one, plausible.length === 0 ? "wrong" : "doubtful");
-    if (reversed.length === 0) offsets = [...plausible, reading.offset];
+    if (reversed.length > 0) continue;
+    offsets = [...plausible, reading.offset];
+    const stepMs = previous - reading.offset;
+    if (isStepBack) stepsBack.push({ index: reading.index, until: reading.time + stepMs, stepMs });
   }
-  return verdicts;
+  return { verdicts, stepsBack };
 }
 
 /** The readings from a step back until the clock returned to the offset before it. None if it caught up first. */

@@ -10,10 +10,10 @@ test("a server whose clock is years ahead, or behind, takes the time of the othe
   for (const aheadMs of [10 * YEAR_MS, -10 * YEAR_MS]) {
     const { nodes, token } = await startCluster({ "acl.enabled": true }, 3, [{ aheadMs }]);
     const headers = { "x-konsul-token": token };
-    const [wrong] = nodes;
     const timeOf = async (node) => Date.parse((await node.call("GET /health/live")).body.time);
     const isRight = (ms) => Math.abs(ms - Date.now()) < YEAR_MS;
-    await until("the time is right", async () => isRight(await timeOf(wrong)));
+    // While the first server was the only voter, the others took its time.
+    await until("all have the right time", async () => (await Promise.all(nodes.map(timeOf))).every(isRight));
     // Made here, it lives for a day everywhere. Made elsewhere, it is no older here.
     for (const maker of nodes) {
       const made = await maker.call("POST /acl/tokens", { policies: ["global-management"], ttl: "24h" }, headers);

@@ -197,6 +197,9 @@ async function run(seed, counts) {
   const setClock = async (skew) => {
     if (prng.chance(0.5)) return restart(prng.pick([SECOND, MINUTE]), skew);
     model.skew = skew;
+    // The clock is right again, and no leader has noted that yet.
+    model.wait(10 * SECOND);
+    if (skew === 0) await checkTimes(server, prng, counts, `seed ${seed}: just after the clock was corrected`);
     return live(() => model.writeOffset());
   };
   const faults = {
@@ -247,21 +250,13 @@ async function run(seed, counts) {
 }
 
 async function check({ deps, model, keptMs }, prng, counts, where) {
-  const judge = (kind, answer, right) => {
-    counts[kind] ??= { known: 0, unknown: 0 };
-    counts[kind][answer === UNKNOWN ? "unknown" : "known"] += 1;
-    if (answer !== UNKNOWN) expect({ where, kind, answer }).toEqual({ where, kind, answer: right });
-  };
+  const judge = judgeFor(counts, where);
+  await checkTimes({ deps, model }, prng, counts, where);
   for (let round = 0; round < 4; round += 1) {
     const [key, index] = [prng.pick(KEYS), prng.between(0, model.states.length)];
     judge("key", await orUnknown(keyAt(deps, utf8(key), index).then(valueOf)), model.valueAt(key, index));
     const all = KEYS.map((one) => [one, model.valueAt(one, index)]).filter(([, value]) => value !== undefined);
     judge("list", await orUnknown(listAt(deps, index)), all);
-    // Times are right within the tolerance for clocks, so no change may be nearer.
-    const timeMs = model.states[Math.max(1, index)].time + prng.pick([-4000, 4000, -HOUR / 2]);
-    if (timeMs > model.now || model.indexAt(timeMs - 3000) !== model.indexAt(timeMs + 3000)) continue;
-    const found = await orUnknown(indexOf(deps, { kind: "time", timeMs }));
-    judge("time", found === UNKNOWN ? found : model.states[found].keys, model.states[model.indexAt(timeMs)].keys);
   }
   const key = prng.pick(KEYS);
   const { versions, complete } = await versionsOf(deps, utf8(key), {
@@ -282,6 +277,26 @@ async function check({ deps, model, keptMs }, prng, counts, where) {
     const replacedAt = at === 0 ? model.now : Date.parse(versions[at - 1].time ?? versions[at - 1].before);
     expect([where, replacedAt < model.now - keptMs]).toEqual([where, false]);
     expect([where, Date.parse(time) > replacedAt]).toEqual([where, false]);
+  }
+}
+
+function judgeFor(counts, where) {
+  return (kind, answer, right) => {
+    counts[kind] ??= { known: 0, unknown: 0 };
+    counts[kind][answer === UNKNOWN ? "unknown" : "known"] += 1;
+    if (answer !== UNKNOWN) expect({ where, kind, answer }).toEqual({ where, kind, answer: right });
+  };
+}
+
+async function checkTimes({ deps, model }, prng, counts, where) {
+  const judge = judgeFor(counts, where);
+  for (let round = 0; round < 6; round += 1) {
+    const index = prng.between(round % 2 === 0 ? 0 : Math.max(0, model.states.length - 5), model.states.length);
+    // Times are right within the tolerance for clocks, so no change may be nearer.
+    const timeMs = model.states[Math.max(1, index)].time + prng.pick([-4000, 4000, -HOUR / 2]);
+    if (timeMs > model.now || model.indexAt(timeMs - 3000) !== model.indexAt(timeMs + 3000)) continue;
+    const found = await orUnknown(indexOf(deps, { kind: "time", timeMs }));
+    judge("time", found === UNKNOWN ? found : model.states[found].keys, model.states[model.indexAt(timeMs)].keys);
   }
 }
 
