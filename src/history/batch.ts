@@ -73,6 +73,7 @@ export class BatchWriter {
   readonly #writer: ByteWriter;
   first: LogIndex = 0;
   last: LogIndex = 0;
+  #beforeLast: LogIndex = 0;
 
   /** `room`: how many bytes are expected. */
   constructor(room = 16 * 1024) {
@@ -85,6 +86,7 @@ export class BatchWriter {
 
   entry({ index, time, dating, by }: DatedEntry): void {
     if (this.length === 0) this.first = index;
+    this.#beforeLast = this.last;
     this.last = index;
     this.#writer
       .u8(ENTRY)
@@ -107,8 +109,9 @@ export class BatchWriter {
     this.#writer.patchU32(at + 9, time >>> 0).patchU32(at + 13, Math.floor(time / 0x100000000));
   }
 
-  /** Takes back all that was written behind this length. */
+  /** Takes back the last entry, which begins at this length. A batch that still claimed it would count as incomplete. */
   cut(length: number): void {
+    this.last = this.#beforeLast;
     this.#writer.cut(length);
   }
 

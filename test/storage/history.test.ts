@@ -274,6 +274,23 @@ describe("the history", () => {
     segments.close();
   });
 
+  test("keeps the changes just before a large restore if the process dies before the end of it is written", async () => {
+    const fsm = createKonsulFsm();
+    const { history } = await follow("before a restore", fsm);
+    for (const key of ["a", "b"]) set(fsm, key, "v".repeat(300_000));
+    await history.settle();
+    set(fsm, "c", "just before");
+    restore(fsm, createKonsulFsm(), 1000);
+    await history.state();
+    const path = join(folder, "before a restore");
+    for (const end of ["", "-wal"]) copyFileSync(`${path}${end}`, `${path} later${end}`);
+    const later = new Segments(`${path} later`);
+    const keys = [...later.read({ behind: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes, { table: KV })]);
+    expect([later.until, keys.map(({ key }) => fromUtf8(key))]).toEqual([4, ["a", "b", "c"]]);
+    later.close();
+    await history.close();
+  });
+
   test("has a gap where a snapshot took the place of entries, and closes it with the changes of another server", async () => {
     const entries = randomLog(createPrng(7), 400);
     const [whole, late] = [createKonsulFsm(), createKonsulFsm()];
