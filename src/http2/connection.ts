@@ -1,0 +1,201 @@
+import type { Clock, Timer } from "../base/index.ts";
+import { FloodGuard } from "./flood-guard.ts";
+import { FrameReader, type Settings } from "./frame-reader.ts";
+import { FrameWriter } from "./frame-writer.ts";
+import { ConnectionError, ERROR, SETTING, UINT31_MAX } from "./frames.ts";
+import type { Http2Limits } from "./limits.ts";
+import { Streams, type StreamHandler } from "./streams.ts";
+
+/** How long a shutdown waits for the client to acknowledge the first GOAWAY. */
+const NOTICE_MS = 1000;
+/** How long a closed connection waits for the client to close it too. To destroy it at once could discard the GOAWAY. */
+const LINGER_MS = 2000;
+const KEEP_ALIVE_PING = Buffer.from("liveness");
+const SHUTDOWN_PING = Buffer.from("shutdown");
+
+/** The part of `net.Socket` that a connection uses. Its owner handles `error`, which `close` follows. */
+export interface Http2Socket {
+  write(bytes: Uint8Array): boolean;
+  end(): unknown;
+  destroy(): unknown;
+  on(event: "data", listener: (bytes: Buffer) => void): unknown;
+  on(event: "drain" | "close", listener: () => void): unknown;
+}
+
+export interface ConnectionOptions {
+  readonly clock: Clock;
+  readonly limits: Http2Limits;
+  readonly handler: StreamHandler;
+  /** Says why the server closes the connection, except at a shutdown. */
+  readonly onError: (reason: string) => void;
+  /** Asks for a call of `flush` at the end of this turn of the event loop. */
+  readonly requestFlush: (connection: Connection) => void;
+  readonly onClosed: (connection: Connection) => void;
+}
+
+/** One client's connection: its socket, settings, pings and end. */
+export class Connection {
+  readonly #socket: Http2Socket;
+  readonly #options: ConnectionOptions;
+  readonly #writer = new FrameWriter(() => this.#scheduleFlush());
+  readonly #reader: FrameReader;
+  readonly #streams: Streams;
+  readonly #pings: FloodGuard;
+  readonly #settings: FloodGuard;
+  /** `notified`: the first GOAWAY of a shutdown was sent. `draining`: the final one. */
+  #state: "open" | "notified" | "draining" | "closed" = "open";
+  /** The next deadline: of the preface, the keep-alive, the shutdown notice or the linger time. */
+  #timer: Timer;
+  #hasSettings = false;
+  #receivedAt = 0;
+  #isFlushScheduled = false;
+  #isSocketFull = false;
+
+  constructor(socket: Http2Socket, options: ConnectionOptions) {
+    const { clock, limits, handler } = options;
+    const writer = this.#writer;
+    this.#socket = socket;
+    this.#options = options;
+    this.#pings = new FloodGuard("pings", limits.pings, clock);
+    this.#settings = new FloodGuard("SETTINGS frames", limits.settings, clock);
+    writer.settings([
+      [SETTING.maxConcurrentStreams, limits.streamsMax],
+      [SETTING.maxHeaderListSize, limits.headerBytesMax],
+    ]);
+    const resets = new FloodGuard("stream resets", limits.resets, clock);
+    const streams = new Streams({ handler, limits, writer, resets, scheduleFlush: () => this.#scheduleFlush() });
+    this.#streams = streams;
+    this.#reader = new FrameReader(
+      {
+        onHeaders: streams.onHeaders.bind(streams),
+        onData: streams.onData.bind(streams),
+        onReset: streams.onReset.bind(streams),
+        onWindowUpdate: streams.onWindowUpdate.bind(streams),
+        onSettings: this.#onSettings.bind(this),
+        onPing: this.#onPing.bind(this),
+      },
+      limits.headerBytesMax,
+    );
+    this.#timer = clock.at(clock.now() + limits.prefaceTimeoutMs, () => this.#timeOut("no connection preface"));
+    socket.on("data", (bytes) => this.#receive(bytes));
+    socket.on("drain", () => {
+      this.#isSocketFull = false;
+      this.#scheduleFlush();
+    });
+    socket.on("close", () => this.#onSocketClosed());
+  }
+
+  flush(): void {
+    const { outflow } = this.#streams;
+    if (this.#state !== "closed" && !this.#isSocketFull) {
+      outflow.sendQueued();
+      if (this.#writer.unsentBytes > 0) this.#isSocketFull = !this.#socket.write(this.#writer.take());
+    }
+    this.#isFlushScheduled = false;
+    if (this.#state === "draining" && this.#streams.openCount === 0) this.#close();
+    else if (!this.#isSocketFull && outflow.canSendQueued) this.#scheduleFlush();
+  }
+
+  /**
+   * Tells the client to open no more streams, and closes when the open ones have ended. Requests that are in flight are
+   * still accepted: a ping's round trip separates them from later ones (RFC 9113, 6.8).
+   */
+  shutDown(): void {
+    if (this.#state !== "open") return;
+    this.#state = "notified";
+    this.#writer.goAway(UINT31_MAX, ERROR.none, "");
+    this.#writer.ping(SHUTDOWN_PING, false);
+    this.#after(NOTICE_MS, () => this.#drain());
+  }
+
+  #receive(bytes: Buffer): void {
+    if (this.#state === "closed") return;
+    this.#receivedAt = this.#options.clock.now();
+    try {
+      this.#reader.read(bytes);
+      if (this.#writer.unsentBytes > this.#options.limits.unsentBytesMax)
+        throw new ConnectionError(ERROR.enhanceYourCalm, "the client sends requests and reads no responses");
+    } catch (cause) {
+      if (!(cause instanceof ConnectionError)) throw cause;
+      this.#fail(cause);
+    }
+  }
+
+  #onSettings({ initialWindowSize, headerTableSize }: Settings): void {
+    this.#settings.count();
+    if (initialWindowSize !== undefined) this.#streams.onInitialWindowSize(initialWindowSize);
+    if (headerTableSize !== undefined) this.#writer.confirmTableSize();
+    this.#writer.settingsAck();
+    if (!this.#hasSettings && this.#state === "open") this.#keepAlive();
+    this.#hasSettings = true;
+  }
+
+  #onPing(payload: Uint8Array, isAck: boolean): void {
+    if (isAck) {
+      if (this.#state === "notified" && SHUTDOWN_PING.equals(payload)) this.#drain();
+      return;
+    }
+    this.#pings.permit(this.#writer.takeResponseFrameCount());
+    this.#pings.count();
+    this.#writer.ping(payload, true);
+  }
+
+  #keepAlive(): void {
+    const { clock, limits } = this.#options;
+    const receivedAt = this.#receivedAt;
+    const unlessReceived = (task: () => void) => () => (this.#receivedAt === receivedAt ? task() : this.#keepAlive());
+    const ping = (): void => {
+      this.#writer.ping(KEEP_ALIVE_PING, false);
+      this.#after(
+        limits.keepAliveMs,
+        unlessReceived(() => this.#timeOut("no response to a ping")),
+      );
+    };
+    this.#after(receivedAt + limits.keepAliveMs - clock.now(), unlessReceived(ping));
+  }
+
+  #drain(): void {
+    this.#state = "draining";
+    this.#streams.acceptedIdMax = this.#streams.lastId;
+    this.#writer.goAway(this.#streams.lastId, ERROR.none, "");
+    this.#keepAlive();
+  }
+
+  #timeOut(reason: string): void {
+    this.#fail(new ConnectionError(ERROR.none, reason));
+  }
+
+  #fail({ code, message }: ConnectionError): void {
+    const { lastId, acceptedIdMax } = this.#streams;
+    this.#writer.goAway(Math.min(lastId, acceptedIdMax), code, message);
+    this.#options.onError(message);
+    this.#close();
+  }
+
+  #close(): void {
+    this.#state = "closed";
+    if (this.#writer.unsentBytes > 0) this.#socket.write(this.#writer.take());
+    this.#streams.cancelAll();
+    this.#after(LINGER_MS, () => this.#socket.destroy());
+    this.#socket.end();
+  }
+
+  #onSocketClosed(): void {
+    this.#state = "closed";
+    this.#timer.cancel();
+    this.#streams.cancelAll();
+    this.#options.onClosed(this);
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    this.#options.requestFlush(this);
+  }
+
+  #after(ms: number, task: () => void): void {
+    const { clock } = this.#options;
+    this.#timer.cancel();
+    this.#timer = clock.at(clock.now() + ms, task);
+  }
+}

@@ -1,0 +1,136 @@
+import { assert } from "../base/index.ts";
+import { DEFAULT_WINDOW_BYTES, ERROR, NO_BYTES, type ErrorCode } from "./frames.ts";
+import type { Inflow, LargeRead } from "./inflow.ts";
+
+/** The body of a request, as its handler reads it. The client can send only a little more than the handler waits for. */
+export interface RequestBody {
+  /** What has arrived and was not consumed. These bytes never change. */
+  readonly unread: Uint8Array<ArrayBuffer>;
+  /** Nothing more will arrive: the request is complete, or its stream is closed. */
+  readonly isEnded: boolean;
+  /** Resolves when so many bytes are unread, or when the body has ended. One wait at a time. */
+  untilUnread(bytes: number): Promise<void>;
+  /** Removes and returns the first unread bytes. */
+  consume(bytes: number): Uint8Array<ArrayBuffer>;
+}
+
+/** Buffers a request's DATA frames, and keeps its stream's receive window. */
+export class BodyBuffer implements RequestBody {
+  isEnded = false;
+  readonly #id: number;
+  readonly #inflow: Inflow;
+  /** What `content-length` still promises. */
+  #dueBytes: number | undefined;
+  /** A copy: a view of a few bytes would keep a whole buffer of the socket alive. */
+  #buffer: Uint8Array<ArrayBuffer> = NO_BYTES;
+  #start = 0;
+  #end = 0;
+  /** What the client may still send. */
+  #window = DEFAULT_WINDOW_BYTES;
+  /** The bound on the window plus the unread bytes. */
+  #allowance = DEFAULT_WINDOW_BYTES;
+  #wantedBytes = 0;
+  #wake: (() => void) | undefined;
+  #largeRead: LargeRead | undefined;
+
+  constructor(id: number, inflow: Inflow, contentLength: number | undefined) {
+    this.#id = id;
+    this.#inflow = inflow;
+    this.#dueBytes = contentLength;
+  }
+
+  get unread(): Uint8Array<ArrayBuffer> {
+    return this.#unreadBytes === this.#buffer.length ? this.#buffer : this.#buffer.subarray(this.#start, this.#end);
+  }
+
+  untilUnread(bytes: number): Promise<void> {
+    assert(this.#wake === undefined, "A request body has one reader");
+    if (this.isEnded || this.#unreadBytes >= bytes) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#wantedBytes = bytes;
+      this.#wake = resolve;
+      this.#reopen();
+    });
+  }
+
+  consume(bytes: number): Uint8Array<ArrayBuffer> {
+    const isAll = bytes >= this.#unreadBytes;
+    const consumed = isAll ? this.unread : this.#buffer.subarray(this.#start, this.#start + bytes);
+    this.#inflow.unreadBytes -= consumed.length;
+    this.#start += consumed.length;
+    if (isAll) {
+      this.#buffer = NO_BYTES;
+      this.#start = this.#end = 0;
+    }
+    this.#reopen();
+    return consumed;
+  }
+
+  /** Takes a DATA frame. Returns the stream error that it causes, if any. */
+  receive(bytes: Uint8Array, windowBytes: number, isLast: boolean): ErrorCode | undefined {
+    if (this.isEnded) return ERROR.streamClosed;
+    this.#window -= windowBytes;
+    if (this.#window < 0) return ERROR.flowControl;
+    if (this.#dueBytes !== undefined) {
+      this.#dueBytes -= bytes.length;
+      if (this.#dueBytes < 0 || (isLast && this.#dueBytes > 0)) return ERROR.protocol;
+    }
+    this.#append(bytes);
+    this.isEnded = isLast;
+    if (isLast || this.#unreadBytes >= this.#wantedBytes) this.#endWait();
+    this.#reopen();
+    return undefined;
+  }
+
+  /** The stream is closed: drops what is unread. */
+  discard(): void {
+    this.isEnded = true;
+    this.consume(Infinity);
+    this.#endWait();
+  }
+
+  get #unreadBytes(): number {
+    return this.#end - this.#start;
+  }
+
+  #append(bytes: Uint8Array): void {
+    if (this.#end + bytes.length > this.#buffer.length) {
+      const size = this.#unreadBytes;
+      const grown = new Uint8Array(2 * size + bytes.length);
+      if (size > 0) grown.set(this.unread);
+      this.#buffer = grown;
+      this.#start = 0;
+      this.#end = size;
+    }
+    this.#buffer.set(bytes, this.#end);
+    this.#end += bytes.length;
+    this.#inflow.unreadBytes += bytes.length;
+  }
+
+  #endWait(): void {
+    this.#wake?.();
+    this.#wake = undefined;
+    this.#wantedBytes = 0;
+    this.#allowance = DEFAULT_WINDOW_BYTES;
+    if (this.#largeRead !== undefined) this.#inflow.release(this.#largeRead);
+    this.#largeRead = undefined;
+  }
+
+  /** Acts only when half of the default window is used, so a small request needs no WINDOW_UPDATE. */
+  #reopen(): void {
+    if (this.isEnded || this.#window > DEFAULT_WINDOW_BYTES / 2) return;
+    const bytes = this.#wantedBytes;
+    if (bytes > this.#allowance && this.#largeRead === undefined) {
+      const onGranted = (): void => {
+        this.#allowance = bytes;
+        this.#reopen();
+      };
+      this.#largeRead = { bytes, onGranted };
+      return this.#inflow.request(this.#largeRead);
+    }
+    const increment = this.#allowance - this.#unreadBytes - this.#window;
+    if (increment <= 0) return;
+    this.#window += increment;
+    this.#inflow.writer.windowUpdate(this.#id, increment);
+  }
+}

@@ -1,0 +1,53 @@
+import type { Clock } from "../base/index.ts";
+import { Connection, type ConnectionOptions, type Http2Socket } from "./connection.ts";
+import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
+
+/** Serves HTTP/2 on sockets that its caller has accepted. Each connection is written to once per turn of the event loop. */
+export class Http2Server {
+  readonly #clock: Clock;
+  readonly #limits: Http2Limits;
+  readonly #connections = new Set<Connection>();
+  #unflushed: Connection[] = [];
+  #shutdown: PromiseWithResolvers<void> | undefined;
+
+  constructor(clock: Clock, limits = HTTP2_LIMITS) {
+    this.#clock = clock;
+    this.#limits = limits;
+  }
+
+  /** The socket's first bytes are the client's connection preface. */
+  accept(socket: Http2Socket, { handler, onError }: Pick<ConnectionOptions, "handler" | "onError">): void {
+    const connection = new Connection(socket, {
+      clock: this.#clock,
+      limits: this.#limits,
+      handler,
+      onError,
+      requestFlush: this.#requestFlush,
+      onClosed: this.#onClosed,
+    });
+    this.#connections.add(connection);
+    if (this.#shutdown !== undefined) connection.shutDown();
+  }
+
+  /** Sends GOAWAY to all clients. Resolves when their streams have ended and their sockets are closed. */
+  async shutDown(): Promise<void> {
+    this.#shutdown ??= Promise.withResolvers();
+    for (const connection of this.#connections) connection.shutDown();
+    if (this.#connections.size > 0) await this.#shutdown.promise;
+  }
+
+  readonly #requestFlush = (connection: Connection): void => {
+    if (this.#unflushed.push(connection) === 1) this.#clock.defer(this.#flush);
+  };
+
+  readonly #flush = (): void => {
+    const connections = this.#unflushed;
+    this.#unflushed = [];
+    for (const connection of connections) connection.flush();
+  };
+
+  readonly #onClosed = (connection: Connection): void => {
+    this.#connections.delete(connection);
+    if (this.#connections.size === 0) this.#shutdown?.resolve();
+  };
+}
