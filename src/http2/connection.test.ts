@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ERROR, FLAG, FRAME, SETTING, UINT31_MAX } from "./frames.ts";
+import { ERROR, FLAG, FRAME, SETTING } from "./frames.ts";
 import { encodeHeaders } from "./hpack-encoder.ts";
 import { HTTP2_LIMITS } from "./limits.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -118,15 +118,14 @@ test("an invalid authority is accepted", async () => {
   expect(peer.isComplete(1)).toBe(true);
 });
 
-test("a shutdown serves the requests in flight, refuses later ones, and ends with the last stream", async () => {
+test("a shutdown serves the open streams, refuses later ones, and ends with the last stream", async () => {
   const server = new TestServer(testHandler);
   const peer = server.connect();
+  peer.send(open(1, "/echo"));
   const stopped = server.server.shutDown();
+  peer.send(request(3, "/echo"));
   await server.clock.settle();
-  const ack = frame(FRAME.ping, FLAG.ack, 0, peer.of(FRAME.ping)[0].payload);
-  peer.send(open(1, "/echo"), ack, request(3, "/echo"));
-  await server.clock.settle();
-  expect(peer.goAways).toEqual([UINT31_MAX, 1].map((lastId) => ({ lastId, code: ERROR.none })));
+  expect(peer.goAways).toEqual([{ lastId: 1, code: ERROR.none }]);
   expect([peer.resetCode(3), peer.isEnded]).toEqual([ERROR.refusedStream, false]);
   peer.send(data(1, Buffer.from("last"), true));
   await server.clock.settle();
@@ -139,7 +138,7 @@ test("a client that does not respond cannot hold up a shutdown", async () => {
   const server = new TestServer(testHandler);
   const peer = server.connect();
   const stopped = server.server.shutDown();
-  await server.clock.pass(1000);
+  await server.clock.settle();
   await server.clock.pass(2000);
   await stopped;
   expect(peer.isDestroyed).toBe(true);

@@ -2,16 +2,13 @@ import type { Clock, Timer } from "../base/index.ts";
 import { FloodGuard } from "./flood-guard.ts";
 import { FrameReader, type Settings } from "./frame-reader.ts";
 import { FrameWriter } from "./frame-writer.ts";
-import { ConnectionError, ERROR, SETTING, UINT31_MAX } from "./frames.ts";
+import { ConnectionError, ERROR, SETTING } from "./frames.ts";
 import type { Http2Limits } from "./limits.ts";
 import { Streams, type StreamHandler } from "./streams.ts";
 
-/** How long a shutdown waits for the client to acknowledge the first GOAWAY. */
-const NOTICE_MS = 1000;
 /** How long a closed connection waits for the client to close it too. To destroy it at once could discard the GOAWAY. */
 const LINGER_MS = 2000;
 const KEEP_ALIVE_PING = Buffer.from("liveness");
-const SHUTDOWN_PING = Buffer.from("shutdown");
 
 /** The part of `net.Socket` that a connection uses. Its owner handles `error`, which `close` follows. */
 export interface Http2Socket {
@@ -42,9 +39,9 @@ export class Connection {
   readonly #streams: Streams;
   readonly #pings: FloodGuard;
   readonly #settings: FloodGuard;
-  /** `notified`: the first GOAWAY of a shutdown was sent. `draining`: the final one. */
-  #state: "open" | "notified" | "draining" | "closed" = "open";
-  /** The next deadline: of the preface, the keep-alive, the shutdown notice or the linger time. */
+  /** `draining`: GOAWAY was sent. */
+  #state: "open" | "draining" | "closed" = "open";
+  /** The next deadline: of the preface, the keep-alive or the linger time. */
   #timer: Timer;
   #hasSettings = false;
   #receivedAt = 0;
@@ -96,16 +93,12 @@ export class Connection {
     else if (!this.#isSocketFull && outflow.canSendQueued) this.#scheduleFlush();
   }
 
-  /**
-   * Tells the client to open no more streams, and closes when the open ones have ended. Requests that are in flight are
-   * still accepted: a ping's round trip separates them from later ones (RFC 9113, 6.8).
-   */
+  /** Closes when the open streams have ended. GOAWAY tells the client that later ones can be retried elsewhere. */
   shutDown(): void {
     if (this.#state !== "open") return;
-    this.#state = "notified";
-    this.#writer.goAway(UINT31_MAX, ERROR.none, "");
-    this.#writer.ping(SHUTDOWN_PING, false);
-    this.#after(NOTICE_MS, () => this.#drain());
+    this.#state = "draining";
+    this.#streams.acceptedIdMax = this.#streams.lastId;
+    this.#writer.goAway(this.#streams.lastId, ERROR.none, "");
   }
 
   #receive(bytes: Buffer): void {
@@ -126,15 +119,12 @@ export class Connection {
     if (initialWindowSize !== undefined) this.#streams.onInitialWindowSize(initialWindowSize);
     if (headerTableSize !== undefined) this.#writer.confirmTableSize();
     this.#writer.settingsAck();
-    if (!this.#hasSettings && this.#state === "open") this.#keepAlive();
+    if (!this.#hasSettings) this.#keepAlive();
     this.#hasSettings = true;
   }
 
   #onPing(payload: Uint8Array, isAck: boolean): void {
-    if (isAck) {
-      if (this.#state === "notified" && SHUTDOWN_PING.equals(payload)) this.#drain();
-      return;
-    }
+    if (isAck) return;
     this.#pings.permit(this.#writer.takeResponseFrameCount());
     this.#pings.count();
     this.#writer.ping(payload, true);
@@ -152,13 +142,6 @@ export class Connection {
       );
     };
     this.#after(receivedAt + limits.keepAliveMs - clock.now(), unlessReceived(ping));
-  }
-
-  #drain(): void {
-    this.#state = "draining";
-    this.#streams.acceptedIdMax = this.#streams.lastId;
-    this.#writer.goAway(this.#streams.lastId, ERROR.none, "");
-    this.#keepAlive();
   }
 
   #timeOut(reason: string): void {

@@ -32,16 +32,16 @@ test("damaged frames end at most their connection, and leave no handler or timer
       },
       { streamsMax: 8, unreadBytesMax: 100_000, queuedBytesMax: 100_000, largeReadBytesMax: 1 },
     );
-    const peer = server.connect(new Uint8Array());
+    const [peer, other] = [server.connect(new Uint8Array()), server.connect()];
+    other.send(open(1, "/echo"));
     const bytes = Buffer.concat([PREFACE, settings(), ...randomFrames(random)]);
     for (let at = 0; at < bytes.length;) {
       const size = random.pick([1, 9, 100, 20_000, 70_000]);
       peer.send(bytes.subarray(at, (at += size)));
-      if (random.chance(0.3)) await server.clock.pass(random.pick([0, 0, 1000]));
+      if (random.chance(0.3)) await server.clock.pass(random.pick([0, 0, 500]));
       if (random.chance(0.01)) void server.server.shutDown();
     }
-    const other = server.connect();
-    other.send(request(1, "/bytes/1"));
+    other.send(data(1, Buffer.from("x"), true));
     await server.clock.settle();
     peer.destroy();
     other.destroy();

@@ -23,6 +23,8 @@ export interface Http2Stream {
   untilDrained(): Promise<void>;
   /** Ends the response after what is queued. Without an earlier `respond`, `trailers` are the whole response. */
   end(trailers?: HeaderBlock): void;
+  /** Instead of a response: promises that the request had no effect, so that the client retries it by itself. */
+  refuse(): void;
 }
 
 /** What a stream needs of its connection. */
@@ -97,6 +99,10 @@ export class Stream implements Http2Stream, Sender {
     this.state = "ending";
     this.#trailers = trailers;
     if (this.#queuedBytes === 0) this.#complete();
+  }
+
+  refuse(): void {
+    if (!this.isCancelled) this.#owner.reset(this.id, ERROR.refusedStream);
   }
 
   /** For a WINDOW_UPDATE, or a change of the initial window size. False: the window overflows. */

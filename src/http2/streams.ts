@@ -27,7 +27,7 @@ export class Streams implements StreamOwner {
   readonly scheduleFlush: () => void;
   /** The highest ID that the client has used. */
   lastId = 0;
-  /** What the final GOAWAY has announced. Later streams are refused. */
+  /** What GOAWAY has announced. Later streams are refused. */
   acceptedIdMax = UINT31_MAX;
   readonly #options: StreamsOptions;
   readonly #open = new Map<number, Stream>();
