@@ -1,0 +1,48 @@
+// Programs in Go that the tests run: etcd's own client with the cases in go-client/, and h2spec.
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import { join } from "node:path";
+
+const CACHE = join(import.meta.dir, "../../../.cache/go");
+
+/** Builds the Go module in a directory beside this file, unless its sources are unchanged. It needs Go's module proxy once. */
+export async function buildGo(directory: string, program = "."): Promise<string> {
+  const cwd = join(import.meta.dir, directory);
+  const sources = readdirSync(cwd).map((name) => readFileSync(join(cwd, name)));
+  const executable = join(CACHE, `${directory}-${Bun.hash(Buffer.concat(sources)).toString(36)}`);
+  if (existsSync(executable)) return executable;
+  mkdirSync(CACHE, { recursive: true });
+  // Another test file may build it at the same time.
+  const own = `${executable}.${process.pid}`;
+  const build = Bun.spawn(["go", "build", "-buildvcs=false", "-o", own, program], { cwd, stderr: "pipe" });
+  const [errors, code] = await Promise.all([build.stderr.text(), build.exited]);
+  if (code !== 0) throw new Error(`Cannot build ${directory}:\n${errors}`);
+  renameSync(own, executable);
+  return executable;
+}
+
+/** The flags of go-client/main.go, such as `{ endpoints: url, user: "any:SECRET" }`. */
+export type GoFlags = Readonly<Record<string, string | number>>;
+
+/** Runs a case, and returns its result. Tests that call it declare `requires("go")`. */
+export async function goCase(name: string, flags: GoFlags) {
+  return (await startGoCase(name, flags)).finish();
+}
+
+/** For a case that runs while the test acts. `log` is its stderr. `finish` closes its stdin, and returns its result. */
+export async function startGoCase(name: string, flags: GoFlags) {
+  const words = Object.entries(flags).map(([flag, value]) => `-${flag}=${value}`);
+  const child = Bun.spawn([await buildGo("go-client"), ...words, name], { stdin: "pipe", stderr: "pipe" });
+  let log = "";
+  const logged = (async () => {
+    for await (const text of child.stderr.pipeThrough(new TextDecoderStream())) log += text;
+  })();
+  return {
+    log: () => log,
+    finish: async () => {
+      await child.stdin.end();
+      const [result, code] = await Promise.all([child.stdout.text(), child.exited, logged]);
+      if (code !== 0) throw new Error(`The case ${name} failed: ${log}`);
+      return JSON.parse(result);
+    },
+  };
+}
