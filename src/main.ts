@@ -5,7 +5,7 @@ endWhenOutputFails();
 const words = process.argv.slice(2);
 // Scripts and units that start Consul go on when this executable has its name. Only the called command line is loaded.
 process.exitCode = /^consul(?:\.exe)?$/i.test(basename(process.argv0))
-  ? await (await import("./consul-cli/run.ts")).runConsul(words)
+  ? await (await import("./cli/consul/run.ts")).runConsul(words)
   : await (await import("./cli/run.ts")).run(words);
 await endOutput();
 // A stopped agent has finished its work. Pending timers and sockets must not keep the process alive.

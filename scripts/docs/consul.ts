@@ -1,5 +1,5 @@
-import { ABSENT } from "../../src/consul-cli/absent.ts";
-import { COMMANDS } from "../../src/consul-cli/run.ts";
+import { ABSENT } from "../../src/cli/consul/absent.ts";
+import { COMMANDS } from "../../src/cli/consul/run.ts";
 import { blocks, code, table } from "./markdown.ts";
 
 /** The commands under the name `consul`, and the commands and flags that Konsul lacks. */

@@ -1,4 +1,4 @@
-import { STATUS_OF, type ErrorCode } from "../../src/http/index.ts";
+import { STATUS_OF, type ErrorCode } from "../../src/app/index.ts";
 import { code, table } from "./markdown.ts";
 
 const MEANINGS: Readonly<Record<string, string | undefined>> = {

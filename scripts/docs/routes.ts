@@ -1,10 +1,10 @@
-import { addRoutes } from "../../src/http/all-routes.ts";
-import { READ } from "../../src/http/parameters.ts";
-import { WRITE_FAILURES, type Call, type Handle, type RouteTerms } from "../../src/http/route.ts";
-import { Router } from "../../src/http/router.ts";
+import { addRoutes } from "../../src/api/native/all-routes.ts";
+import { READ } from "../../src/api/native/parameters.ts";
+import { WRITE_FAILURES, type Call, type Handle, type RouteOptions } from "../../src/api/native/route.ts";
+import { Router } from "../../src/api/native/router.ts";
 import { blocks, code, plain, sentence, table } from "./markdown.ts";
 
-interface Route extends RouteTerms {
+interface Route extends RouteOptions {
   readonly method: string;
   readonly path: string;
 }
@@ -27,7 +27,7 @@ class Collector extends Router {
   override post = this.#collect("POST");
   override delete = this.#collect("DELETE");
 
-  #collect(method: string): (path: string, handle: Handle, terms: RouteTerms) => this {
+  #collect(method: string): (path: string, handle: Handle, terms: RouteOptions) => this {
     return (path, _, terms) => {
       this.routes.push({ ...terms, method, path: path.replace(/:(\w+)/, "{$1}") });
       return this;

@@ -13,7 +13,7 @@ interface Plant {
 
 const NO_GLOBAL = "Unexpected use of";
 
-function inPureRoom(name: string, text: string, message: string): Plant {
+function inPureModule(name: string, text: string, message: string): Plant {
   return { name, path: `src/raft/${name.replaceAll(/[^a-z]+/gi, "-").toLowerCase()}.ts`, text, message };
 }
 
@@ -24,68 +24,80 @@ const PLANTS: readonly Plant[] = [
     text: 'import { expect } from "bun:test";\nawait expect(Promise.resolve(1)).resolves.toBe(1);',
     message: "event loop of its own",
   },
-  inPureRoom("Date", "export const now = (): number => Date.now();", NO_GLOBAL),
-  inPureRoom("globalThis Date", "export const now = (): number => globalThis.Date.now();", NO_GLOBAL),
-  inPureRoom("self Date", "export const now = (): number => self.Date.now();", NO_GLOBAL),
-  inPureRoom("eval", 'export const now = (): unknown => eval("Date.now()");', NO_GLOBAL),
-  inPureRoom("setImmediate", "export function later(task: () => void): void {\n  setImmediate(task);\n}", NO_GLOBAL),
-  inPureRoom("Promise", "export const soon = (): unknown => Promise.resolve(1);", NO_GLOBAL),
-  inPureRoom("process", 'export const home = (): unknown => process.env["HOME"];', NO_GLOBAL),
-  inPureRoom("Worker", 'export const other = (): unknown => new Worker("x");', NO_GLOBAL),
-  inPureRoom("async function", "export async function work(): Promise<void> {}", "no async functions"),
-  inPureRoom("async arrow", "export const work = async (): Promise<void> => {};", "no async functions"),
-  inPureRoom("async method", "export class Work {\n  async run(): Promise<void> {}\n}", "no async functions"),
-  inPureRoom("top await", "export const one: unknown = await 1;", "no await"),
-  inPureRoom(
+  inPureModule("Date", "export const now = (): number => Date.now();", NO_GLOBAL),
+  inPureModule("globalThis Date", "export const now = (): number => globalThis.Date.now();", NO_GLOBAL),
+  inPureModule("self Date", "export const now = (): number => self.Date.now();", NO_GLOBAL),
+  inPureModule("eval", 'export const now = (): unknown => eval("Date.now()");', NO_GLOBAL),
+  inPureModule("setImmediate", "export function later(task: () => void): void {\n  setImmediate(task);\n}", NO_GLOBAL),
+  inPureModule("Promise", "export const soon = (): unknown => Promise.resolve(1);", NO_GLOBAL),
+  inPureModule("process", 'export const home = (): unknown => process.env["HOME"];', NO_GLOBAL),
+  inPureModule("Worker", 'export const other = (): unknown => new Worker("x");', NO_GLOBAL),
+  inPureModule("async function", "export async function work(): Promise<void> {}", "no async functions"),
+  inPureModule("async arrow", "export const work = async (): Promise<void> => {};", "no async functions"),
+  inPureModule("async method", "export class Work {\n  async run(): Promise<void> {}\n}", "no async functions"),
+  inPureModule("top await", "export const one: unknown = await 1;", "no await"),
+  inPureModule(
     "localeCompare",
     "export const order = (a: string, b: string): number => a.localeCompare(b);",
     "no locale",
   ),
-  inPureRoom(
+  inPureModule(
     "quoted locale",
     'export const order = (a: string, b: string): number => a["localeCompare"](b);',
     "no locale",
   ),
-  inPureRoom("toLocaleString", "export const text = (a: number): string => a.toLocaleString();", "no locale"),
-  inPureRoom("Math random", "export const dice = (): number => Math.random();", "Math.random"),
-  inPureRoom("quoted random", 'export const dice = (): number => Math["random"]();', "no Math.random"),
-  inPureRoom(
+  inPureModule("toLocaleString", "export const text = (a: number): string => a.toLocaleString();", "no locale"),
+  inPureModule("Math random", "export const dice = (): number => Math.random();", "Math.random"),
+  inPureModule("quoted random", 'export const dice = (): number => Math["random"]();', "no Math.random"),
+  inPureModule(
     "renamed Math",
     "const other = Math;\nexport const dice = (): number => other.random();",
     "no Math under another",
   ),
-  inPureRoom(
+  inPureModule(
     "taken random",
     "const { random } = Math;\nexport const dice = (): number => random();",
     "no Math under another",
   ),
-  inPureRoom("node import", 'export { readFileSync } from "node:fs";', "room 'raft' may not import 'node:fs'"),
-  inPureRoom("bare import", 'export { readFileSync } from "fs";', "room 'raft' may not import 'fs'"),
-  inPureRoom("bun import", 'import { sleep } from "bun";\nexport const rest: unknown = sleep;', "pure room: no I/O"),
-  inPureRoom(
+  inPureModule("node import", 'export { readFileSync } from "node:fs";', "module 'raft' may not import 'node:fs'"),
+  inPureModule("bare import", 'export { readFileSync } from "fs";', "module 'raft' may not import 'fs'"),
+  inPureModule(
+    "bun import",
+    'import { sleep } from "bun";\nexport const rest: unknown = sleep;',
+    "pure module: no I/O",
+  ),
+  inPureModule(
     "package import",
     'import yaml from "yaml";\nexport const parse: unknown = yaml;',
     "may not import 'yaml'",
   ),
-  inPureRoom("test import", 'import { test } from "bun:test";\nexport const run: unknown = test;', "pure room: no I/O"),
-  inPureRoom(
+  inPureModule(
+    "test import",
+    'import { test } from "bun:test";\nexport const run: unknown = test;',
+    "pure module: no I/O",
+  ),
+  inPureModule(
     "run time import",
     'export const other = (): unknown => import("../base/index.ts");',
     "no imports at run time",
   ),
-  inPureRoom("required", 'export const other: unknown = require("../base/index.ts");', "no imports at run time"),
-  inPureRoom("meta", "export const here = (): string => import.meta.path;", "no import.meta"),
-  inPureRoom("source alias", 'export { one } from "src/base/index.ts";', "an alias hides the room"),
-  inPureRoom("at alias", 'export { one } from "@/base/index.ts";', "an alias hides the room"),
-  inPureRoom("hash alias", 'export { one } from "#base";', "an alias hides the room"),
-  inPureRoom("absolute", 'export { one } from "/srv/base/index.ts";', "an alias hides the room"),
-  inPureRoom("inside file", 'export { one } from "../base/inside.ts";', "enter room 'base' through its index.ts"),
-  inPureRoom("inner index", 'export { one } from "../base/inner/index.ts";', "enter room 'base' through its index.ts"),
-  inPureRoom("upper room", 'export { two } from "../node/index.ts";', "room 'raft' may not import 'node'"),
-  inPureRoom(
-    "type of upper room",
+  inPureModule("required", 'export const other: unknown = require("../base/index.ts");', "no imports at run time"),
+  inPureModule("meta", "export const here = (): string => import.meta.path;", "no import.meta"),
+  inPureModule("source alias", 'export { one } from "src/base/index.ts";', "an alias hides the module"),
+  inPureModule("at alias", 'export { one } from "@/base/index.ts";', "an alias hides the module"),
+  inPureModule("hash alias", 'export { one } from "#base";', "an alias hides the module"),
+  inPureModule("absolute", 'export { one } from "/srv/base/index.ts";', "an alias hides the module"),
+  inPureModule("inside file", 'export { one } from "../base/inside.ts";', "enter module 'base' through its index.ts"),
+  inPureModule(
+    "inner index",
+    'export { one } from "../base/inner/index.ts";',
+    "enter module 'base' through its index.ts",
+  ),
+  inPureModule("upper module", 'export { two } from "../node/index.ts";', "module 'raft' may not import 'node'"),
+  inPureModule(
+    "type of upper module",
     'export type Two = import("../node/index.ts").Two;',
-    "room 'raft' may not import 'node'",
+    "module 'raft' may not import 'node'",
   ),
   {
     name: "fsm is pure too",
@@ -97,7 +109,7 @@ const PLANTS: readonly Plant[] = [
     name: "fsm may not know raft",
     path: "src/fsm/raft.ts",
     text: 'export { one } from "../raft/index.ts";',
-    message: "room 'fsm' may not import 'raft'",
+    message: "module 'fsm' may not import 'raft'",
   },
   {
     name: "base has no clock",
@@ -106,34 +118,52 @@ const PLANTS: readonly Plant[] = [
     message: NO_GLOBAL,
   },
   {
-    name: "base imports no room",
+    name: "base imports no module",
     path: "src/base/up.ts",
     text: 'export { one } from "../raft/index.ts";',
-    message: "room 'base' may not import 'raft'",
+    message: "module 'base' may not import 'raft'",
   },
   {
     name: "base has no files",
     path: "src/base/files.ts",
     text: 'export { readFileSync } from "node:fs";',
-    message: "room 'base' may not import 'node:fs'",
+    message: "module 'base' may not import 'node:fs'",
   },
   {
-    name: "a unit test may not reach into another room either",
+    name: "a unit test may not reach into another module either",
     path: "src/raft/inside.test.ts",
     text: 'export { one } from "../base/inside.ts";',
-    message: "enter room 'base' through its index.ts",
+    message: "enter module 'base' through its index.ts",
+  },
+  {
+    name: "an API may not import another",
+    path: "src/api/etcd/other.ts",
+    text: 'export { one } from "../consul/index.ts";',
+    message: "module 'api/etcd' may not import 'api/consul'",
+  },
+  {
+    name: "the application layer knows no route",
+    path: "src/app/route.ts",
+    text: 'export { one } from "../api/http/index.ts";',
+    message: "module 'app' may not import 'api/http'",
+  },
+  {
+    name: "a client agent has no parts of a server",
+    path: "src/agent/client/server.ts",
+    text: 'export { one } from "../server/keepers.ts";',
+    message: "module 'agent/client' may not import 'agent/server'",
   },
   {
     name: "computed import",
     path: "src/node/computed.ts",
     text: "export const load = (path: string): unknown => import(path);",
-    message: "a computed one hides the room",
+    message: "a computed one hides the module",
   },
   {
-    name: "unknown room",
+    name: "unknown module",
     path: "src/misc/one.ts",
     text: "export const one = 1;",
-    message: "room 'misc' must be entered in scripts/lint/rooms.js",
+    message: "module 'misc' must be entered in scripts/lint/modules.js",
   },
   {
     name: "default export",

@@ -1,6 +1,6 @@
-import { messageOf } from "../base/index.ts";
 import { appendFile } from "node:fs/promises";
-import type { AuditLine } from "../http/index.ts";
+import type { AuditLine } from "../api/http/index.ts";
+import { messageOf } from "../base/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 
 /** Lines that wait for a slow disk. Above it they are counted and left out. */

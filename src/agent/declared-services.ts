@@ -1,20 +1,21 @@
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
-import { isObject, parseHcl, messageOf } from "../base/index.ts";
+import { readDeclaration, registrationProblem } from "../api/consul/index.ts";
+import { readRegistration } from "../api/native/index.ts";
+import { ApiError, type ServiceDefaults } from "../app/index.ts";
+import { isObject, messageOf, parseHcl } from "../base/index.ts";
+import { registrationsOf, Settings, SettingsError, settingsFiles, type Registration } from "../config/consul/index.ts";
 import { readTextFile } from "../config/index.ts";
-import { readDeclaration, registrationProblem } from "../consul/index.ts";
-import { registrationsOf, Settings, SettingsError, settingsFiles, type Registration } from "../consul-files/index.ts";
 import {
   createKonsulFsm,
   encodeCommand,
   rowsOn,
   type Command,
   type FsmResult,
+  type NodeRows,
   type RegistryRegister,
   type ServiceRegister,
 } from "../fsm/index.ts";
-import type { Declared } from "../machine/index.ts";
-import { ApiError, readRegistration, type ServiceDefaults } from "../http/index.ts";
 
 /** Services and checks of Consul's files. */
 export interface ConsulServices {
@@ -152,4 +153,11 @@ async function readOwn(
     if (cause instanceof ApiError) throw new SettingsError(`${at}: ${cause.message}`);
     throw cause;
   }
+}
+
+/** What files say of the services of this machine. */
+export interface Declared {
+  readonly rows: NodeRows;
+  /** The secrets that register them, by the ids of the services. */
+  readonly tokens: ReadonlyMap<string, string>;
 }

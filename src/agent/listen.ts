@@ -1,8 +1,8 @@
-import { err, ok, type Result, messageOf } from "../base/index.ts";
-import { startEtcdServer } from "../etcd/index.ts";
-import { startHttpServer, STARTING, type HttpServer } from "../http/index.ts";
-import { composeStarting } from "./compose-http.ts";
+import { startEtcdServer } from "../api/etcd/index.ts";
+import { startHttpServer, STARTING, type HttpServer } from "../api/http/index.ts";
+import { err, messageOf, ok, type Result } from "../base/index.ts";
 import { httpTls, type CertificateFiles } from "./certificates.ts";
+import { composeStarting } from "./compose-http.ts";
 import type { StartOptions } from "./start-options.ts";
 
 /** Serves the HTTP API on every address of `host`. The error is a sentence for the operator. */

@@ -1,10 +1,10 @@
+import { WAITING_FOR_CLUSTER } from "../api/http/index.ts";
 import { VERSION, type Clock, type Result } from "../base/index.ts";
 import { doubtfulVariables, redact, type Config } from "../config/index.ts";
-import { WAITING_FOR_CLUSTER } from "../http/index.ts";
 import { createLogger, RecentLines, type Logger } from "../telemetry/index.ts";
+import type { Agent } from "./running-agent.ts";
 import { tellServiceManager } from "./service-manager.ts";
 import { reloadOnSignal, stopOnSignals } from "./signals.ts";
-import type { Agent } from "./running-agent.ts";
 import { startAgent } from "./start-agent.ts";
 import type { StartOptions } from "./start-options.ts";
 import { createSystemClock } from "./system-clock.ts";

@@ -1,16 +1,16 @@
+import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, type Result } from "../base/index.ts";
 import type { Foreign } from "../cluster/index.ts";
-import { STARTING, type HttpServer } from "../http/index.ts";
 import { Announcement } from "./announcement.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
+import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
-import { dataFolderProblem } from "./data-folder.ts";
-import { readKnownPeers } from "./known-peers.ts";
+import { dataFolderProblem } from "./data-directory.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
-import type { NodeAgent } from "./start-application.ts";
-import { startMachine } from "./start-machine.ts";
-import { startNode } from "./start-node.ts";
+import { readKnownPeers } from "./server/known-peers.ts";
+import type { NodeAgent } from "./server/start-application.ts";
+import { startNode } from "./server/start-node.ts";
 import type { StartOptions } from "./start-options.ts";
 
 /** Requests that end by themselves have this long before another node leads. */
@@ -30,7 +30,7 @@ export async function startAgent(options: StartOptions): Promise<Result<Agent, s
   if (!files.ok) return files;
   const server = listen(options, files.value);
   if (!server.ok) return server;
-  if (isClient) return startMachine(options, server.value, files.value);
+  if (isClient) return startClientAgent(options, server.value, files.value);
   const agent = new RestartingAgent(options, server.value, files.value);
   const started = await agent.start({});
   if (started.ok) return ok(agent);

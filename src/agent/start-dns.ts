@@ -1,12 +1,11 @@
-import { messageOf } from "../base/index.ts";
-import type { Clock } from "../base/index.ts";
-import { OutputGate } from "../fsm/index.ts";
+import { DnsAccess } from "../acl/index.ts";
+import { startDnsServer, type DnsServer } from "../api/dns/index.ts";
+import { messageOf, type Clock } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
-import { DnsRights } from "../consul/index.ts";
-import { startDnsServer, type DnsServer } from "../dns/index.ts";
+import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
-import type { ClusterTerms } from "./cluster-terms.ts";
+import type { ClusterInfo } from "./cluster-info.ts";
 
 export interface DnsParts {
   readonly config: Config;
@@ -15,7 +14,7 @@ export interface DnsParts {
   readonly metrics: Metrics;
   readonly logger: Logger;
   /** On a machine, the servers say how access is controlled, and may say otherwise later. Missing: the settings do. */
-  readonly access?: ClusterTerms["access"];
+  readonly access?: ClusterInfo["access"];
   /** On a machine, the rights of the anonymous token come apart from the registry. */
   readonly hasRights?: () => boolean;
 }
@@ -67,9 +66,9 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
 
 /** The rights and the freshness of DNS answers. */
 function readTerms({ config, replica, access = config.acl, hasRights }: DnsParts) {
-  const allowing = new DnsRights(() => replica.fsm.acl, true);
-  const denying = new DnsRights(() => replica.fsm.acl, false);
-  const rights = (): DnsRights => (access.isAllowedByDefault ? allowing : denying);
+  const allowing = new DnsAccess(() => replica.fsm.acl, true);
+  const denying = new DnsAccess(() => replica.fsm.acl, false);
+  const rights = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
   return {
     // Answers are remembered until this number changes.
     rightsVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),

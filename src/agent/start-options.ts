@@ -1,7 +1,7 @@
+import type { HttpServer, Waiting } from "../api/http/index.ts";
 import type { Clock } from "../base/index.ts";
 import type { Foreign } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
-import type { HttpServer, Waiting } from "../http/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import type { ConsulServices } from "./declared-services.ts";

@@ -2,7 +2,7 @@ import { MalformedBytes } from "./bytes.ts";
 import { record, text, u53, type Format, type ValueOf } from "./record.ts";
 
 /**
- * The few words all rooms share. A flavoured type accepts a plain number or string (so that index arithmetic
+ * The few words all modules share. A flavoured type accepts a plain number or string (so that index arithmetic
  * stays readable) but never another flavour: a Term is no LogIndex. Values that come from outside (disk, wire,
  * HTTP) go through the checking constructors below.
  */

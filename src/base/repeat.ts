@@ -30,6 +30,6 @@ export function repeat(
 
 /** Resolves after this time. */
 export async function pause(clock: Clock, ms: number): Promise<void> {
-  // oxlint-disable-next-line no-restricted-globals -- the pure rooms, which may not wait, do not call this
+  // oxlint-disable-next-line no-restricted-globals -- the pure modules, which may not wait, do not call this
   return new Promise((resolve) => void clock.at(clock.now() + ms, resolve));
 }

@@ -1,14 +1,7 @@
 import { expect, test } from "bun:test";
 import { createPrng, EMPTY_BYTES, utf8 } from "../base/index.ts";
-import {
-  BackupRows,
-  COMMAND_SINCE,
-  createKonsulFsm,
-  decodeCommand,
-  encodeCommand,
-  INDEX_MARGIN,
-  readState,
-} from "./index.ts";
+import { COMMAND_SINCE, createKonsulFsm, decodeCommand, encodeCommand, INDEX_MARGIN, readState } from "./index.ts";
+import { BackupRows } from "./restore/backup-rows.ts";
 import { answersOf } from "./testing/answers.ts";
 import { randomLogOfAll } from "./testing/commands.ts";
 import { applyNext, commandEntry, drain, restoreFrom } from "./testing/log.ts";

@@ -10,7 +10,7 @@ import { SharedLists } from "./shared-lists.ts";
 import { Writes, type WriteTerms } from "./writes.ts";
 
 /**
- * The replicated state as the HTTP API and the other rooms use it: write, read, wait for changes, change the members.
+ * The replicated state as the HTTP API and the other modules use it: write, read, wait for changes, change the members.
  */
 export class Replica {
   readonly fsm: KonsulFsm;

@@ -1,6 +1,6 @@
 // Changes of access control that meet: a right that was taken away never comes back with another change.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { CONSUL_ROUTES } from "../../src/consul/index.ts";
+import { CONSUL_ROUTES } from "../../src/api/consul/index.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 let agent: Awaited<ReturnType<typeof startAgent>>;

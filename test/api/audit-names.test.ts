@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import * as M from "../../src/etcd/messages.ts";
+import * as M from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";

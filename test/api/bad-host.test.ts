@@ -1,7 +1,8 @@
 import { afterEach, expect, test } from "bun:test";
-import { createStartingApp, nativeApi, startHttpServer, WAITING_FOR_CLUSTER } from "../../src/http/index.ts";
-import { startAgent, stopAgents } from "./agent.ts";
+import { createStartingApp, startHttpServer, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
+import { nativeApi } from "../../src/api/native/index.ts";
 import { rawRequest, type RawAnswer } from "../e2e/raw-request.ts";
+import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
 

@@ -1,6 +1,6 @@
 // Access control as Consul's clients use it: tokens, policies with their own rules, refusals word for word.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { CONSUL_ROUTES } from "../../src/consul/index.ts";
+import { CONSUL_ROUTES } from "../../src/api/consul/index.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 let agent: Awaited<ReturnType<typeof startAgent>>;

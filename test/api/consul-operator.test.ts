@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from "bun:test";
-import { newsOf, watchOf } from "../../src/consul-cli/watched.ts";
-import { readWords } from "../../src/consul-cli/words.ts";
+import { newsOf, watchOf } from "../../src/cli/consul/watched.ts";
+import { readWords } from "../../src/cli/consul/words.ts";
 import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { CONSUL_ROUTES } from "../../src/consul/routes.ts";
+import { CONSUL_ROUTES } from "../../src/api/consul/routes.ts";
 import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents } from "./agent.ts";
 

@@ -3,16 +3,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { composeStarting } from "../../src/agent/compose-http.ts";
+import { startEtcdServer } from "../../src/api/etcd/index.ts";
+import { WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
 import { utf8 } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
-import { startEtcdServer } from "../../src/etcd/index.ts";
-import * as M from "../../src/etcd/messages.ts";
-import { WAITING_FOR_CLUSTER } from "../../src/http/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, key, under } from "./etcd-client.ts";
 import { tlsSettings } from "./tls-settings.ts";
+import * as M from "../../src/api/etcd/messages.ts";
 
 afterEach(stopAgents);
 

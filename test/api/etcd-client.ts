@@ -1,7 +1,7 @@
 // A client of etcd's API over gRPC, on the messages of the server.
 import http2 from "node:http2";
-import { frame, takeMessages } from "../../src/etcd/body.ts";
-import { decode, encode } from "../../src/etcd/protobuf.ts";
+import { frame, takeMessages } from "../../src/api/etcd/body.ts";
+import { decode, encode } from "../../src/api/etcd/protobuf.ts";
 import { utf8 } from "../../src/base/index.ts";
 
 /** Of a message: a flag and its length. */

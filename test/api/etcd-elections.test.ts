@@ -1,7 +1,7 @@
 // Locks and elections that the server carries out, as Java's client asks for them.
 import { afterEach, expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
-import * as M from "../../src/etcd/messages.ts";
+import * as M from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";

@@ -3,7 +3,7 @@ import http2 from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { afterEach, expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
-import * as M from "../../src/etcd/messages.ts";
+import * as M from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "bun:test";
-import { WatchRequest, WatchResponse } from "../../src/etcd/messages.ts";
+import { WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";

@@ -1,13 +1,13 @@
 // Promises that hold for every API. A new API gets an entry in `APIS`, a new promise a test: then neither is forgotten.
 import { afterEach, describe, expect, test } from "bun:test";
 import { composeStarting } from "../../src/agent/compose-http.ts";
+import { startHttpServer, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
-import { startHttpServer, WAITING_FOR_CLUSTER } from "../../src/http/index.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 import { until } from "../until.ts";
-import { beginRequest } from "./begin-request.ts";
 import { call, startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
+import { beginRequest } from "./begin-request.ts";
 
 afterEach(stopAgents);
 

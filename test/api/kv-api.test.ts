@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { PATHS } from "../../src/http/testing/paths.ts";
+import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, untilRegistered, type TestAgent } from "./agent.ts";
 import { rawRequest } from "../e2e/raw-request.ts";

@@ -1,6 +1,6 @@
 // What a cluster tells people while it loses one server after the other. The tests share it, in this order.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { inspectBackup } from "../../src/http/index.ts";
+import { inspectBackup } from "../../src/app/index.ts";
 import { until } from "../until.ts";
 import { SOON_MISSED, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { createKonsulFsm } from "../../src/fsm/index.ts";
-import { readBackup } from "../../src/http/backup/read-backup.ts";
+import { readBackup } from "../../src/app/backup/read-backup.ts";
 import { until } from "../until.ts";
 import { SOON_MISSED, startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { PATHS } from "../../src/http/testing/paths.ts";
+import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
 
 /** A schema as the document shows it. */

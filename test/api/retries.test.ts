@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
-import { PATHS } from "../../src/http/testing/paths.ts";
+import { PATHS } from "../../src/api/native/testing/paths.ts";
 import { startAgent, startCluster, stopAgents, untilRegistered } from "./agent.ts";
 
 afterAll(stopAgents);

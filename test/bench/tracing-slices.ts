@@ -1,5 +1,5 @@
 import { median, say } from "./bench.ts";
-import type * as startModule from "../../src/agent/start-node.ts";
+import type * as startModule from "../../src/agent/server/start-node.ts";
 import type * as clockModule from "../../src/agent/system-clock.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import type * as telemetry from "../../src/telemetry/index.ts";
@@ -46,7 +46,7 @@ process.exit(0);
 
 /** A single node in memory from this source, ready, without a port. */
 async function openApp(root: string): Promise<App> {
-  const start: typeof startModule = await import(`${root}/src/agent/start-node.ts`);
+  const start: typeof startModule = await import(`${root}/src/agent/server/start-node.ts`);
   const time: typeof clockModule = await import(`${root}/src/agent/system-clock.ts`);
   const { createLogger, Metrics }: typeof telemetry = await import(`${root}/src/telemetry/index.ts`);
   const config = loadConfig({ flags: new Map(), environment: {} });

@@ -19,7 +19,7 @@ const repeat = (what: string): string => `for (let again = 0; again < ${TIMES}; 
 /** Repeats every tracing hook of a request a hundred times. `hooked` keeps the compiler from removing them. */
 export const HUNDREDFOLD: readonly Patch[] = [
   {
-    file: "src/http/dispatch.ts",
+    file: "src/api/http/dispatch.ts",
     line: "answer = deps.tracing === undefined ?",
     broken: `${repeat("const once = () => work(deps, target, asked); globalThis.hooked = deps.tracing === undefined ? once : undefined;")} answer = deps.tracing === undefined ?`,
   },

@@ -1,11 +1,11 @@
 // What the declarations of Consul's commands promise: each flag of Consul is known, and each known flag does something.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { SettingsError } from "../../src/consul-files/index.ts";
-import { absence } from "../../src/consul-cli/absent.ts";
-import { readLine } from "../../src/consul-cli/declaration.ts";
-import { COMMANDS, runConsul } from "../../src/consul-cli/run.ts";
-import { AGENT_FLAGS } from "../../src/consul-cli/asking.ts";
+import { SettingsError } from "../../src/config/consul/index.ts";
+import { absence } from "../../src/cli/consul/absent.ts";
+import { readLine } from "../../src/cli/consul/declaration.ts";
+import { COMMANDS, runConsul } from "../../src/cli/consul/run.ts";
+import { AGENT_FLAGS } from "../../src/cli/consul/asking.ts";
 import { CommandFailed } from "../../src/cli/failures.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { CONSUL_FLAGS, LEFT_OUT } from "./consul-flags.ts";

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runConsul } from "../../src/consul-cli/run.ts";
+import { runConsul } from "../../src/cli/consul/run.ts";
 import { captured } from "./in-process.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder } from "../api/agent.ts";
 

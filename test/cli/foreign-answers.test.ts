@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { COMMANDS as CONSUL_COMMANDS, runConsul } from "../../src/consul-cli/run.ts";
+import { COMMANDS as CONSUL_COMMANDS, runConsul } from "../../src/cli/consul/run.ts";
 import { run } from "../../src/cli/run.ts";
 import { stopAgents, temporaryFolder } from "../api/agent.ts";
 import { LINES, MONITOR, PLAIN_LINES } from "./consul-lines.ts";

@@ -20,7 +20,7 @@ async function put(node: AgentProcess, key: string, value: string): Promise<Resp
 describe("with follower_writes forward", () => {
   test("a leader that takes no proposals of followers gets the request itself", async () => {
     const old = buildSabotaged({
-      file: "src/agent/start-node.ts",
+      file: "src/agent/server/start-node.ts",
       line: 'peers.serve("propose", ({ from, body }, answer) => replica.takeOver(from, body, answer));',
       broken: "",
     });

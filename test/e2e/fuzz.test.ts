@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { PATHS } from "../../src/api/native/testing/paths.ts";
+import { STATUS_OF } from "../../src/app/index.ts";
 import { createPrng, type Prng } from "../../src/base/index.ts";
-import { STATUS_OF } from "../../src/http/index.ts";
-import { PATHS } from "../../src/http/testing/paths.ts";
 import { cleanUp, startAgent, type AgentProcess } from "./agent-process.ts";
 
 const SEED = Number(process.env["KONSUL_SEED"] ?? 1);

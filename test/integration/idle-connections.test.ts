@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { startHttpServer, type App } from "../../src/http/index.ts";
+import { startHttpServer, type App } from "../../src/api/http/index.ts";
 
 /** Sends requests one after the other and falls silent. Returns all data until the server closed the connection. */
 async function untilClosed(

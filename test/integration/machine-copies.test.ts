@@ -5,9 +5,9 @@ import { randomRegistryCommand } from "../../src/fsm/testing/registry-commands.t
 import { answersOf } from "../../src/fsm/testing/answers.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { FrameParser } from "../../src/transport/frame.ts";
-import { Feed } from "../../src/stream/feed.ts";
-import { readMessage } from "../../src/stream/messages.ts";
-import { unpackRows } from "../../src/stream/packed-rows.ts";
+import { Feed } from "../../src/agent/server/client-agents/registry-feed.ts";
+import { readMessage } from "../../src/agent/protocol/messages.ts";
+import { unpackRows } from "../../src/agent/protocol/packed-rows.ts";
 
 /** A clock in the test's hand. */
 function manualClock() {

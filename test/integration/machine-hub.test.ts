@@ -1,14 +1,14 @@
 import { expect, test } from "bun:test";
+import { RegistryCache } from "../../src/agent/client/registry-cache.ts";
+import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
+import { MachineHub } from "../../src/agent/server/client-agents/hub.ts";
 import { ByteReader, ByteWriter, format, utf8 } from "../../src/base/index.ts";
-import { EMPTY_MEMBERSHIP } from "../../src/raft/index.ts";
 import { createKonsulFsm, nodeInput, registration } from "../../src/fsm/index.ts";
 import { applyNext, restoreFrom } from "../../src/fsm/testing/log.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
+import { EMPTY_MEMBERSHIP } from "../../src/raft/index.ts";
 import { FrameParser } from "../../src/transport/frame.ts";
-import { Copy } from "../../src/machine/copy.ts";
 import { machineId } from "../../src/transport/index.ts";
-import { MachineHub } from "../../src/stream/hub.ts";
-import { messageFormat, readMessage } from "../../src/stream/messages.ts";
 
 /** A server's hub with one machine, and what the machine gets. */
 function begin(fsm) {
@@ -100,7 +100,7 @@ test("a machine that reads slowly while the state is replaced gets the new one, 
   connection.queuedBytes = 0;
   clock.advance(1000);
   const machine = createKonsulFsm({ watchWindow: 1 });
-  const copy = new Copy({ fsm: machine, onFollowed: () => undefined, onUnreadable: () => undefined });
+  const copy = new RegistryCache({ fsm: machine, onFollowed: () => undefined, onUnreadable: () => undefined });
   for (const batch of batches) {
     copy.take(batch);
     if (copy.index === fsm.stateIndex) expect(machine.registry.nodeNames()).toEqual(fsm.registry.nodeNames());

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
+import { Link } from "../../src/agent/client/link.ts";
+import { messageFormat } from "../../src/agent/protocol/messages.ts";
 import { format } from "../../src/base/index.ts";
-import { Link } from "../../src/machine/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
-import { messageFormat } from "../../src/stream/messages.ts";
 
 /** Servers that take every machine in. Each address is one of them. */
 function createServers(clock) {

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
+import { AclCache } from "../../src/agent/client/acl-cache.ts";
+import { rightsFor } from "../../src/agent/protocol/acl-state.ts";
 import { utf8 } from "../../src/base/index.ts";
 import { ANONYMOUS, createKonsulFsm } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
-import { rightsFor } from "../../src/stream/rights.ts";
-import { Rights } from "../../src/machine/rights.ts";
 
 const hashOf = (letter) => letter.repeat(64);
 const TOKEN = { description: "", policies: [], expiresAt: 0 };
@@ -16,7 +16,7 @@ test("a token that was deleted has no rights on a machine that knew it, and othe
     applyNext(servers, { kind: "acl-token-create", ...token });
   }
   const server = { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) };
-  const rights = new Rights({ states: [copy], link: { server } });
+  const rights = new AclCache({ states: [copy], link: { server } });
   for (const name of ["a", "b"]) expect(await rights.know(hashOf(name))).toBe(true);
   applyNext(servers, { kind: "acl-token-delete", accessor: "a" });
   rights.outdate();
@@ -31,7 +31,7 @@ test("a machine forgets tokens that were used long ago, and never what everybody
   applyNext(servers, { kind: "acl-policy-set", name: "all", description: "", rules: [] });
   applyNext(servers, { kind: "acl-token-update", accessor: ANONYMOUS, description: "", policies: ["all"] });
   const server = { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) };
-  const rights = new Rights({ states: [copy], link: { server } });
+  const rights = new AclCache({ states: [copy], link: { server } });
   await rights.know("");
   for (let at = 0; at < 1100; at += 1) {
     const secretHash = String(at).padStart(64, "0");
@@ -48,7 +48,7 @@ test("a server that answers late does not bring back rights that were taken away
   applyNext(servers, { kind: "acl-token-create", accessor: "a", secretHash: hashOf("a"), ...TOKEN, policies: ["all"] });
   const late = Promise.withResolvers();
   const link = { server: { call: async () => late.promise } };
-  const rights = new Rights({ states: [copy], link });
+  const rights = new AclCache({ states: [copy], link });
   const asked = rights.know(hashOf("a"));
   const before = rightsFor(servers.acl, Buffer.from(hashOf("a")));
   applyNext(servers, { kind: "acl-token-update", accessor: "a", description: "", policies: [] });
@@ -64,7 +64,7 @@ test("a server that cannot find out leaves the rights as they were", async () =>
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-token-create", accessor: "a", secretHash: hashOf("a"), ...TOKEN });
   const link = { server: { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) } };
-  const rights = new Rights({ states: [copy], link });
+  const rights = new AclCache({ states: [copy], link });
   await rights.know(hashOf("a"));
   rights.outdate();
   link.server = { call: async () => ({ kind: "answer", body: new Uint8Array(0) }) };
@@ -84,6 +84,6 @@ test("a machine starts, too, where another release has written what it remembers
     }
   };
   const file = { read, write: () => undefined };
-  const rights = new Rights({ states: [createKonsulFsm({ watchWindow: 1 })], link: { server: undefined }, file });
+  const rights = new AclCache({ states: [createKonsulFsm({ watchWindow: 1 })], link: { server: undefined }, file });
   expect([warnings.length, await rights.know(hashOf("a"))]).toEqual([1, false]);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
+import { HeartbeatReports } from "../../src/agent/server/client-agents/heartbeat-reports.ts";
+import type { Session } from "../../src/agent/server/client-agents/session.ts";
 import { createKonsulFsm, encodeCommand, SERF_HEALTH, type Command } from "../../src/fsm/index.ts";
 import { agentNode, type MachineReport } from "../../src/replica/index.ts";
 import { countLookups } from "../../src/replica/testing/count-lookups.ts";
-import { RollCall } from "../../src/stream/roll-call.ts";
-import type { Session } from "../../src/stream/session.ts";
 
 /** A server with machines, and the clock in the test's hand. */
 async function world(count: number) {
@@ -31,7 +31,7 @@ async function world(count: number) {
     return { name: `M${at}`, id: `id-${at}`, hello: { ...hello }, heardAt: 0, awayMs: 0, send, told };
   }) as unknown as (Session & { told: string[] })[];
   const reports: MachineReport[] = [];
-  const rollCall = new RollCall({
+  const rollCall = new HeartbeatReports({
     clock,
     replica: {
       fsm,

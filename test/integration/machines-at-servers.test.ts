@@ -1,12 +1,12 @@
 // Machines without their agents, at the peer port of a real server: they may vanish, or ask for more than is theirs.
 import { afterEach, expect, test } from "bun:test";
+import { meetServers } from "../../src/agent/client/connect.ts";
+import { ServerConnection } from "../../src/agent/client/server-connection.ts";
+import { nodeWritesFormat, writtenFormat } from "../../src/agent/protocol/node-writes.ts";
+import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { format } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { encodeCommand, instanceInput, nodeInput, registration } from "../../src/fsm/index.ts";
-import { meetServers } from "../../src/agent/meet-servers.ts";
-import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { Server } from "../../src/machine/server.ts";
-import { nodeWritesFormat, writtenFormat } from "../../src/stream/index.ts";
 import { startCluster, stopAgents } from "../api/agent.ts";
 import { until } from "../until.ts";
 
@@ -26,8 +26,8 @@ async function pretend(peer: string, name: string) {
   const { connections } = meetServers({ config: config.value, clock, logger, isDev: true }, {});
   const [host = "", port] = peer.split(":");
   const listed = Promise.withResolvers<string>();
-  const server: Server = await new Promise((resolve) => {
-    void new Server(
+  const server: ServerConnection = await new Promise((resolve) => {
+    void new ServerConnection(
       { host, port: Number(port) },
       { clock, connections },
       {

@@ -1,11 +1,11 @@
 import { afterEach, expect, test } from "bun:test";
-import { MachineAnswers } from "../../src/agent/machine-answers.ts";
+import { LocalServices } from "../../src/agent/client/local-services.ts";
+import { RequestRouter } from "../../src/agent/client/routing.ts";
+import { writeForMachine } from "../../src/agent/server/client-agents/node-writes.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { checkInput, createKonsulFsm, instanceInput, nodeInput, registration, rowsOn } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
 import { FRAME_BYTES_MAX } from "../../src/transport/index.ts";
-import { writeForMachine } from "../../src/stream/node-writes.ts";
-import { OwnServices } from "../../src/machine/own-services.ts";
 
 const ends = [];
 afterEach(() => ends.splice(0).forEach((end) => end()));
@@ -39,7 +39,7 @@ function begin(allowed) {
   const save = ({ commands, tokens, agreed }) => Object.assign(saved, { commands, agreed, tokens: new Map(tokens) });
   /** The agent begins, with what it remembers. */
   const start = () => {
-    const own = new OwnServices({
+    const own = new LocalServices({
       clock: createSystemClock(),
       self: "1~1",
       name: "m1",
@@ -128,7 +128,7 @@ test("the services are there in a new cluster, too, whose indexes are lower", as
   const { own, found, register, compare, known } = begin(new Set(["a"]));
   for (let at = 0; at < 5; at += 1) await register(`web-${at}`, "a");
   found();
-  new MachineAnswers({ services: { own } }).forgetWrites();
+  new RequestRouter({ services: { own } }).forgetWrites();
   await compare();
   expect(known()).toHaveLength(5);
 });

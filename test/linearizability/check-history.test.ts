@@ -1,19 +1,18 @@
 import { describe, expect, test } from "bun:test";
 import { createPrng, type Prng } from "../../src/base/index.ts";
+import { checkHistory } from "./check-history.ts";
 import {
   appendKv,
   casRegister,
-  checkHistory,
   versionedKv,
   type AppendInput,
   type AppendOutput,
-  type Model,
-  type Operation,
   type RegisterInput,
   type RegisterOutput,
   type VersionedInput,
   type VersionedOutput,
 } from "./index.ts";
+import type { Model, Operation } from "./operation.ts";
 
 type Register = Operation<RegisterInput, RegisterOutput>;
 type Versioned = Operation<VersionedInput, VersionedOutput>;

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
 import { findOutside, outsideData } from "../conformance/outside-vectors.ts";
 import { requires } from "../requires.ts";
-import { appendKv, casRegister, checkHistory } from "./index.ts";
+import { checkHistory } from "./check-history.ts";
+import { appendKv, casRegister } from "./index.ts";
 import { parseAppendLog, parseRegisterLog } from "./outside-histories.ts";
 
 const VERDICTS = "verdicts.json";

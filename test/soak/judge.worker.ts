@@ -1,5 +1,6 @@
-import { checkHistory, versionedKv } from "../linearizability/index.ts";
 import type { Recorded } from "../e2e/network-faults/workload.ts";
+import { checkHistory } from "../linearizability/check-history.ts";
+import { versionedKv } from "../linearizability/index.ts";
 
 const CHECK_MS_MAX = 60_000;
 

@@ -11,9 +11,9 @@ import { encodeCommand } from "../../src/fsm/commands.ts";
 import { createKonsulFsm, OutputGate } from "../../src/fsm/index.ts";
 import { restoreFrom } from "../../src/fsm/testing/log.ts";
 import { History } from "../../src/history/index.ts";
-import { indexOf } from "../../src/http/past/moments.ts";
-import { keyAt, keysAt } from "../../src/http/past/past-keys.ts";
-import { versionsOf } from "../../src/http/past/versions.ts";
+import { indexOf } from "../../src/app/past/moments.ts";
+import { keyAt, keysAt } from "../../src/app/past/past-keys.ts";
+import { versionsOf } from "../../src/api/native/past/versions.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "konsul-history-model-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -3,13 +3,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Database } from "bun:sqlite";
 import { afterAll, describe, expect, test } from "bun:test";
-import { openHistory } from "../../src/agent/open-history.ts";
+import { openHistory } from "../../src/agent/server/open-history.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
+import { keyAt } from "../../src/app/index.ts";
 import { createPrng, EMPTY_BYTES, fromUtf8, utf8 } from "../../src/base/index.ts";
 import { BackupRows, createKonsulFsm, readKvRow, readState } from "../../src/fsm/index.ts";
 import { applyNext, drain, randomLog, restoreFrom } from "../../src/fsm/testing/log.ts";
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
-import { keyAt } from "../../src/http/index.ts";
 import { History } from "../../src/history/index.ts";
 import { Segments } from "../../src/history/segments.ts";
 

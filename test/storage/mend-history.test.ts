@@ -1,9 +1,9 @@
 import { afterAll, expect, test } from "bun:test";
+import { backfillHistory, partOfHistory } from "../../src/agent/server/backfill-history.ts";
 import { ByteReader, format, fromUtf8, utf8 } from "../../src/base/index.ts";
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
 import { Segments } from "../../src/history/segments.ts";
 import { FRAME_BYTES_MAX } from "../../src/transport/index.ts";
-import { mendHistory, partOfHistory } from "../../src/agent/mend-history.ts";
 
 const opened = [];
 afterAll(() => opened.forEach((segments) => segments.close()));
@@ -59,7 +59,7 @@ async function learn(other) {
     },
   };
   const core = { membership: { members: new Map([["a"], ["b"]]) } };
-  const stop = mendHistory({ history, clock, node: { status: () => ({ core, self: "a" }) }, calls: { call } });
+  const stop = backfillHistory({ history, clock, node: { status: () => ({ core, self: "a" }) }, calls: { call } });
   look();
   const batches = await learned.promise;
   stop();

@@ -1,8 +1,8 @@
-import { messageOf } from "../../base/index.ts";
 import { existsSync } from "node:fs";
-import { inspectBackup, type BackupSummary } from "../../http/index.ts";
-import { toFields } from "../agent-api/json-record.ts";
+import { inspectBackup, type BackupSummary } from "../../app/index.ts";
+import { messageOf } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
+import { toFields } from "../agent-api/json-record.ts";
 import { writeChecked } from "../checked-file.ts";
 import type { Call } from "../command.ts";
 import { CommandFailed } from "../failures.ts";

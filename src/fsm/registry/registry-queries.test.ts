@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { MalformedBytes } from "../../base/index.ts";
-import { createKonsulFsm, encodeCommand, overallStatus, pairsOf, type CheckInput } from "../index.ts";
+import { createKonsulFsm, encodeCommand, type CheckInput } from "../index.ts";
+import { overallStatus } from "../services/service-row.ts";
 import { applyNext } from "../testing/log.ts";
+import { pairsOf } from "./fields.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 
 test("a dead server takes along what has no other sign of life, in the lists of both APIs", () => {

@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { createPrng } from "../../base/index.ts";
+import { createKonsulFsm } from "../index.ts";
 import { goldenProblems } from "../testing/golden-bytes.ts";
-import { createKonsulFsm, registryScope } from "../index.ts";
 import { applyNext, restoreFrom } from "../testing/log.ts";
-import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 import { randomRegistryCommand } from "../testing/registry-commands.ts";
+import { registryScope } from "./marks.ts";
+import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 
 const rename = (from, to) => ({ kind: "registry-rename", from, to }) as const;
 

@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { fromUtf8, runAll, utf8 } from "../../base/index.ts";
-import { BackupRows, createKonsulFsm, readKvRow, readState } from "../index.ts";
+import { createKonsulFsm, readState } from "../index.ts";
+import { readKvRow } from "../kv/kv-row.ts";
 import { applyNext, drain } from "../testing/log.ts";
+import { BackupRows } from "./backup-rows.ts";
 
 const KEYS = 1;
 

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { fromUtf8, utf8 } from "../../base/index.ts";
-import { BackupRows, createKonsulFsm, INDEX_MARGIN, readState } from "../index.ts";
+import { createKonsulFsm, INDEX_MARGIN, readState } from "../index.ts";
 import { applyNext, drain, restoreFrom } from "../testing/log.ts";
+import { BackupRows } from "./backup-rows.ts";
 
 function stateWith(...names) {
   const fsm = createKonsulFsm();

@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { ByteReader, fromUtf8, utf8 } from "../../base/index.ts";
-import { createKonsulFsm, isServerInstance, readState, RestoreFailed } from "../index.ts";
+import { createKonsulFsm, readState } from "../index.ts";
+import { isServerInstance } from "../registry/instance-row.ts";
 import { instanceInput, nodeInput, registration } from "../registry/registry-input.ts";
+import { RestoreFailed } from "../snapshot/restore-state.ts";
 import { applyNext, drain } from "../testing/log.ts";
 
 /** The encoded state of two keys, and what it claims to be. */

@@ -7,11 +7,11 @@ import {
   type Command,
   type FsmResult,
   type KonsulFsm,
-  type SessionTerms,
 } from "../index.ts";
-import { goldenProblems } from "../testing/golden-bytes.ts";
 import { createPageTable } from "../table/page-table.ts";
+import { goldenProblems } from "../testing/golden-bytes.ts";
 import { applyNext, drain, restoreFrom } from "../testing/log.ts";
+import type { SessionTerms } from "./session-row.ts";
 
 const TERMS: SessionTerms = { name: "", ttlMs: 10_000, behavior: "release", lockDelayMs: 0 };
 const key = utf8("k");

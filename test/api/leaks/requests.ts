@@ -1,11 +1,11 @@
 // Requests for every route of every API, generated from what the routes declare.
 import { apisOf } from "../../../src/agent/compose-http.ts";
 import type { Prng } from "../../../src/base/index.ts";
-import { frame } from "../../../src/etcd/body.ts";
-import { toJson } from "../../../src/etcd/json.ts";
-import { METHODS } from "../../../src/etcd/methods.ts";
-import { encode } from "../../../src/etcd/protobuf.ts";
-import { STREAMS } from "../../../src/etcd/streams.ts";
+import { frame } from "../../../src/api/etcd/body.ts";
+import { toJson } from "../../../src/api/etcd/json.ts";
+import { METHODS } from "../../../src/api/etcd/methods.ts";
+import { encode } from "../../../src/api/etcd/protobuf.ts";
+import { STREAMS } from "../../../src/api/etcd/streams.ts";
 import { CHECK_IDS, INSTANCE_IDS, KEY_NAMES, KEY_PREFIXES, LEASE, NODE_NAMES, SERVICE_NAMES } from "./planted.ts";
 
 export interface Generated {

@@ -1,11 +1,11 @@
-import type { Clock } from "../../../src/base/index.ts";
-import { format, pause } from "../../../src/base/index.ts";
-import { meetServers } from "../../../src/agent/meet-servers.ts";
+import { meetServers } from "../../../src/agent/client/connect.ts";
+import { forwardToServer } from "../../../src/agent/client/forward.ts";
+import { Link } from "../../../src/agent/client/link.ts";
+import { STREAM_PROTOCOL, type StreamMessage } from "../../../src/agent/protocol/messages.ts";
+import { nodeWritesFormat, writtenFormat } from "../../../src/agent/protocol/node-writes.ts";
+import { format, pause, type Clock } from "../../../src/base/index.ts";
 import { loadConfig } from "../../../src/config/index.ts";
 import { encodeCommand, type Command } from "../../../src/fsm/index.ts";
-import { handOn } from "../../../src/machine/hand-on.ts";
-import { Link } from "../../../src/machine/index.ts";
-import { nodeWritesFormat, STREAM_PROTOCOL, writtenFormat, type StreamMessage } from "../../../src/stream/index.ts";
 
 export interface Standing {
   readonly lineage: string;
@@ -87,9 +87,9 @@ export class PlayedMachine {
   }
 
   /** A client's request, as an agent hands it on. */
-  async ask(path: string): ReturnType<typeof handOn> {
+  async ask(path: string): ReturnType<typeof forwardToServer> {
     const link = { clock: this.#options.clock, link: this.#link, leader: () => undefined };
-    return handOn(link, new Request(`http://127.0.0.1${path}`), []);
+    return forwardToServer(link, new Request(`http://127.0.0.1${path}`), []);
   }
 
   stop(): void {

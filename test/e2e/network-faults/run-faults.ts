@@ -1,8 +1,8 @@
-import type { Prng } from "../../../src/base/index.ts";
-import { createPrng } from "../../../src/base/index.ts";
-import { checkHistory, versionedKv } from "../../linearizability/index.ts";
-import type { Namespaces } from "../three-namespaces.ts";
+import { createPrng, type Prng } from "../../../src/base/index.ts";
+import { checkHistory } from "../../linearizability/check-history.ts";
+import { versionedKv } from "../../linearizability/index.ts";
 import { until } from "../../until.ts";
+import type { Namespaces } from "../three-namespaces.ts";
 import { inject } from "./faults.ts";
 import { ask, runClient, type Recorded } from "./workload.ts";
 

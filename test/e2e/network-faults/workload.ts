@@ -1,5 +1,6 @@
 import type { Prng } from "../../../src/base/index.ts";
-import type { Operation, VersionedInput, VersionedOutput } from "../../linearizability/index.ts";
+import type { VersionedInput, VersionedOutput } from "../../linearizability/index.ts";
+import type { Operation } from "../../linearizability/operation.ts";
 
 const REQUEST_MS_MAX = 3000;
 /** Clients move on to new keys after a while, which keeps each key's history short. */

@@ -1,16 +1,16 @@
+import { HeartbeatReports } from "../../../src/agent/server/client-agents/heartbeat-reports.ts";
+import type { Session } from "../../../src/agent/server/client-agents/session.ts";
 import { format, type Clock, type MemberKey } from "../../../src/base/index.ts";
 import type { KonsulFsm } from "../../../src/fsm/index.ts";
 import {
-  MachineKeeper,
   machineAnswerFormat,
+  MachineKeeper,
   machineReportFormat,
   type MachineAnswer,
   type MachineReport,
   type MemberAnswer,
   type Replica,
 } from "../../../src/replica/index.ts";
-import { RollCall } from "../../../src/stream/roll-call.ts";
-import type { Session } from "../../../src/stream/session.ts";
 
 /** Silence after which a machine is critical. */
 export const MACHINE_TTL_MS = 6000;
@@ -72,7 +72,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
       });
     });
   };
-  const rollCall = new RollCall({
+  const rollCall = new HeartbeatReports({
     clock,
     replica,
     sessions: () => [...sessions],

@@ -1,5 +1,5 @@
-import { Answering } from "../../../src/stream/answering.ts";
-import type { Session } from "../../../src/stream/session.ts";
+import { RequestReceiver } from "../../../src/agent/server/client-agents/request-receiver.ts";
+import type { Session } from "../../../src/agent/server/client-agents/session.ts";
 import type { Process } from "../process.ts";
 import { MACHINE_TTL_MS } from "./held-machines.ts";
 import { Tenant } from "./tenant.ts";
@@ -35,7 +35,7 @@ export function connectMachine(process: Process, name: string): () => void {
     id: name,
     boot: BOOT,
     // Its clients ask for nothing.
-    answering: new Answering({
+    answering: new RequestReceiver({
       clock: { defer: ignore },
       send: () => false,
       fetch: () => new Response(),

@@ -1,10 +1,6 @@
-import {
-  checkHistory,
-  versionedKv,
-  type Operation,
-  type VersionedInput,
-  type VersionedOutput,
-} from "../../linearizability/index.ts";
+import { checkHistory } from "../../linearizability/check-history.ts";
+import { versionedKv, type VersionedInput, type VersionedOutput } from "../../linearizability/index.ts";
+import type { Operation } from "../../linearizability/operation.ts";
 import type { KvRead, KvWrite, KvWriteResult } from "./command.ts";
 
 /** An operation of a client. */

@@ -1,4 +1,4 @@
-import { fillIn, ownAddresses } from "../../../consul-files/index.ts";
+import { fillIn, ownAddresses } from "../../../config/consul/index.ts";
 import { anything, variadic, nullary, unary, aText, binary, type Functions } from "../signature.ts";
 import { fromBytes } from "../text.ts";
 

@@ -1,0 +1,70 @@
+import { isObject, uuidOf } from "../base/index.ts";
+import type { AclRows } from "../fsm/index.ts";
+
+/** The fields of a policy in Consul's API besides name and description. */
+export interface PolicyDetail {
+  readonly id: string;
+  /** As they were written. */
+  readonly rules: string;
+  /** The own one, or empty: the policy counts everywhere. */
+  readonly datacenters: readonly string[];
+}
+
+/** The fields of a token in Consul's API besides accessor, description and policies. */
+export interface TokenDetail {
+  /** This API gives it back to clients that may change access control. */
+  readonly secret: string;
+  readonly createTime: string;
+  readonly isLocal: boolean;
+  /** As they were sent. */
+  readonly serviceIdentities: readonly unknown[];
+  readonly nodeIdentities: readonly unknown[];
+  readonly templatedPolicies: readonly unknown[];
+  /** The rules that follow from its identities and built-in policies. */
+  readonly rules: readonly string[];
+  readonly isReadOnly: boolean;
+}
+
+/** The same policy always has the same ID, also one that the native API made. */
+export function policyId(acl: Pick<AclRows, "detail">, name: string): string {
+  return policyDetail(acl, name)?.id ?? uuidOf(`policy/${name}`);
+}
+
+export function policyDetail(acl: Pick<AclRows, "detail">, name: string): PolicyDetail | undefined {
+  const fields = parsed(acl.detail("policy", name));
+  if (fields === undefined) return undefined;
+  return {
+    id: textOf(fields["id"]),
+    rules: textOf(fields["rules"]),
+    datacenters: listOf(fields["datacenters"]).map(textOf),
+  };
+}
+
+export function tokenDetail(acl: Pick<AclRows, "detail">, accessor: string): TokenDetail | undefined {
+  const fields = parsed(acl.detail("token", accessor));
+  if (fields === undefined) return undefined;
+  return {
+    secret: textOf(fields["secret"]),
+    createTime: textOf(fields["createTime"]),
+    isLocal: fields["isLocal"] === true,
+    serviceIdentities: listOf(fields["serviceIdentities"]),
+    nodeIdentities: listOf(fields["nodeIdentities"]),
+    templatedPolicies: listOf(fields["templatedPolicies"]),
+    rules: listOf(fields["rules"]).map(textOf),
+    isReadOnly: fields["isReadOnly"] === true,
+  };
+}
+
+function parsed(text: string | undefined): Readonly<Record<string, unknown>> | undefined {
+  if (text === undefined) return undefined;
+  const value: unknown = JSON.parse(text);
+  return isObject(value) ? value : undefined;
+}
+
+function textOf(value: unknown): string {
+  return typeof value === "string" ? value : "";
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}

@@ -1,0 +1,85 @@
+import { unreachable } from "../base/index.ts";
+import type { AclNeed, AclQueries } from "../fsm/index.ts";
+import { tokenDetail } from "./consul-details.ts";
+import type { ConsulPermission } from "./consul-permission.ts";
+import { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
+
+/**
+ * Whether a token has a right of the native API. Consul's rules decide it as they do for Consul's API: the native rules
+ * cannot say that a longer name wins.
+ */
+export function hasPermission(
+  acl: AclQueries,
+  token: TokenPolicies,
+  { need, isAllowedByDefault }: { readonly need: AclNeed; readonly isAllowedByDefault: boolean },
+): boolean {
+  const isByDefault =
+    isAllowedByDefault && need.resource !== "acl" && !(need.capability === "backup" && hasSecrets(acl));
+  return tokenRulesOf(acl).of(token).decide(toRight(need), need, isByDefault);
+}
+
+/** What the present rules of a token open. */
+export function reachOf(
+  acl: AclQueries,
+  token: TokenPolicies,
+  { resource, isAllowedByDefault }: { readonly resource: "kv" | "service"; readonly isAllowedByDefault: boolean },
+): Reach {
+  const rules = tokenRulesOf(acl).of(token);
+  return {
+    // Most requests need `may` alone.
+    get rules() {
+      return rules.name;
+    },
+    get beginnings() {
+      return isAllowedByDefault ? [""] : [...rules.beginningsOf(resource === "kv" ? "key" : resource, resource)];
+    },
+    may: (need) => rules.decide(toRight(need), need, isAllowedByDefault),
+  };
+}
+
+/** Whether a backup contains secrets: only tokens that were made through Consul's API are stored with theirs. */
+function hasSecrets(acl: AclQueries): boolean {
+  return acl.tokens().some(([accessor]) => (tokenDetail(acl, accessor)?.secret ?? "") !== "");
+}
+
+function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
+  const named = "exact" in scope ? { name: scope.exact } : { name: scope.prefix, isPrefix: true };
+  const everywhere = { name: "", isPrefix: true };
+  const level = capability === "read" || capability === "list" ? "read" : "write";
+  switch (resource) {
+    case "kv":
+      return { resource: "key", level, ...named };
+    case "service":
+    case "health":
+      return { resource: "service", level, ...named };
+    case "session":
+      return { resource: "session", level, ...everywhere };
+    case "cluster":
+      // A backup contains the secrets of tokens.
+      return { resource: capability === "backup" ? "acl" : "operator", level, ...everywhere };
+    case "acl":
+      return { resource: "acl", level, ...everywhere };
+    default:
+      return unreachable(resource);
+  }
+}
+
+/** What the rules of a token open. */
+export interface Reach {
+  /** The name of the rules: equal ones have the same. */
+  readonly rules: string;
+  /** How the names begin of which the token may know something. */
+  readonly beginnings: readonly string[];
+  /** Whether these rules allow it, also after the token has got others. */
+  readonly may: (need: AclNeed) => boolean;
+}
+
+type Resource = AclNeed["resource"];
+
+export type Capability = AclNeed["capability"];
+
+export function anywhere(resource: Resource, capability: Capability): () => readonly AclNeed[] {
+  return () => [{ resource, capability, scope: { exact: "" } }];
+}
+
+export const CLUSTER_ADMIN = anywhere("cluster", "admin");

@@ -1,0 +1,91 @@
+import { beginningsIn, grantOf, isAllowed, type AclIdentity, type AclNeed, type AclQueries } from "../fsm/index.ts";
+import { policyDetail, tokenDetail } from "./consul-details.ts";
+import type { ConsulPermission } from "./consul-permission.ts";
+import { Rules, type RuleLevel } from "./consul-rules.ts";
+
+const KNOWN_MAX = 10_000;
+
+/** What decides the rights of a token. */
+export type TokenPolicies = Pick<AclIdentity, "accessor" | "policies">;
+
+/** The rules of one token, which never change: a change of access control makes new ones. */
+class HeldRules {
+  readonly #rules: Rules;
+  readonly #texts: readonly string[];
+  /** The rules of policies that the native API made. */
+  readonly #native: AclIdentity["rules"];
+  #name: string | undefined;
+
+  constructor(texts: readonly string[], native: AclIdentity["rules"]) {
+    this.#rules = new Rules(texts);
+    this.#texts = texts;
+    this.#native = native;
+  }
+
+  /** The same for equal rules alone. */
+  get name(): string {
+    this.#name ??= new Bun.CryptoHasher("sha256").update(JSON.stringify([this.#texts, this.#native])).digest("base64");
+    return this.#name;
+  }
+
+  /** How the names begin for which a rule allows something. Another rule may deny it. */
+  *beginningsOf(consul: ConsulPermission["resource"], native: AclNeed["resource"]): IterableIterator<string> {
+    yield* this.#rules.beginningsOf(consul);
+    yield* beginningsIn(this.#native, native);
+  }
+
+  /** `isByDefault`: whether a request without a matching rule is allowed. */
+  decide(right: ConsulPermission, need: AclNeed, isByDefault: boolean): boolean {
+    const { resource, name, isPrefix = false } = right;
+    const level = isPrefix ? this.#rules.levelOfPrefix(resource, name) : this.#rules.levelOf(resource, name);
+    const levels = isPrefix ? [...this.#rules.levelsBelow(resource, name)] : [];
+    if (level !== undefined) levels.push(level);
+    if (levels.includes("deny")) return false;
+    const isGranted = (level !== undefined || isByDefault) && levels.every((one) => suffices(one, right.level));
+    return isAllowed(isGranted ? [...this.#native, grantOf(need)] : this.#native, need);
+  }
+}
+
+const BY_STATE = new WeakMap<AclQueries, TokenRules>();
+
+/** The rules of a server: one for each state. */
+export function tokenRulesOf(acl: AclQueries): TokenRules {
+  const known = BY_STATE.get(acl);
+  if (known !== undefined) return known;
+  const made = new TokenRules(acl);
+  BY_STATE.set(acl, made);
+  return made;
+}
+
+/** The rights of tokens by Consul's rules. The rules of each token are parsed once, until access control changes. */
+class TokenRules {
+  readonly #acl: AclQueries;
+  readonly #known = new Map<string, HeldRules>();
+  #version = -1;
+
+  constructor(acl: AclQueries) {
+    this.#acl = acl;
+  }
+
+  of(identity: TokenPolicies): HeldRules {
+    if (this.#version !== this.#acl.version || this.#known.size > KNOWN_MAX) this.#known.clear();
+    this.#version = this.#acl.version;
+    const known = this.#known.get(identity.accessor);
+    if (known !== undefined) return known;
+    const texts: string[] = [...(tokenDetail(this.#acl, identity.accessor)?.rules ?? [])];
+    const isOfConsul = (name: string): boolean => {
+      const detail = policyDetail(this.#acl, name);
+      if (detail !== undefined) texts.push(detail.rules);
+      return detail !== undefined;
+    };
+    const others = identity.policies.filter((name) => !isOfConsul(name));
+    const made = new HeldRules(texts, this.#acl.rulesOf(others));
+    this.#known.set(identity.accessor, made);
+    return made;
+  }
+}
+
+/** As in Consul, a client that may read keys may also list them. */
+function suffices(level: RuleLevel, wanted: ConsulPermission["level"]): boolean {
+  return level === "write" || (level !== "deny" && wanted !== "write");
+}

@@ -1,0 +1,43 @@
+import { expect, test } from "bun:test";
+import { forwardToServer } from "./forward.ts";
+
+const answer = () => ({ kind: "answer", index: 1, response: new Response("found") });
+
+/** Servers of which each does with a request what its function says. */
+function begin(...servers) {
+  let now = 0;
+  const clock = { now: () => now };
+  const made = servers.map((ask) => ({ asking: { ask: async () => ask((ms) => (now += ms)) } }));
+  const link = { serverUntil: async () => made.shift(), watch: () => () => undefined };
+  return { clock, link, leader: () => undefined };
+}
+
+const lostAfter = (ms) => (pass) => {
+  pass(ms);
+  return { kind: "lost", reason: "it died" };
+};
+
+test("a read that has waited for long is asked again where its server dies, and a write is not", async () => {
+  const read = await forwardToServer(begin(lostAfter(60_000), answer), new Request("http://m/kv/a?wait=5m"), []);
+  expect(read.kind).toBe("answer");
+  const write = new Request("http://m/kv/a", { method: "PUT" });
+  expect((await forwardToServer(begin(lostAfter(60_000), answer), write, [])).kind).toBe("lost");
+});
+
+test("a read that every server loses at once has an end", async () => {
+  const all = Array.from({ length: 100 }, () => lostAfter(100));
+  expect((await forwardToServer(begin(...all), new Request("http://m/kv/a"), [])).kind).toBe("none");
+});
+
+test("the connection for a long body ends with its client", async () => {
+  let isClosed = false;
+  const server = { asking: { ask: async () => answer() }, close: () => void (isClosed = true) };
+  const client = new AbortController();
+  const headers = { "transfer-encoding": "chunked" };
+  const request = new Request("http://m/kv/a", { method: "PUT", body: "long", headers, signal: client.signal });
+  const parts = { clock: { now: () => 0 }, link: { dialOnce: async () => server }, leader: () => "a:1" };
+  expect((await forwardToServer(parts, request, [])).kind).toBe("answer");
+  expect(isClosed).toBe(false);
+  client.abort();
+  expect(isClosed).toBe(true);
+});

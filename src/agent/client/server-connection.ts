@@ -1,0 +1,108 @@
+import type { Clock } from "../../base/index.ts";
+import { Calls, type CallOutcome, type Connection, type Connections, type HostPort } from "../../transport/index.ts";
+import { readMessage, sendMessage, type StreamMessage } from "../protocol/messages.ts";
+import { RequestSender } from "./request-sender.ts";
+
+/** A dial into silence: the kernel would wait for minutes. */
+const DIAL_MS_MAX = 2_000;
+
+export interface ServerEvents {
+  /** The handshake is done. */
+  readonly onReady: (server: ServerConnection) => void;
+  readonly onMessage: (server: ServerConnection, message: StreamMessage) => void;
+  /** `why` tells what went wrong if the connection never was ready. */
+  readonly onClosed: (server: ServerConnection, why: string) => void;
+}
+
+/** This machine's connection with one server. */
+export class ServerConnection {
+  readonly asking: RequestSender;
+  readonly #calls: Calls;
+  readonly #connection: Connection;
+  #why = "it does not answer";
+  /** For how long the server had heard no leader when it last said so; undefined: it has not said yet. */
+  silenceMs: number | undefined;
+  /** When it was last asked for a sign of life. */
+  #pingedAt = -Infinity;
+  readonly #clock: Clock;
+
+  constructor(to: HostPort, { clock, connections }: { clock: Clock; connections: Connections }, events: ServerEvents) {
+    this.#clock = clock;
+    this.#calls = new Calls(clock);
+    this.asking = new RequestSender((message) => this.send(message));
+    this.#connection = connections.dial(
+      { to, purpose: "agent", key: "" },
+      {
+        onReady: () => {
+          timer.cancel();
+          this.ping();
+          events.onReady(this);
+        },
+        onFrame: (connection, frame) => {
+          if (frame.kind !== "agent") return this.#calls.onFrame(connection, frame);
+          const message = readMessage(frame.body);
+          if (message.kind === "pong") this.silenceMs = message.silenceMs;
+          this.asking.onMessage(message);
+          events.onMessage(this, message);
+        },
+        onRejected: (_, reason, message) => {
+          this.#why = reason === "refused-by-peer" ? `turned away there: ${message}` : message;
+        },
+        onClosed: (connection) => {
+          timer.cancel();
+          this.#calls.onClosed(connection);
+          this.asking.endAll("the connection was lost before the answer came");
+          events.onClosed(this, this.#why);
+        },
+      },
+      ({ message }) => {
+        this.#why = message;
+        this.#connection.onClose();
+      },
+    );
+    const timer = clock.at(clock.now() + DIAL_MS_MAX, () => this.#connection.close());
+  }
+
+  get isReady(): boolean {
+    return this.#connection.isReady;
+  }
+
+  /** The server's key in the membership. */
+  get key(): string {
+    const { peer } = this.#connection;
+    return peer === undefined ? "" : `${peer.id}~${peer.incarnation}`;
+  }
+
+  /** Where this machine is, seen from the server. */
+  get localAddress(): string {
+    return this.#connection.localAddress;
+  }
+
+  get isClosed(): boolean {
+    return this.#connection.isClosed;
+  }
+
+  /** The last sign of life that was asked for has not come. */
+  get isSilent(): boolean {
+    return this.#connection.heardAt < this.#pingedAt;
+  }
+
+  ping(): void {
+    if (this.isSilent) return;
+    this.#pingedAt = this.#clock.now();
+    this.send({ kind: "ping" });
+  }
+
+  /** False: the connection is closed. */
+  send(message: StreamMessage): boolean {
+    return sendMessage(this.#connection, message);
+  }
+
+  async call(method: string, body: Uint8Array, timeoutMs: number): Promise<CallOutcome> {
+    return new Promise((resolve) => this.#calls.call(this.#connection, { method, body, timeoutMs }, resolve));
+  }
+
+  close(): void {
+    this.#connection.close();
+  }
+}

@@ -1,0 +1,78 @@
+import { cpSync, existsSync, mkdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { messageOf } from "../../base/index.ts";
+import type { KonsulFsm } from "../../fsm/index.ts";
+import { History } from "../../history/index.ts";
+import type { Identity } from "../../node/index.ts";
+import { lineageOf } from "../identity.ts";
+import { createSystemClock } from "../system-clock.ts";
+import { unfinished } from "../unfinished.ts";
+
+const FILE = "history.db";
+
+/**
+ * The history of a server on its way into a recovered folder: after a disaster, old values are wanted most. It never
+ * stops a recovery.
+ */
+export class RecoveredHistory {
+  readonly #from: string;
+  /** A folder for the copy. */
+  readonly #copy: string;
+  readonly #half: ReturnType<typeof unfinished>;
+  #history: History | undefined;
+  /** Why it does not come along. */
+  problem: string | undefined;
+
+  constructor(folder: string, copy: string) {
+    this.#from = folder;
+    this.#copy = copy;
+    this.#half = unfinished(copy);
+  }
+
+  /** Copies the file, and adds what the log has beyond it. The state must not have applied anything yet. */
+  async follow(fsm: KonsulFsm, identity: Identity): Promise<void> {
+    if (!existsSync(join(this.#from, FILE))) return;
+    await this.#try(async () => {
+      mkdirSync(this.#copy, { mode: 0o700 });
+      for (const name of [FILE, `${FILE}-wal`])
+        if (existsSync(join(this.#from, name))) cpSync(join(this.#from, name), join(this.#copy, name));
+      const history = new History({
+        path: join(this.#copy, FILE),
+        lineage: lineageOf(identity),
+        keptMs: Number.MAX_SAFE_INTEGER,
+        bytesMax: Number.MAX_SAFE_INTEGER,
+        clock: createSystemClock(),
+        isShortOfSpace: () => false,
+        warn: (message) => void (this.problem ??= message),
+      });
+      this.#history = history;
+      await history.open(fsm);
+    });
+  }
+
+  /** Moves it into a folder of a new epoch. */
+  async moveTo(folder: string, identity: Identity): Promise<void> {
+    const history = this.#history;
+    if (history !== undefined)
+      await this.#try(async () => {
+        await history.adopt(lineageOf(identity));
+        await history.close();
+        renameSync(join(this.#copy, FILE), join(folder, FILE));
+      });
+  }
+
+  /** Leaves nothing behind beside the folders. */
+  async end(): Promise<void> {
+    await this.#history?.close();
+    this.#half.remove();
+  }
+
+  async #try(work: () => Promise<void>): Promise<void> {
+    if (this.problem !== undefined) return;
+    try {
+      await work();
+    } catch (cause) {
+      this.problem = messageOf(cause);
+    }
+  }
+}

@@ -1,0 +1,241 @@
+import { randomInt } from "node:crypto";
+import { existsSync, readdirSync, renameSync, rmdirSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { err, memberKey, ok, parseMemberKey, type LogIndex, type Result, messageOf } from "../../base/index.ts";
+import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
+import { recover, type Identity, type Member, type SnapshotDraft, type SnapshotStore } from "../../node/index.ts";
+import {
+  chainStart,
+  decodeMembership,
+  EMPTY_MEMBERSHIP,
+  lastRecovered,
+  recoveredTerm,
+  type Membership,
+} from "../../raft/index.ts";
+import { openStores, syncDirectory } from "../../storage/index.ts";
+import { mintPeerKey } from "../../transport/index.ts";
+import { withFolderCopy, type FolderContents, type FolderTrust } from "./directory-copy.ts";
+import { mintBootId, mintIncarnation } from "../identity.ts";
+import { randomHex } from "../random-hex.ts";
+import { RecoveredHistory } from "./recovered-history.ts";
+import { createSystemClock } from "../system-clock.ts";
+import { unfinished } from "../unfinished.ts";
+
+/**
+ * Indexes that entries which are lost may have handed out (as `modify_index`, as fencing tokens) are never handed out
+ * again.
+ */
+const INDEX_GAP = 2 ** 20;
+const PART_BYTES = 256 * 1024;
+
+/** Summary of a data folder. */
+export interface FolderFindings {
+  readonly folder: string;
+  readonly identity: Identity;
+  readonly term: number;
+  readonly lastTerm: number;
+  readonly lastIndex: LogIndex;
+  /** Entries up to here are committed for sure; later ones may be, too. */
+  readonly commitHint: LogIndex;
+  readonly snapshotIndex: LogIndex;
+  readonly voters: readonly string[];
+  readonly keys: number;
+  readonly stateHash: string;
+}
+
+export interface Recovery extends FolderFindings {
+  readonly to: string;
+  readonly epoch: Identity["epoch"];
+  readonly newIndex: LogIndex;
+  /** Why the history does not come along; undefined: it does, or there was none. */
+  readonly historyProblem: string | undefined;
+}
+
+interface Opened {
+  readonly findings: FolderFindings;
+  readonly machine: KonsulFsm;
+  readonly membership: Membership;
+}
+
+/** Reads a copy of a folder, so that the folder itself does not change. The error is a sentence. */
+export async function inspectFolder(folder: string, trust: FolderTrust): Promise<Result<FolderFindings, string>> {
+  const opened = await openCopy(folder, trust);
+  return opened.ok ? ok(opened.value.findings) : opened;
+}
+
+/**
+ * Makes a cluster of one node from one folder. Every entry in its log counts as committed. The result is a new folder,
+ * in a new epoch. Nodes of the old epoch are refused, and can join only with empty folders.
+ */
+export async function recoverFolder(folder: string, to: string, trust: FolderTrust): Promise<Result<Recovery, string>> {
+  const past = new RecoveredHistory(folder, `${to}.history-${randomHex(8)}`);
+  try {
+    return await recoverWith(past, { folder, to, trust });
+  } finally {
+    await past.end();
+  }
+}
+
+async function recoverWith(
+  past: RecoveredHistory,
+  { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: FolderTrust },
+): Promise<Result<Recovery, string>> {
+  if (existsSync(to) && !isEmptyFolder(to)) return err(`${to} is not empty: name another folder with --to`);
+  const opened = await openCopy(folder, { ...trust, beside: to }, past);
+  if (!opened.ok) return opened;
+  const { findings, machine, membership } = opened.value;
+  const old = findings.identity;
+  const own = membership.members.get(memberKey(old.nodeId, old.incarnation));
+  if (own === undefined) return err(`${folder} does not know itself as a member: choose another one`);
+  const epoch = { counter: old.epoch.counter + 1, random: randomHex(4) };
+  const { secret: peerSecret, publicKey } = mintPeerKey();
+  const identity: Identity = { ...old, epoch, incarnation: mintIncarnation(), peerSecret };
+  // By chance, so that a second recovery, from another survivor, does not give the same index to different writes.
+  const newIndex = findings.lastIndex + INDEX_GAP + randomInt(INDEX_GAP);
+  for (let index = machine.appliedIndex + 1; index <= newIndex; index += 1) {
+    machine.apply({ index, kind: "noop", time: machine.appliedTime, data: new Uint8Array(0) });
+  }
+  // Half a folder would pass for a member that lost its snapshot, or for one that never was a member.
+  const part = existsSync(to) ? join(to, `.part-${randomHex(8)}`) : `${to}.part-${randomHex(8)}`;
+  const half = unfinished(part);
+  const written = await write(part, identity, {
+    machine,
+    term: findings.term + 1,
+    // The only node must be a voter, even if it was a read replica before.
+    self: { ...own, nonVoter: false, incarnation: identity.incarnation, admitted: newIndex, publicKey },
+    clusterVersion: membership.clusterVersion,
+  });
+  if (written.ok) await past.moveTo(part, identity);
+  const named = written.ok ? giveName(part, to) : written;
+  if (!named.ok) {
+    half.remove();
+    return err(`Cannot write to ${to}: ${named.error.replaceAll(part, to)}`);
+  }
+  half.keep();
+  return ok({ ...findings, to, epoch, newIndex, historyProblem: past.problem });
+}
+
+/** A file system for itself has `lost+found` from the beginning. */
+function isEmptyFolder(path: string): boolean {
+  return statSync(path).isDirectory() && readdirSync(path).every((name) => name === "lost+found");
+}
+
+function giveName(part: string, to: string): Result<undefined, string> {
+  try {
+    if (dirname(part) === to) {
+      // The empty folder may be the mount point of a volume, so fill it instead of replacing it. `raft` comes last: if
+      // the process dies before, the folder has the record of a member but no log, and the agent refuses to start a new
+      // cluster with it.
+      for (const name of readdirSync(part).toSorted()) renameSync(join(part, name), join(to, name));
+      rmdirSync(part);
+    } else renameSync(part, to);
+    syncDirectory(part);
+    return ok(undefined);
+  } catch (cause) {
+    return err(messageOf(cause));
+  }
+}
+
+async function openCopy(folder: string, trust: FolderTrust, past?: RecoveredHistory): Promise<Result<Opened, string>> {
+  return withFolderCopy(folder, trust, async (contents) => replay(folder, contents, past));
+}
+
+async function replay(
+  folder: string,
+  { identity, stored, snapshots, eachEntry }: FolderContents,
+  past: RecoveredHistory | undefined,
+): Promise<Result<Opened, string>> {
+  const machine = createKonsulFsm();
+  await past?.follow(machine, identity);
+  const restored = await new Promise<Parameters<Parameters<typeof recover>[1]>[0]>((resolve) => {
+    recover({ identity, stored, snapshots, machine, clock: createSystemClock(), note: () => undefined }, resolve);
+  });
+  if (!restored.ok) return err(`The data in ${folder} cannot be used: ${restored.error}`);
+  const { snapshot } = restored.value;
+  let membership = snapshot?.membership;
+  const last = restored.value.mustReset ? 0 : lastRecovered(stored);
+  const problem = await eachEntry(machine.appliedIndex + 1, last, (entry) => {
+    machine.apply(entry);
+    if (entry.kind === "membership") membership = decodeMembership(entry.data);
+  });
+  if (problem !== undefined) return err(`The data in ${folder} cannot be used: ${problem}`);
+  if (membership === undefined) return err(`${folder} holds no membership: it never was part of a cluster`);
+  const findings = {
+    folder,
+    identity,
+    term: stored.hard.term,
+    lastTerm: recoveredTerm(stored, last) ?? snapshot?.term ?? stored.base.term,
+    lastIndex: machine.appliedIndex,
+    commitHint: Math.max(stored.commitHint, snapshot?.index ?? 0),
+    snapshotIndex: snapshot?.index ?? 0,
+    voters: membership.voters.map((key) => parseMemberKey(key).id),
+    keys: machine.keyCount(),
+    stateHash: machine.stateHash(),
+  };
+  return ok({ findings, machine, membership });
+}
+
+interface Beginning {
+  readonly machine: KonsulFsm;
+  readonly term: number;
+  readonly self: Member;
+  readonly clusterVersion: number;
+}
+
+/** An empty log and one snapshot: as a node that was cut off while it installed one, so that its start finishes it. */
+async function write(to: string, identity: Identity, beginning: Beginning): Promise<Result<undefined, string>> {
+  const { machine, term, self, clusterVersion } = beginning;
+  const stores = await openStores({ dataDir: to, boot: mintBootId(), reserveBytes: 0 });
+  if (stores.kind !== "opened") return err(stores.message);
+  const { log, snapshots } = stores;
+  const bootstrapped = await new Promise<Result<unknown, { readonly message: string }>>((resolve) => {
+    log.bootstrap(identity, { hard: { term, vote: undefined }, entries: [] }, resolve);
+  });
+  const key = memberKey(identity.nodeId, identity.incarnation);
+  const index = machine.appliedIndex;
+  const frozen = machine.freeze();
+  const draft: SnapshotDraft = {
+    id: `${term}-${index}-recovered`,
+    clusterId: identity.clusterId,
+    epoch: identity.epoch,
+    index,
+    term,
+    chain: chainStart(identity.clusterId, identity.epoch),
+    time: machine.appliedTime,
+    membership: {
+      ...EMPTY_MEMBERSHIP,
+      voters: [key],
+      members: new Map([[key, self]]),
+      clusterVersion,
+    },
+    membershipIndex: index,
+    seqs: [],
+    stateHash: machine.stateHash(),
+    hashVersion: frozen.hashVersion,
+    format: frozen.format,
+    origin: "received",
+  };
+  const stored = bootstrapped.ok ? await store(snapshots, frozen, draft) : err(bootstrapped.error.message);
+  await new Promise<void>((resolve) => log.close(resolve));
+  await new Promise<void>((resolve) => snapshots.close(resolve));
+  return stored;
+}
+
+async function store(
+  snapshots: SnapshotStore,
+  frozen: ReturnType<KonsulFsm["freeze"]>,
+  draft: SnapshotDraft,
+): Promise<Result<undefined, string>> {
+  const writer = snapshots.create();
+  for (let part = frozen.next(PART_BYTES); part !== undefined; part = frozen.next(PART_BYTES)) {
+    const bytes = part;
+    const failure = await new Promise<{ readonly message: string } | undefined>((resolve) =>
+      writer.write(bytes, resolve),
+    );
+    if (failure !== undefined) return err(failure.message);
+  }
+  frozen.release();
+  return new Promise((resolve) => {
+    writer.complete(draft, (result) => resolve(result.ok ? ok(undefined) : err(result.error.message)));
+  });
+}

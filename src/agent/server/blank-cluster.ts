@@ -1,0 +1,42 @@
+import { renameSync, rmSync } from "node:fs";
+import { decodeCommand, LEADER, SERF_HEALTH, TIME_OF_DAY, type Command } from "../../fsm/index.ts";
+import type { StoredState } from "../../node/index.ts";
+import { decodeMembership, type Entry } from "../../raft/index.ts";
+import { storePaths, syncDirectory, type DataFolders } from "../../storage/index.ts";
+
+/**
+ * Whether this log is that of a cluster of one in which nobody has ever written anything. An agent makes such a cluster
+ * if it is started before it is told of other servers.
+ */
+export function isBlankCluster({ base, early, entries }: StoredState): boolean {
+  return base.index === 0 && early === undefined && entries.length > 0 && entries.every(isOfServer);
+}
+
+const WITHOUT_CONTENT: ReadonlySet<Command["kind"]> = new Set([
+  "registry-convert",
+  "registry-rename",
+  "acl-index-keep",
+]);
+
+/** Whether a server writes such an entry by itself while it is alone. */
+function isOfServer({ kind, data }: Entry): boolean {
+  if (kind === "membership") return decodeMembership(data).members.size === 1;
+  if (kind !== "command") return true;
+  const command = decodeCommand(data);
+  if (command.kind === "settings-set") return [TIME_OF_DAY, LEADER].includes(command.name);
+  if (command.kind !== "registry-register") return WITHOUT_CONTENT.has(command.kind);
+  const { node, service, checks } = command;
+  const isOwn = service === undefined || service.origin === "server";
+  return node.kind === "server" && isOwn && checks.every(({ id }) => id === SERF_HEALTH);
+}
+
+/** Makes the data folder that of a new node. Returns where its log is now. No store may have it open. */
+export function setAside(folders: DataFolders, boot: string): string {
+  const { folder, member } = storePaths(folders);
+  const aside = `${folder}.unused-${boot}`;
+  // If the process dies in between, the next start finds the log, and does it again.
+  rmSync(member, { force: true });
+  renameSync(folder, aside);
+  syncDirectory(folder);
+  return aside;
+}

@@ -1,0 +1,97 @@
+import { format, type MemberKey } from "../../../base/index.ts";
+import type { Identity, RaftNode } from "../../../node/index.ts";
+import {
+  machineAnswerFormat,
+  MachineKeeper,
+  machineReportFormat,
+  type MachineAnswer,
+  type MachineReport,
+  type Replica,
+} from "../../../replica/index.ts";
+import type { NodeStart } from "../../start-options.ts";
+import type { Peers } from "../peers.ts";
+import { MachineHub } from "./hub.ts";
+
+const { decode, encode } = format;
+
+/** Servers speak for their machines every second, and a leader that does not answer may be dead. */
+const REPORT_MS_MAX = 1_000;
+
+/** What a server does for the machines that are none. */
+export interface HeldMachines {
+  /** Only the leader's knows something. */
+  readonly keeper: MachineKeeper;
+  /** Undefined: this node is alone. */
+  readonly hub: MachineHub | undefined;
+  readonly stop: () => void;
+}
+
+export interface MachineHolder {
+  readonly options: Pick<NodeStart, "clock" | "config" | "files" | "logger">;
+  readonly node: RaftNode;
+  readonly replica: Replica;
+  readonly identity: Identity;
+  /** Undefined: this node is alone. */
+  readonly peers: Peers | undefined;
+}
+
+export function holdMachines({ options, node, replica, identity, peers }: MachineHolder): HeldMachines {
+  const { clock, config, logger } = options;
+  const keeper = new MachineKeeper({
+    fsm: replica.fsm,
+    clock,
+    leadingTerm: replica.leadingTerm.bind(replica),
+    write: replica.write.bind(replica),
+    terms: () => config.agents,
+    note: (message, fields) => logger.warn(message, fields),
+  });
+  const { isEnabled: hasAccessControl, isAllowedByDefault } = config.acl;
+  const { clusterId, epoch } = identity;
+  const cluster = { clusterId, epoch, datacenter: config.datacenter, hasAccessControl, isAllowedByDefault };
+  const tellLeader = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
+    const { core, self } = node.status();
+    if (core.leader === self) return keeper.take(self, report);
+    return core.leader === undefined ? undefined : tell(peers, core.leader, report);
+  };
+  const { metrics } = options.files;
+  const sent = metrics.counter("konsul_agent_stream_bytes_total", {});
+  const onSent = sent.increase.bind(sent);
+  const delay = metrics.histogram("konsul_agent_stream_delay_seconds", {});
+  const onDelay = delay.observe.bind(delay);
+  const terms = { clock, node, replica, cluster, tellLeader, onSent, onDelay };
+  const hub = peers && new MachineHub({ ...terms, transport: peers.transport });
+  const endMetrics = metrics.onScrape(() => {
+    metrics.set("konsul_agent_connections", hub?.connectionCount ?? 0);
+    // A former leader must not keep reporting its old values.
+    metrics.reset("konsul_machines");
+    for (const [state, count] of keeper.counts()) metrics.set("konsul_machines", count, { state });
+  });
+  peers?.serve("machines", ({ from, body }, answer) => {
+    answer(encode(machineAnswerFormat, keeper.take(from, decode(machineReportFormat, body))));
+  });
+  return {
+    keeper,
+    hub,
+    stop: () => {
+      endMetrics();
+      hub?.stop();
+      keeper.leading.stop();
+    },
+  };
+}
+
+/** Undefined: the leader does not answer, or its release knows nothing of machines. */
+async function tell(
+  peers: Peers | undefined,
+  leader: MemberKey,
+  report: MachineReport,
+): Promise<MachineAnswer | undefined> {
+  const request = { method: "machines", body: encode(machineReportFormat, report), timeoutMs: REPORT_MS_MAX };
+  return new Promise((resolve) => {
+    if (peers === undefined) return resolve(undefined);
+    peers.transport.call(leader, request, (outcome) => {
+      const isKnown = outcome.kind === "answer" && outcome.body.length > 0;
+      resolve(isKnown ? decode(machineAnswerFormat, outcome.body) : undefined);
+    });
+  });
+}

@@ -1,0 +1,272 @@
+import { messageOf, repeat, type Clock, type Term } from "../../../base/index.ts";
+import { asciiLower, changedNodes, commandSince, SERF_HEALTH, type Command, type NodeRow } from "../../../fsm/index.ts";
+import {
+  agentNode,
+  emptyLargeNode,
+  holds,
+  StepQueue,
+  type MachineAnswer,
+  type MachineReport,
+  type Replica,
+} from "../../../replica/index.ts";
+import type { Session, Trouble } from "./session.ts";
+
+export interface HeartbeatReportsOptions {
+  readonly clock: Clock;
+  readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp">;
+  /** The machines for which this server speaks. */
+  readonly sessions: () => readonly Session[];
+  /** Whether the machine may have the node of its name, which no client agent keeps. Undefined: not known now. */
+  readonly mayTakeOver: (session: Session) => Promise<boolean | undefined>;
+  /** Time in which this process was awake. */
+  readonly awakeNow: () => number;
+  /** Undefined: no leader answers that knows of machines. */
+  readonly tellLeader: (report: MachineReport) => Promise<MachineAnswer | undefined>;
+}
+
+const ROUND_MS = 1_000;
+/** Nodes that are not as their machines want them are looked at in every fifth round. */
+const LIST_ROUNDS = 5;
+const TROUBLES_MAX = 100;
+/** Machines that go over to another server in one round. */
+const MOVES_MAX = 20;
+/** An agent that starts again may be here before its last server has noticed the end of the old process. */
+const TWIN_ROUNDS = 3;
+/** A machine gives a sign of life every 3 s. */
+const QUIET_MS = 4_500;
+const LISTED: Trouble = { kind: "", text: "" };
+
+/** What a report tells, by the names of the machines. */
+interface News {
+  readonly here: ReadonlyMap<string, Session>;
+  /** Since the last report. They may have gone again. */
+  readonly came: readonly (readonly [name: string, session: Session])[];
+  readonly isWhole: boolean;
+}
+
+/** Keeps the nodes of this server's machines in the registry, and tells the leader every second who came and went. */
+export class HeartbeatReports {
+  readonly #options: HeartbeatReportsOptions;
+  /** What the leader knows, by the name of the node in small letters. */
+  #told: ReadonlyMap<string, Session> = new Map();
+  #toldIn: Term | undefined;
+  /** Machines that came since then. They may be gone before the leader hears of them. */
+  readonly #came = new Map<string, Session>();
+  /**
+   * What machines said whose nodes are as they want them, by the names in lower case. So nobody compares all nodes again
+   * and again.
+   */
+  readonly #settled = new Map<string, Session["hello"]>();
+  readonly #steps: StepQueue;
+  /** Machines that another process is, too, and for how many rounds that has been so. */
+  #twins: ReadonlyMap<Session, number> = new Map();
+  /** Machines that were asked to go to another server. */
+  readonly #asked = new WeakSet<Session>();
+  #round = 0;
+  #isListing = false;
+  readonly stop: () => void;
+
+  constructor(options: HeartbeatReportsOptions) {
+    this.#options = options;
+    const { clock, replica } = options;
+    this.#steps = new StepQueue(clock);
+    const endChanges = replica.fsm.registry.onChange((change) => {
+      if (change.isReset) this.#settled.clear();
+      for (const node of changedNodes(change)) this.#settled.delete(asciiLower(node));
+    });
+    const endCalls = repeat(clock, ROUND_MS, async () => this.#call());
+    this.stop = () => {
+      endChanges();
+      endCalls();
+    };
+  }
+
+  /**
+   * Puts the machine's node into the registry, unless it is there. If it is, the leader has to say first that no other
+   * process is this machine: a copy of its data folder would write its own address there.
+   */
+  async list(session: Session): Promise<void> {
+    const { replica } = this.#options;
+    const { name, id, hello } = session;
+    if (hello === undefined || this.#isSettled(session)) return;
+    const meta = { ...Object.fromEntries(hello.meta), konsul_version: hello.version };
+    const node = { name, id, ...agentNode(hello.address, meta) };
+    const { registry } = replica.fsm;
+    const known = registry.node(name);
+    if (isNodeOf(known, session) && this.#told.get(asciiLower(name)) !== session) return;
+    if (holds(known, node) && registry.checkOn(name, SERF_HEALTH) !== undefined) {
+      if (known?.kind === "machine") this.#settled.set(asciiLower(name), hello);
+      return this.#onListed(name, session);
+    }
+    const [has, needs] = [replica.clusterVersion(), commandSince("registry-machine")];
+    if (has < needs) return settle(session, tooEarly(has, needs));
+    // The command itself rejects the name of a server that is there.
+    const isOfServer = known?.kind === "server" && registry.checkOn(name, SERF_HEALTH)?.status === "passing";
+    if (known !== undefined && known.kind !== "machine" && !isOfServer) {
+      const isAllowed = await this.#options.mayTakeOver(session);
+      if (isAllowed === false) settle(session, notOwn(name, known.address));
+      if (isAllowed !== true) return;
+    }
+    const outcome = await replica
+      .write({ kind: "registry-machine", ...node }, { handsOver: true })
+      .catch((cause: unknown) => settle(session, impossible(cause)));
+    if (outcome?.kind !== "done") return;
+    const { result } = outcome;
+    if (result.kind === "registry-name-taken") settle(session, nameTaken(name, result.address));
+    else this.#onListed(name, session);
+  }
+
+  /** Whether another process is this machine, too. */
+  isTwin({ id, boot }: Pick<Session, "id" | "boot">): boolean {
+    return [...this.#twins.keys()].some((session) => session.id === id && session.boot === boot);
+  }
+
+  /** The machine leaves the cluster. */
+  async remove(session: Session): Promise<void> {
+    const { replica } = this.#options;
+    const { name } = session;
+    if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isTwin(session)) return;
+    const write = async (command: Command): Promise<unknown> => replica.write(command, { handsOver: true });
+    await emptyLargeNode(replica.fsm, name, write);
+    await write({ kind: "registry-deregister", node: name });
+  }
+
+  #isSettled({ name, hello }: Session): boolean {
+    return hello !== undefined && this.#settled.get(asciiLower(name)) === hello;
+  }
+
+  #onListed(name: string, session: Session): void {
+    this.#came.set(asciiLower(name), session);
+    settle(session, LISTED);
+  }
+
+  async #call(): Promise<void> {
+    const { replica, sessions, tellLeader } = this.#options;
+    if (!replica.hasCaughtUp()) return;
+    this.#round += 1;
+    const all = sessions();
+    if (this.#round % LIST_ROUNDS === 0) void this.#listAll(all);
+    const { term } = replica.status().core;
+    const isWhole = this.#toldIn !== term;
+    const { here, twins } = this.#listed(all, isWhole);
+    // The others are still here, and the next report names them.
+    const came = [...this.#came].filter(([name, { hello }]) => here.has(name) || hello === undefined);
+    const answer = await tellLeader(this.#report(all, { here, came, isWhole }));
+    if (answer === undefined) return;
+    this.#toldIn = answer.isKnown ? term : undefined;
+    if (!answer.isKnown) return;
+    for (const [name, session] of came) if (this.#came.get(name) === session) this.#came.delete(name);
+    for (const name of answer.taken ?? []) {
+      const session = here.get(name);
+      if (session !== undefined) twins.add(session);
+      here.delete(name);
+    }
+    this.#told = here;
+    void this.#listAll([...here.values()].filter(({ refusal }) => refusal !== LISTED));
+    this.#twins = new Map(Array.from(twins, (session) => [session, (this.#twins.get(session) ?? 0) + 1]));
+    for (const [session, rounds] of this.#twins) if (rounds >= TWIN_ROUNDS) settle(session, copied(session));
+    if (answer.moveTo !== "") this.#move(all, answer.moveTo);
+  }
+
+  async #listAll(all: readonly Session[]): Promise<void> {
+    if (this.#isListing) return;
+    this.#isListing = true;
+    const lists: Promise<void>[] = [];
+    for (const session of all) {
+      if (this.#isSettled(session)) continue;
+      await this.#steps.pass();
+      lists.push(this.list(session));
+    }
+    await Promise.allSettled(lists);
+    this.#isListing = false;
+  }
+
+  /** Those whose node is theirs. Another machine may have the same name, and a twin also the same key. */
+  #listed(
+    all: readonly Session[],
+    isWhole: boolean,
+  ): { readonly here: Map<string, Session>; readonly twins: Set<Session> } {
+    const { registry } = this.#options.replica.fsm;
+    const [here, twins] = [new Map<string, Session>(), new Set<Session>()];
+    for (const session of all) {
+      const isSettled = this.#isSettled(session);
+      if (!isSettled && !isNodeOf(registry.node(session.name), session)) continue;
+      const name = asciiLower(session.name);
+      const first = this.#told.get(name);
+      // A new leader believes the first that it hears of. That must not be a copy, which no leader has accepted so far.
+      if (isWhole && !isSettled && first === undefined) continue;
+      if (first?.hello !== undefined && first.boot !== session.boot) twins.add(session);
+      else here.set(name, session);
+    }
+    return { here, twins };
+  }
+
+  #report(all: readonly Session[], { here, came, isWhole }: News): MachineReport {
+    const now = this.#options.awakeNow();
+    const troubles = all.flatMap(({ name, refusal, trouble }) =>
+      [refusal, trouble].flatMap((one) => (one === undefined || one === LISTED ? [] : [{ name, ...one }])),
+    );
+    const named = [...here].filter(([name]) => isWhole || !this.#told.has(name));
+    return {
+      isWhole,
+      here: named.map(([name]) => name),
+      processes: named.map(([, { boot }]) => boot),
+      gone: [...new Map([...this.#told, ...came])]
+        .filter(([name]) => !here.has(name))
+        .map(([name, { heardAt, awayMs }]) => ({ name, silentMs: Math.max(0, Math.round(now - heardAt)), awayMs })),
+      quiet: [...here.values()].filter(({ heardAt }) => now - heardAt > QUIET_MS).length,
+      troubles: troubles.slice(0, TROUBLES_MAX),
+    };
+  }
+
+  #move(all: readonly Session[], server: string): void {
+    const to = this.#options.replica.status().core.membership.members.get(server)?.address ?? "";
+    const movable = to === "" ? [] : all.filter((session) => !this.#asked.has(session)).slice(0, MOVES_MAX);
+    for (const session of movable) {
+      this.#asked.add(session);
+      session.send({ kind: "leave", to });
+    }
+  }
+}
+
+function settle(session: Session, refusal: Trouble): void {
+  if (session.refusal?.text !== refusal.text) session.send({ kind: "listed", refusal: refusal.text });
+  session.refusal = refusal;
+}
+
+function isNodeOf(node: NodeRow | undefined, { id }: Pick<Session, "id">): boolean {
+  return node?.kind === "machine" && node.id === id;
+}
+
+function copied({ name }: Session): Trouble {
+  return {
+    kind: "machine_name_taken",
+    text: `Another agent runs as ${name} with the same key, so one of them has a copy of the other's data folder. Give one another raft.node_name and an empty data folder.`,
+  };
+}
+
+function nameTaken(name: string, address: string): Trouble {
+  return {
+    kind: "machine_name_taken",
+    text: `Another machine, at ${address}, has the name ${name}. Give one of them another raft.node_name.`,
+  };
+}
+
+function notOwn(name: string, address: string): Trouble {
+  return {
+    kind: "machine_name_taken",
+    text: `The catalog has a node ${name} at ${address}, and this agent has no ACL token that may register all of its services. Register a service at this agent with such a token, deregister that node, or set another raft.node_name.`,
+  };
+}
+
+/** The registry does not take such a name or such metadata. */
+function impossible(cause: unknown): Trouble {
+  return { kind: "machine_not_listed", text: messageOf(cause) };
+}
+
+function tooEarly(has: number, needs: number): Trouble {
+  return {
+    kind: "machine_not_listed",
+    text: `The registry knows machines from cluster version ${needs} on, and the cluster has ${has}: run konsul cluster upgrade finalize.`,
+  };
+}

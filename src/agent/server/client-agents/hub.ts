@@ -1,0 +1,336 @@
+import { ByteWriter, EMPTY_BYTES, pause, repeat, type Clock, type Timer } from "../../../base/index.ts";
+import { asciiLower, type RegistryChange } from "../../../fsm/index.ts";
+import type { RaftNode } from "../../../node/index.ts";
+import { encodeMembership } from "../../../raft/index.ts";
+import { AwakeClock, type Replica } from "../../../replica/index.ts";
+import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
+import { isKnownToken, rightsFor } from "../../protocol/acl-state.ts";
+import {
+  prepareMessage,
+  readMessage,
+  sendMessage,
+  STREAM_PROTOCOL,
+  type MessageOf,
+  type StreamMessage,
+} from "../../protocol/messages.ts";
+import { HeartbeatReports, type HeartbeatReportsOptions } from "./heartbeat-reports.ts";
+import { NOT_WRITTEN, registryIndex, secretsIn, servicesOf, writeForMachine, type Judge } from "./node-writes.ts";
+import { Feed } from "./registry-feed.ts";
+import { RequestReceiver } from "./request-receiver.ts";
+import type { Fetch, Session } from "./session.ts";
+import { mayTakeOver } from "./takeover.ts";
+
+/** A machine gives a sign of life every 3 s. */
+const SILENCE_MS_MAX = 9_000;
+/** One that keeps this connection in reserve does so every 30 s. */
+const IDLE_MS_MAX = 90_000;
+const LOOK_MS = 1_000;
+const TICK_MS = 200;
+const RIGHTS_MS = 50;
+const SILENT_FOR_EVER_MS = 2 ** 40;
+/** Machines that get a frame in one turn of the event loop, so that Raft's own messages never wait long. */
+const SENDS_IN_TURN = 200;
+/** A machine that reads more slowly than the cluster changes is sent away, and gets a new copy. */
+const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
+/** The rest of a whole copy follows when the machine has read so much. */
+const COPY_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
+const QUEUE_LOOK_MS = 20;
+/** The request that removes a machine may have come through its connection, and gets its response first. */
+const REMOVED_MS = 250;
+const SECRETS_MAX = 100;
+
+export interface HubOptions {
+  readonly clock: Clock;
+  readonly node: Pick<RaftNode, "status" | "observe">;
+  readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness" | "prepareRead">;
+  readonly transport: Pick<TcpTransport, "serveAgents">;
+  readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
+  readonly tellLeader: HeartbeatReportsOptions["tellLeader"];
+  /** So many bytes went to a machine for its copy. */
+  readonly onSent: (bytes: number) => void;
+  /** So much later than it happened, a change has left for all machines. */
+  readonly onDelay?: (seconds: number) => void;
+}
+
+/** The server's side: holds the connections of all machines that chose this server. */
+export class MachineHub {
+  readonly #options: HubOptions;
+  readonly #sessions = new Map<Connection, Session>();
+  readonly #calls: Calls;
+  readonly #feed: Feed;
+  /** A server that was late itself must not take that for the silence of others. */
+  readonly #awake: AwakeClock;
+  readonly #rollCall: HeartbeatReports;
+  readonly #ends: readonly (() => void)[];
+  #fetchFor: ((machine: string) => Fetch) | undefined;
+  #judge: Judge | undefined;
+  #rightsTimer: Timer | undefined;
+
+  constructor(options: HubOptions) {
+    this.#options = options;
+    const { clock, node, replica, transport } = options;
+    this.#calls = new Calls(clock);
+    // What cannot be read or done has an empty answer.
+    this.#calls.serve(
+      ({ method, body, peer }, answer) => void this.#answer(method, body, peer).then(answer, () => answer(EMPTY_BYTES)),
+    );
+    this.#awake = new AwakeClock(clock);
+    this.#rollCall = new HeartbeatReports({
+      ...options,
+      sessions: () => [...this.#sessions.values()].filter(({ hello }) => hello !== undefined),
+      awakeNow: () => this.#awake.now(),
+      mayTakeOver: async (session) => this.#mayTakeOver(session),
+    });
+    this.#feed = new Feed({
+      clock,
+      fsm: replica.fsm,
+      send: (frame, since) =>
+        this.#sendToAll(
+          frame,
+          ({ isLive }) => isLive,
+          () => options.onDelay?.(Math.max(0, clock.wall() - since) / 1000),
+        ),
+      onReset: () => this.#feedAnew(),
+    });
+    node.observe({
+      onObservation: ({ kind }) => {
+        if (kind === "leader" || kind === "membership") this.#tellAll(this.#members());
+      },
+    });
+    transport.serveAgents({
+      onReady: (connection, peer) => this.#onReady(connection, peer),
+      onFrame: (connection, frame) => {
+        const session = this.#sessions.get(connection);
+        if (session === undefined) return;
+        session.heardAt = this.#awake.now();
+        if (frame.kind === "agent") this.#onMessage(connection, session, readMessage(frame.body));
+        else this.#calls.onFrame(connection, frame);
+      },
+      onClosed: (connection) => {
+        const session = this.#sessions.get(connection);
+        if (session === undefined) return;
+        session.hello = undefined;
+        session.answering.endAll();
+        this.#sessions.delete(connection);
+      },
+    });
+    this.#ends = [
+      repeat(clock, TICK_MS, () => this.#awake.tick()),
+      repeat(clock, LOOK_MS, () => this.#closeSilent()),
+      replica.fsm.acl.onChange(() => this.#onRights()),
+      replica.fsm.registry.onChange((change) => this.#closeRemoved(change)),
+      this.#feed.stop,
+      this.#rollCall.stop,
+    ];
+  }
+
+  /** From now on, `fetchFor` gives the application for the clients of a machine, and `judge` decides what they register. */
+  serveRequests(fetchFor: (machine: string) => Fetch, judge: Judge): void {
+    [this.#fetchFor, this.#judge] = [fetchFor, judge];
+    for (const session of this.#sessions.values()) session.fetch = undefined;
+  }
+
+  /** Those that machines keep in reserve count, too. */
+  get connectionCount(): number {
+    return this.#sessions.size;
+  }
+
+  /** Sends the machines to other servers. Their requests are still answered until the peer port closes. */
+  stop(): void {
+    for (const end of this.#ends) end();
+    this.#rightsTimer?.cancel();
+    this.#tellAll({ kind: "leave", to: "" });
+  }
+
+  #onReady(connection: Connection, { name, id, boot, publicKey }: Introduction): void {
+    // The handshake has proved the key.
+    if (id !== machineId(publicKey)) return connection.close();
+    const { clock, replica } = this.#options;
+    const answering = new RequestReceiver({
+      clock,
+      send: (message) => sendMessage(connection, message),
+      fetch: (request) => {
+        session.fetch ??= this.#fetchFor?.(name) ?? ((): Response => new Response(null, { status: 503 }));
+        return session.fetch(request);
+      },
+      registryIndex: () => registryIndex(replica.fsm),
+    });
+    const session: Session = {
+      name,
+      id,
+      boot,
+      answering,
+      send: (message) => void sendMessage(connection, message),
+      fetch: undefined,
+      hello: undefined,
+      isLive: false,
+      catchUps: 0,
+      heardAt: this.#awake.now(),
+      awayMs: 0,
+      secrets: new Set(),
+      trouble: undefined,
+      refusal: undefined,
+    };
+    this.#sessions.set(connection, session);
+  }
+
+  async #answer(method: string, body: Uint8Array, asker: Introduction): Promise<Uint8Array> {
+    const { fsm } = this.#options.replica;
+    if (method === "rights") return this.#rights(body);
+    // It would change the services of the machine whose data folder it has a copy of.
+    if (this.#rollCall.isTwin(asker)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
+    if (method === "services") {
+      // What this server has not heard of yet would be gone for good.
+      const failure = await this.#options.replica.prepareRead({ isConsistent: true });
+      return failure === undefined ? servicesOf(fsm, asker, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
+    }
+    const judge = this.#judge;
+    if (method !== "write" || judge === undefined) return EMPTY_BYTES;
+    if (fsm.registry.node(asker.name)?.kind !== "machine") await this.#claim(asker, secretsIn(body));
+    return writeForMachine(this.#options.replica, { asker, body, judge });
+  }
+
+  /** The tokens of its services may allow the machine to take over its node. */
+  async #claim({ id, boot }: Introduction, secrets: readonly string[]): Promise<void> {
+    for (const session of this.#sessions.values()) {
+      if (session.id !== id || session.boot !== boot) continue;
+      const known = session.secrets.size;
+      for (const secret of secrets)
+        if (secret !== "" && session.secrets.size < SECRETS_MAX) session.secrets.add(secret);
+      if (session.secrets.size > known) await this.#rollCall.list(session);
+    }
+  }
+
+  async #mayTakeOver({ name, secrets }: Session): Promise<boolean | undefined> {
+    const { replica, cluster } = this.#options;
+    const judge = this.#judge;
+    if (!cluster.hasAccessControl) return true;
+    return judge && mayTakeOver(replica.fsm.registry, name, { secrets, judge }).catch(() => undefined);
+  }
+
+  /** A machine that was removed must connect again, and so prove a join token that is valid now. */
+  #closeRemoved({ nodes }: RegistryChange): void {
+    const { clock, replica } = this.#options;
+    const removed = new Set(nodes.filter((name) => replica.fsm.registry.node(name) === undefined));
+    if (removed.size === 0) return;
+    for (const [connection, session] of this.#sessions) {
+      // One that was rejected under this name may have it now.
+      if (!removed.has(asciiLower(session.name)) || (session.refusal?.text ?? "") !== "") continue;
+      [session.hello, session.isLive] = [undefined, false];
+      clock.at(clock.now() + REMOVED_MS, () => connection.close());
+    }
+  }
+
+  async #rights(secretHash: Uint8Array): Promise<Uint8Array> {
+    const { replica } = this.#options;
+    const { acl } = replica.fsm;
+    // The token may have just been made. A server that cannot find out must not call it unknown.
+    const isSure = isKnownToken(acl, secretHash) || (await replica.prepareRead({ isConsistent: true })) === undefined;
+    return isSure ? rightsFor(acl, secretHash) : EMPTY_BYTES;
+  }
+
+  #onMessage(connection: Connection, session: Session, message: StreamMessage): void {
+    if (message.kind === "ping") sendMessage(connection, { kind: "pong", silenceMs: this.#silenceMs() });
+    else if (message.kind === "hello") this.#onHello(connection, session, message);
+    else if (message.kind === "left") [session.hello, session.isLive] = [undefined, false];
+    else if (message.kind === "bye") void this.#onBye(connection, session, message);
+    else if (message.kind === "trouble")
+      session.trouble = message.problem === "" ? undefined : { kind: message.problem, text: message.text };
+    else session.answering.onMessage(message);
+  }
+
+  #onHello(connection: Connection, session: Session, hello: MessageOf<"hello">): void {
+    const { replica, cluster } = this.#options;
+    // It would take an old state for the present one.
+    if (!replica.hasCaughtUp()) return connection.close();
+    session.hello = hello;
+    const { lineage } = replica.freshness();
+    sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, ...cluster });
+    sendMessage(connection, this.#members());
+    this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
+    void this.#rollCall.list(session);
+  }
+
+  async #onBye(connection: Connection, session: Session, { awayMs }: MessageOf<"bye">): Promise<void> {
+    session.hello = undefined;
+    session.awayMs = awayMs;
+    if (awayMs === 0) await this.#rollCall.remove(session);
+    connection.close();
+  }
+
+  #catchUp(connection: Connection, session: Session, index: number): void {
+    session.isLive = false;
+    session.catchUps += 1;
+    const { catchUps } = session;
+    // The state may have been replaced meanwhile. Then a later one decides, and the machine would mix the two copies.
+    const isLast = (): boolean => session.catchUps === catchUps;
+    const live = (): void => {
+      if (isLast()) session.isLive = true;
+    };
+    void this.#feed.catchUp(index, (frame) => (isLast() ? this.#sendNext(connection, frame) : undefined), live);
+  }
+
+  /** The promise ends when there is room for more. A copy may be larger than any queue. */
+  #sendNext(connection: Connection, frame: Uint8Array): Promise<void> | undefined {
+    this.#send(connection, frame);
+    const isFull = (): boolean => connection.queuedBytes > COPY_QUEUE_BYTES_MAX;
+    const { clock } = this.#options;
+    const drained = async (): Promise<void> => {
+      while (isFull()) await pause(clock, QUEUE_LOOK_MS);
+    };
+    return isFull() ? drained() : undefined;
+  }
+
+  #feedAnew(): void {
+    for (const [connection, session] of this.#sessions)
+      if (session.hello !== undefined) this.#catchUp(connection, session, 0);
+  }
+
+  /** One entry may change many tokens. */
+  #onRights(): void {
+    const { clock } = this.#options;
+    this.#rightsTimer ??= clock.at(clock.now() + RIGHTS_MS, () => {
+      this.#rightsTimer = undefined;
+      this.#tellAll({ kind: "rights" });
+    });
+  }
+
+  #members(): StreamMessage {
+    const { core } = this.#options.node.status();
+    const membership = encodeMembership(core.committedMembership);
+    return { kind: "members", membership, leader: core.leader ?? "", term: core.term };
+  }
+
+  /** For how long this server has heard no leader. */
+  #silenceMs(): number {
+    const { core, now } = this.#options.node.status();
+    return Math.min(Math.max(0, Math.round(now - core.leaderContact)), SILENT_FOR_EVER_MS);
+  }
+
+  #tellAll(message: StreamMessage): void {
+    this.#sendToAll(prepareMessage(message, new ByteWriter()), ({ hello }) => hello !== undefined);
+  }
+
+  #sendToAll(frame: Uint8Array, isMeant: (session: Session) => boolean, done?: () => void): void {
+    const targets = [...this.#sessions].filter(([, session]) => isMeant(session)).map(([connection]) => connection);
+    const next = (): void => {
+      for (const connection of targets.splice(0, SENDS_IN_TURN))
+        if (connection.queuedBytes > QUEUE_BYTES_MAX) connection.close();
+        else this.#send(connection, frame);
+      if (targets.length > 0) this.#options.clock.defer(next);
+      else done?.();
+    };
+    next();
+  }
+
+  #send(connection: Connection, frame: Uint8Array): void {
+    connection.sendPrepared(frame);
+    this.#options.onSent(frame.length);
+  }
+
+  #closeSilent(): void {
+    const now = this.#awake.now();
+    for (const [connection, { hello, heardAt }] of this.#sessions)
+      if (now - heardAt > (hello === undefined ? IDLE_MS_MAX : SILENCE_MS_MAX)) connection.close();
+  }
+}

@@ -1,0 +1,150 @@
+import { EMPTY_BYTES, format, unreachable, type LogIndex } from "../../../base/index.ts";
+import {
+  decodeCommand,
+  differences,
+  encodeCommand,
+  nodeInput,
+  registryScope,
+  rowsOn,
+  SERF_HEALTH,
+  withoutSecrets,
+  type Command,
+  type InstanceRow,
+  type RegistryRegister,
+} from "../../../fsm/index.ts";
+import type { Replica, WriteRefusal } from "../../../replica/index.ts";
+import { commandsFormat, indexOfService, nodeWritesFormat, writtenFormat } from "../../protocol/node-writes.ts";
+import type { Session } from "./session.ts";
+
+const { decode, encode } = format;
+
+const NOT_OWN = "A machine may write what stands on its own node, and nothing else";
+
+type Asked = format.ValueOf<typeof nodeWritesFormat>[number];
+
+export const NOT_WRITTEN = encode(writtenFormat, { isDone: false, index: 0, services: [], denied: [], obstacle: "" });
+
+/** Why the owner of this token may not register these rows; undefined: it may. */
+export type Judge = (secret: string, command: RegistryRegister) => Promise<string | undefined>;
+
+type Asker = Pick<Session, "name" | "id">;
+
+/**
+ * Writes what a machine says about its own node, and nothing else. It may register a service only with the token of
+ * somebody who may. Results of checks and removals need none: they say what is true on that machine.
+ */
+export async function writeForMachine(
+  replica: Pick<Replica, "fsm" | "write">,
+  { asker, body, judge }: { readonly asker: Asker; readonly body: Uint8Array; readonly judge: Judge },
+): Promise<Uint8Array> {
+  const { fsm } = replica;
+  const node = nodeOf(fsm, asker);
+  if (node === undefined) return NOT_WRITTEN;
+  const denied: { at: number; reason: string }[] = [];
+  const ids = new Set<string>();
+  let obstacle = "";
+  const take = async ({ token, command }: Asked, at: number): Promise<boolean> => {
+    const own = aboutNode(decodeCommand(command), node);
+    const isRegistration = own?.kind === "registry-register";
+    const reason = own === undefined ? NOT_OWN : isRegistration ? await judge(token, own) : undefined;
+    if (own !== undefined && reason === undefined) {
+      for (const id of servicesIn(fsm, own)) ids.add(id);
+      const outcome = await replica.write(own, { handsOver: true });
+      if (outcome.kind === "refused") obstacle ||= obstacleOf(outcome.refusal);
+      return outcome.kind === "done";
+    }
+    denied.push({ at, reason: reason ?? "" });
+    return true;
+  };
+  // The rights of a token may be unknown at the moment.
+  const taken = await Promise.allSettled(decode(nodeWritesFormat, body).map(take));
+  const isDone = taken.every((one) => one.status === "fulfilled" && one.value);
+  const services = [...ids].map((id) => ({ id, index: indexOfService(fsm, node, id) }));
+  return encode(writtenFormat, { isDone, index: registryIndex(fsm), services, denied, obstacle });
+}
+
+/** The ACL tokens with which a machine registers its services. @throws MalformedBytes */
+export function secretsIn(body: Uint8Array): readonly string[] {
+  return decode(nodeWritesFormat, body).map(({ token }) => token);
+}
+
+function obstacleOf(refusal: WriteRefusal): string {
+  switch (refusal.kind) {
+    case "disk-full":
+      return "The disks of the servers have no space for more data";
+    case "state-full":
+      return `The state of the cluster takes ${refusal.stateBytes} bytes, more than the ${refusal.stateBytesMax} of limits.max_state_bytes`;
+    case "untrusted":
+      return refusal.reason;
+    case "cluster-version":
+      return `This needs cluster version ${refusal.needs}, and the cluster has ${refusal.has}: run konsul cluster upgrade finalize`;
+    case "not-leader":
+    case "no-leader":
+    case "leader-unreachable":
+    case "overloaded":
+    case "shutting-down":
+    case "denied":
+      return "";
+    default:
+      return unreachable(refusal);
+  }
+}
+
+function servicesIn({ registry }: Pick<Replica["fsm"], "registry">, command: Command): readonly string[] {
+  if (command.kind === "registry-register")
+    return [command.service?.id ?? "", ...command.checks.map(({ serviceId }) => serviceId)];
+  if (command.kind !== "registry-report") return [];
+  return command.results.map(({ node, checkId }) => registry.checkOn(node, checkId)?.serviceId ?? "");
+}
+
+/**
+ * The commands that register all that is on the machine's node, for an agent that has lost its own memory. The agent has
+ * proved a join token alone, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
+ */
+export function servicesOf(fsm: Replica["fsm"], asker: Asker, hasAcls: boolean): Uint8Array {
+  const node = nodeOf(fsm, asker);
+  if (node === undefined) return EMPTY_BYTES;
+  const { instances, checks } = rowsOn(fsm.registry, node);
+  // Services that were there before the agent belong to it from now on: `konsul migrate` may have brought them.
+  const own = instances.filter(isOfMachine);
+  const ids = new Set(["", ...own.map(({ id }) => id)]);
+  const ownChecks = checks.filter(({ serviceId }) => ids.has(serviceId));
+  const wanted = { instances: own, checks: hasAcls ? ownChecks.map(withoutSecrets) : ownChecks };
+  const commands = differences(node, wanted, { instances: [], checks: [] });
+  return encode(
+    commandsFormat,
+    commands.map(({ command }) => encodeCommand(command)),
+  );
+}
+
+function isOfMachine({ origin }: Pick<InstanceRow, "origin">): boolean {
+  return origin !== "server";
+}
+
+/** The index of a copy that has all that was written to the registry. */
+export function registryIndex({ registry }: Pick<Replica["fsm"], "registry">): LogIndex {
+  return Math.max(registry.indexOf(registryScope.everything), registry.indexOf(registryScope.nodes));
+}
+
+function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: Asker): string | undefined {
+  const node = registry.node(name);
+  return node?.kind === "machine" && node.id === id ? node.name : undefined;
+}
+
+/** The command as the machine may write it; undefined: it is about something else. No server runs these checks. */
+function aboutNode(command: Command, node: string): Command | undefined {
+  const isHere = (name: string): boolean => name.toLowerCase() === node.toLowerCase();
+  if (command.kind === "registry-register") {
+    const { service, checks } = command;
+    const isOwn = service === undefined || isOfMachine(service);
+    if (!isHere(command.node.name) || !isOwn || checks.some(({ id }) => id === SERF_HEALTH)) return undefined;
+    const unrun = checks.map((check) => ({ ...check, runner: "nobody" }) as const);
+    return { ...command, node: nodeInput(node), skipNodeUpdate: true, checks: unrun };
+  }
+  if (command.kind === "registry-deregister") {
+    const isWhole = command.serviceId === undefined && command.checkId === undefined;
+    return isHere(command.node) && !isWhole && command.checkId !== SERF_HEALTH ? command : undefined;
+  }
+  if (command.kind !== "registry-report") return undefined;
+  return command.results.every((one) => isHere(one.node) && one.checkId !== SERF_HEALTH) ? command : undefined;
+}

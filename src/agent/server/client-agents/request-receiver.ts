@@ -1,0 +1,118 @@
+import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
+import { IncomingBody, OutgoingBody } from "../../protocol/bodies.ts";
+import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
+
+/** Longer answers travel in parts. */
+const WHOLE_BYTES_MAX = 1024 * 1024;
+
+export interface RequestReceiverOptions {
+  readonly clock: Pick<Clock, "defer">;
+  readonly send: (message: StreamMessage) => boolean;
+  /** Answers a request of the machine's clients. */
+  readonly fetch: (request: Request) => Response | Promise<Response>;
+  /** When the registry last changed. */
+  readonly registryIndex: () => number;
+}
+
+interface Answered {
+  readonly abort: AbortController;
+  readonly received: IncomingBody | undefined;
+  sent: OutgoingBody | undefined;
+}
+
+/** The server's side of the requests that a machine hands on. */
+export class RequestReceiver {
+  readonly #options: RequestReceiverOptions;
+  readonly #running = new Map<number, Answered>();
+
+  constructor(options: RequestReceiverOptions) {
+    this.#options = options;
+  }
+
+  /** Ignores messages of other kinds. */
+  onMessage(message: StreamMessage): void {
+    if (message.kind === "request") void this.#answer(message);
+    else if (message.kind === "part") this.#running.get(message.number)?.received?.take(message.body, message.hasMore);
+    else if (message.kind === "read") this.#running.get(message.number)?.sent?.onRead();
+    else if (message.kind === "cancel") this.#end(message.number);
+  }
+
+  /** The connection is closed: nobody waits for answers any more. */
+  endAll(): void {
+    for (const number of this.#running.keys()) this.#end(number);
+  }
+
+  async #answer({ number, method, path, headers, body, hasMore }: MessageOf<"request">): Promise<void> {
+    const { send, fetch } = this.#options;
+    const abort = new AbortController();
+    const received = hasMore
+      ? new IncomingBody({
+          onRead: () => void send({ kind: "read", number }),
+          onCancel: () => void send({ kind: "cancel", number }),
+        })
+      : undefined;
+    received?.take(body, true);
+    const answered: Answered = { abort, received, sent: undefined };
+    this.#running.set(number, answered);
+    const given: [string, string][] = headers.map(([name, value]) => [name, value]);
+    const content = received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
+    const sent = content === undefined ? {} : { body: content };
+    const request = new Request(`http://machine${path}`, { method, headers: given, signal: abort.signal, ...sent });
+    try {
+      await this.#reply(number, answered, await fetch(request));
+    } catch {
+      // The application answers all of its failures, so that only a body can fail here.
+      send({ kind: "broken", number });
+    }
+    this.#running.delete(number);
+  }
+
+  async #reply(number: number, answered: Answered, response: Response): Promise<void> {
+    const { send, clock, registryIndex } = this.#options;
+    const { status, headers } = response;
+    const head = { kind: "answer", number, status, headers: [...headers], index: registryIndex() } as const;
+    const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
+    const begun = await beginning(body, clock);
+    if (begun.isWhole) return void send({ ...head, body: begun.bytes, hasMore: false });
+    send({ ...head, body: EMPTY_BYTES, hasMore: true });
+    const sent = new OutgoingBody(begun.stream);
+    answered.sent = sent;
+    if (answered.abort.signal.aborted) return sent.cancel();
+    await sent.send((part, hasMore) => void send({ kind: "part", number, body: part, hasMore }));
+  }
+
+  #end(number: number): void {
+    const answered = this.#running.get(number);
+    if (answered === undefined) return;
+    answered.abort.abort();
+    answered.received?.fail("the client went away");
+    answered.sent?.cancel();
+  }
+}
+
+type Beginning =
+  | { readonly isWhole: true; readonly bytes: Uint8Array }
+  | { readonly isWhole: false; readonly stream: ReadableStream<Uint8Array> };
+
+/** Most bodies are there at once, in one small piece. Then the machine's client learns the length. */
+async function beginning(body: ReadableStream<Uint8Array>, clock: Pick<Clock, "defer">): Promise<Beginning> {
+  const reader = body.getReader();
+  const later = new Promise<undefined>((resolve) => clock.defer(() => resolve(undefined)));
+  const first = reader.read();
+  const second = first.then(async (read) => (read.done ? read : reader.read()));
+  const ended = await Promise.race([second, later]);
+  if (ended?.done === true) {
+    const { value = EMPTY_BYTES } = await first;
+    if (value.length <= WHOLE_BYTES_MAX) return { isWhole: true, bytes: value };
+  }
+  const begun = [first, second];
+  const stream = new ReadableStream<Uint8Array>({
+    pull: async (controller) => {
+      const { done, value } = await (begun.shift() ?? reader.read());
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel: async (reason) => reader.cancel(reason),
+  });
+  return { isWhole: false, stream };
+}

@@ -1,0 +1,117 @@
+import { freeSpaceAdvice } from "../../app/index.ts";
+import { parseMemberKey, type Clock, type MemberKey } from "../../base/index.ts";
+import type { ServerClocks } from "../../cluster/index.ts";
+import type { NodeStatus } from "../../node/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
+import type { Condition } from "./log-condition.ts";
+
+/** After a start or a broken connection, a node needs a moment to find the other members. */
+const SILENT_MS = 3000;
+/** A leader sends the first entries as soon as it has let a node in. */
+const UNREACHED_MS = 10_000;
+const WRONG_CLOCK_MS = 5000;
+
+/** What the conditions are seen by, and said to. */
+interface Around {
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, "info" | "warn" | "error">;
+  readonly status: () => Pick<NodeStatus, "core">;
+}
+
+/** The cluster has no quorum. Names the silent nodes. */
+export function lostQuorum({ clock, logger, status }: Around): Condition {
+  const silentSince = new Map<MemberKey, number>();
+  const silent = (): readonly MemberKey[] => {
+    const now = clock.now();
+    return status().core.membership.voters.filter((key) => now - (silentSince.get(key) ?? now) >= SILENT_MS);
+  };
+  const sinceText = (key: MemberKey): string => {
+    const now = clock.now();
+    return new Date(clock.wall() - now + (silentSince.get(key) ?? now)).toISOString();
+  };
+  return {
+    isThere: () => {
+      const { leader, role, unconnected, membership } = status().core;
+      for (const key of silentSince.keys()) if (!unconnected.includes(key)) silentSince.delete(key);
+      for (const key of unconnected) if (!silentSince.has(key)) silentSince.set(key, clock.now());
+      const { length } = membership.voters;
+      return leader === undefined && role !== "removed" && length > 0 && length - silent().length <= length / 2;
+    },
+    say: () =>
+      logger.warn("Nothing can be written: the cluster has lost its quorum", {
+        silent: silent()
+          .map((key) => `${parseMemberKey(key).id} since ${sinceText(key)}`)
+          .join(", "),
+        voters: status().core.membership.voters.length,
+        advice: "start the silent nodes again; if they are gone for good: konsul recover",
+      }),
+    sayEnd: () => logger.info("Enough voters answer again"),
+  };
+}
+
+/**
+ * This node was let into a cluster whose leader never reaches it: it would stay empty without a word. `address` is where
+ * the others dial it.
+ */
+export function unreached({ logger, status }: Omit<Around, "clock">, address: string): Condition {
+  return {
+    isThere: () => status().core.membership.members.size === 0,
+    patienceMs: UNREACHED_MS,
+    say: () =>
+      logger.warn("No leader reaches this node, so it stays empty", {
+        address,
+        advice: "the other nodes must be able to connect there: set raft.advertise_addr, or open the port",
+      }),
+  };
+}
+
+/**
+ * Writes are refused for lack of space. Each look begins the next one at the disk. A write that comes before it is taken,
+ * and waits for space.
+ */
+export function fullDisk({ logger }: Pick<Around, "logger">, isThere: () => boolean, dataDir: string): Condition {
+  const advice = "delete keys, or make room, and it goes on by itself; reads go on meanwhile";
+  return {
+    isThere,
+    say: () => logger.error("The disk is full: this node takes no more data", { data_dir: dataDir, advice }),
+  };
+}
+
+/** Even deletes are rejected for lack of space. */
+export function exhaustedDisk(
+  { logger }: Pick<Around, "logger">,
+  bytesToFree: () => number,
+  dataDir: string,
+): Condition {
+  return {
+    isThere: () => bytesToFree() > 0,
+    say: () =>
+      logger.error("The disk is full: this node takes no more data, and no deletes", {
+        data_dir: dataDir,
+        advice: `free ${freeSpaceAdvice(bytesToFree())}; deletes then work again, and reads continue meanwhile`,
+      }),
+  };
+}
+
+/** The clock of this machine, or of others, is wrong. */
+export function wrongClocks({ logger }: Pick<Around, "logger">, clocks: ServerClocks): readonly Condition[] {
+  const advice = "let a time service such as chrony set the clocks of all servers";
+  return [
+    {
+      isThere: () => clocks.aheadMs !== 0,
+      patienceMs: WRONG_CLOCK_MS,
+      say: () =>
+        logger.warn("The clock of this machine is wrong: the time of the other servers is used", {
+          ahead_seconds: Math.round(clocks.aheadMs / 1000),
+          advice,
+        }),
+      sayEnd: () => logger.info("The clock of this machine is right again"),
+    },
+    {
+      isThere: () => clocks.isDisputed,
+      patienceMs: WRONG_CLOCK_MS,
+      say: () => logger.warn("The servers disagree about the time: no expired token is deleted", { advice }),
+      sayEnd: () => logger.info("The servers agree about the time again"),
+    },
+  ];
+}

@@ -1,0 +1,28 @@
+import { expect, test } from "bun:test";
+import { noteStandstills } from "./event-loop-stall.ts";
+
+test("a process that stood still for longer than a leader may be silent says so, at most once a minute", () => {
+  let now = 0;
+  let due = (): void => undefined;
+  const clock = {
+    now: () => now,
+    at: (_: number, task: () => void) => {
+      due = task;
+      return { cancel: () => undefined };
+    },
+  };
+  const said: unknown[] = [];
+  noteStandstills({ clock, logger: { info: (_, fields) => void said.push(fields?.["ms"]) }, leaseMs: 500 });
+  const pass = (ms: number): void => {
+    now += ms;
+    due();
+  };
+  pass(100);
+  pass(600);
+  expect(said).toEqual([]);
+  pass(1100);
+  pass(2100);
+  expect(said).toEqual([1000]);
+  pass(60_100);
+  expect(said).toEqual([1000, 60_000]);
+});

@@ -1,0 +1,28 @@
+import { repeat, type Clock } from "../../base/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
+
+const LOOK_MS = 100;
+const REPEAT_MS = 60_000;
+
+export interface StandstillOptions {
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, "info">;
+  /** A leader that is silent for longer may be replaced. */
+  readonly leaseMs: number;
+}
+
+/**
+ * Logs, at most once a minute, that this process stood still for longer than a leader may be silent. Without this line,
+ * an election on a busy machine looks like the fault of another node. Returns a function that stops this.
+ */
+export function noteStandstills({ clock, logger, leaseMs }: StandstillOptions): () => void {
+  let saidAt = -Infinity;
+  return repeat(clock, LOOK_MS, (lateMs) => {
+    if (lateMs <= leaseMs || clock.now() - saidAt < REPEAT_MS) return;
+    saidAt = clock.now();
+    logger.info("This process stood still, so another node may have been elected", {
+      ms: Math.round(lateMs),
+      advice: "it was paused, or the processors are busy: see konsul_event_loop_delay_seconds",
+    });
+  });
+}

@@ -1,0 +1,52 @@
+import { isLoopback, type Config } from "../../config/index.ts";
+import type { Member, NodeStatus } from "../../node/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
+import { parseHostPort } from "../../transport/index.ts";
+
+export interface FollowerWritesOptions {
+  readonly config: Pick<Config, "followerWrites" | "tls">;
+  readonly logger: Pick<Logger, "info">;
+  readonly status: () => NodeStatus;
+}
+
+/**
+ * Whether this node, as a follower, hands writes to the leader instead of sending the client there: if
+ * `follower_writes` says so, or if clients of this node cannot reach the leader's address.
+ */
+export function followerWrites({ config, logger, status }: FollowerWritesOptions): () => boolean {
+  // Clients of the plain port need not trust the certificate of another node.
+  const hasBothSchemes = config.tls.isEnabled && config.tls.plainPort !== 0;
+  if (config.followerWrites === "forward" || hasBothSchemes) return () => true;
+  let isSaid = false;
+  return () => {
+    const { core, self } = status();
+    const [own, leader] = [core.membership.members.get(self), core.membership.members.get(core.leader ?? "")];
+    if (own === undefined || leader === undefined || isReachedByClients(leader, own)) return false;
+    if (!isSaid && leader !== own) {
+      logger.info("Writes are handed to the leader, as clients of this node cannot reach its address", {
+        leader: leader.id,
+        http_address: leader.httpAddress,
+        hint: "http_advertise_addr names the address where clients reach a node",
+      });
+      isSaid = true;
+    }
+    return true;
+  };
+}
+
+/**
+ * A client takes a loopback address for its own machine, so it finds the leader there only if both nodes run on that
+ * machine.
+ */
+function isReachedByClients(leader: Member, own: Member): boolean {
+  if (leader.httpAddress === own.httpAddress || isSecure(leader) !== isSecure(own)) return false;
+  return !isLoopback(hostOf(leader.httpAddress)) || isLoopback(hostOf(leader.address));
+}
+
+function isSecure({ httpAddress }: Member): boolean {
+  return httpAddress.startsWith("https://");
+}
+
+function hostOf(address: string): string {
+  return parseHostPort(address.replace(/^https?:\/\//, ""))?.host ?? "";
+}

@@ -1,0 +1,54 @@
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { decodeCheckedRecord, encodeCheckedRecord, err, ok, type Result } from "../../base/index.ts";
+import type { Formation, FormationStore } from "../../cluster/index.ts";
+import { replaceFile, syncDirectory } from "../../storage/index.ts";
+
+/**
+ * Keeps the promise of an empty node to join a certain future cluster. The promise is in a file because the node has no
+ * log yet. Members do not read this file. The error is a sentence for the operator.
+ */
+export function openFormationFile(dataDir: string, isMember: boolean): Result<FormationStore, string> {
+  const file = join(dataDir, "formation.json");
+  let kept: Formation | undefined;
+  if (!isMember && existsSync(file)) {
+    kept = parse(readFileSync(file, "utf8"));
+    if (kept === undefined) return err(damaged(file));
+  }
+  return ok({
+    read: () => kept,
+    write: (formation) => {
+      if (formation === undefined) {
+        kept = undefined;
+        if (!existsSync(file)) return;
+        rmSync(file);
+        syncDirectory(file);
+      } else {
+        mkdirSync(dataDir, { recursive: true });
+        replaceFile(file, encodeCheckedRecord({ ...formation }));
+        kept = formation;
+      }
+    },
+  });
+}
+
+function damaged(file: string): string {
+  return (
+    `Cannot read ${file}: it is damaged, and held this node's promise which cluster it will be part of. Remove it once the nodes ` +
+    "that it was to form a cluster with are all reachable, or when they have formed none"
+  );
+}
+
+/** For nodes that keep nothing on disk. */
+export function createFormationMemory(): FormationStore {
+  let kept: Formation | undefined;
+  return { read: () => kept, write: (formation) => void (kept = formation) };
+}
+
+/** Undefined: the file is damaged. */
+function parse(text: string): Formation | undefined {
+  const found = decodeCheckedRecord(text);
+  const [id, isOwn, proposer] = [found?.get("id"), found?.get("isOwn"), found?.get("proposer")];
+  if (typeof id !== "string" || typeof isOwn !== "boolean") return undefined;
+  return typeof proposer === "string" ? { id, isOwn, proposer } : { id, isOwn };
+}

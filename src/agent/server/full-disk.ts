@@ -1,0 +1,79 @@
+import { EMPTY_BYTES, repeat, type Clock } from "../../base/index.ts";
+import { FullDisks } from "../../cluster/index.ts";
+import type { History } from "../../history/index.ts";
+import type { RaftNode } from "../../node/index.ts";
+import type { Replica, ReplicaOptions } from "../../replica/index.ts";
+import type { DiskSpace } from "./disk-space.ts";
+import type { Peers } from "./peers.ts";
+
+/** A snapshot of a large state takes long, and this share of the time is left to others. */
+const PAUSE_MS_MIN = 2000;
+const PAUSE_SHARE = 5;
+/** On top of what is missing, because the deletes themselves take space. */
+const MARGIN_BYTES = 1024 * 1024;
+
+/** Tells the other members when this node has no space for more data, and knows which of them have none. */
+export function watchFullDisks(
+  clock: Clock,
+  {
+    node,
+    peers,
+    space,
+  }: { readonly node: RaftNode; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
+): FullDisks {
+  const fullDisks = new FullDisks({
+    clock,
+    status: node.status.bind(node),
+    isOwnFull: () => space().room !== "enough" || node.status().isDiskFull,
+    ownBytesToFree: () =>
+      space().room === "none" || node.status().isDiskFull ? space().missingBytes + MARGIN_BYTES : 0,
+    calls: peers?.transport,
+  });
+  peers?.serve("disk-full", ({ from, body }, answer) => {
+    fullDisks.note(from, body);
+    answer(EMPTY_BYTES);
+  });
+  return fullDisks;
+}
+
+/** What the replica asks before a write. */
+export function diskTerms(
+  node: RaftNode,
+  fullDisks: FullDisks,
+  space: () => DiskSpace,
+): NonNullable<ReplicaOptions["disk"]> {
+  const { self } = node.status();
+  return {
+    isOut: () => space().room === "none",
+    isFull: () => fullDisks.has(self),
+    isQuorumFull: () => fullDisks.isQuorumFull,
+  };
+}
+
+/**
+ * While there is too little space, the history forgets its oldest changes, and the log gives back the space of deleted
+ * data: only behind a snapshot may it be cut. Returns a function that stops this.
+ */
+export function giveSpaceBack(clock: Clock, replica: Replica, history: History | undefined): () => void {
+  let [pauseMs, done, isTaking] = [PAUSE_MS_MIN, -1, false];
+  const take = async (index: number): Promise<void> => {
+    const begun = clock.now();
+    const { kind } = await replica.takeSnapshot();
+    // Behind one more snapshot, the one before it may go as well.
+    if (kind === "nothing-new" || kind === "failed") done = index;
+    pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.now() - begun));
+    isTaking = false;
+  };
+  return repeat(
+    clock,
+    () => pauseMs,
+    () => {
+      const { appliedIndex } = replica.fsm;
+      if (isTaking || !replica.isDiskFull()) return;
+      void history?.giveSpaceBack();
+      if (appliedIndex === done) return;
+      isTaking = true;
+      void take(appliedIndex);
+    },
+  );
+}

@@ -1,0 +1,31 @@
+import { hashSecret } from "../../app/index.ts";
+import type { Clock } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
+import { WhileLeading, type Replica } from "../../replica/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
+
+const LOOK_MS = 250;
+
+export interface InitialTokenOptions {
+  readonly clock: Clock;
+  readonly config: Pick<Config, "acl">;
+  readonly logger: Logger;
+}
+
+/** Makes the first token of a cluster that has none, with the secret of `acl.initial_management_token`. */
+export function keepInitialToken({ clock, config, logger }: InitialTokenOptions, replica: Replica): WhileLeading {
+  const { isEnabled, initialManagementToken: secret } = config.acl;
+  const look = async (): Promise<void> => {
+    if (!isEnabled || secret === "" || replica.fsm.acl.bootstrapIndex !== undefined) return;
+    const accessor = crypto.randomUUID();
+    const made = await replica.write({
+      kind: "acl-bootstrap",
+      accessor,
+      secretHash: hashSecret(secret),
+      resetIndex: 0,
+    });
+    if (made.kind === "done" && made.result.kind === "acl-changed")
+      logger.info("The first token of access control has the secret of acl.initial_management_token", { accessor });
+  };
+  return new WhileLeading({ clock, leadingTerm: replica.leadingTerm.bind(replica), everyMs: LOOK_MS }, { look });
+}

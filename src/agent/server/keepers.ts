@@ -1,0 +1,177 @@
+import { mergeAutopilot } from "../../app/index.ts";
+import type { Clock, MemberKey } from "../../base/index.ts";
+import type { UnrunChecks } from "../../check/index.ts";
+import { Autopilot, type AutopilotSettings, type FullDisks, type ServerClocks } from "../../cluster/index.ts";
+import type { Config } from "../../config/index.ts";
+import { INDEX_MARGIN, type CheckDefinition, type KonsulFsm } from "../../fsm/index.ts";
+import type { RaftNode } from "../../node/index.ts";
+import {
+  LeaseKeeper,
+  RegistryKeeper,
+  RestoreKeeper,
+  ServerNodes,
+  TimeKeeper,
+  TokenKeeper,
+  type LeaseKeeperOptions,
+  type Replica,
+} from "../../replica/index.ts";
+import type { Logger, Metrics } from "../../telemetry/index.ts";
+import { ActiveChecks } from "../active-checks.ts";
+import { keepInitialToken } from "./initial-token.ts";
+import { noteLeader } from "./note-leader.ts";
+
+export interface KeeperOptions {
+  readonly clock: Clock;
+  readonly config: Config;
+  readonly logger: Logger;
+}
+
+/** Leases and their keys that go in one entry, as it is applied in one go. */
+const ENDED_AT_ONCE = 100;
+
+/** The recurring work of a node, most of it only while the node leads. */
+export interface Keepers {
+  readonly registry: RegistryKeeper;
+  readonly sessions: LeaseKeeper;
+  readonly leases: LeaseKeeper;
+  readonly autopilot: Pick<Autopilot, "health" | "view"> & { readonly settings: () => AutopilotSettings };
+  readonly hasFullDisk: (member: MemberKey) => boolean;
+  /** Checks that this server would have to run, but may not. */
+  readonly unrunChecks: () => UnrunChecks;
+  /** Why a check would not be run; undefined: it would. */
+  readonly refuseCheck: (kind: "http" | "tcp", target: string) => string | undefined;
+  /** The same for a check of any kind. */
+  readonly refuseDefinition: (definition: CheckDefinition) => string | undefined;
+  /** Takes over the settings that changed. */
+  reload(): void;
+  stop(): void;
+}
+
+export interface KeptParts {
+  readonly node: RaftNode;
+  readonly replica: Replica;
+  readonly metrics: Metrics;
+  readonly fullDisks: FullDisks;
+  readonly clocks: Pick<ServerClocks, "areAgreed">;
+}
+
+export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers {
+  const { node, replica, metrics } = parts;
+  const hasFullDisk = parts.fullDisks.has.bind(parts.fullDisks);
+  const leading = {
+    fsm: replica.fsm,
+    clock: options.clock,
+    leadingTerm: replica.leadingTerm.bind(replica),
+    confirm: async () => replica.prepareRead({ isConsistent: true }),
+    write: replica.write.bind(replica),
+  };
+  const registry = new RegistryKeeper({
+    ...leading,
+    clusterVersion: replica.clusterVersion.bind(replica),
+    onHeartbeat: () => metrics.increase("konsul_service_heartbeats_total"),
+    onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
+  });
+  const { sessions, leases } = keepLeases(replica.fsm, leading);
+  replica.fsm.onRestored(() => leases.restart());
+  const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
+  const tokens = new TokenKeeper({ ...leading, isTimeAgreed });
+  const initialToken = keepInitialToken(options, replica);
+  const leader = noteLeader(options.clock, replica);
+  const restores = new RestoreKeeper(leading);
+  const time = new TimeKeeper({
+    ...leading,
+    isTimeAgreed,
+    isSettledLeader: replica.isSettledLeader.bind(replica),
+    clusterVersion: replica.clusterVersion.bind(replica),
+  });
+  node.observe({ onApplied: () => time.onApplied() });
+  const { autopilot, settings } = keepAutopilot(options, { node, replica, hasFullDisk });
+  const servers = new ServerNodes({
+    ...leading,
+    status: node.status.bind(node),
+    meta: () => options.config.nodeMeta,
+    contactMsMax: options.config.health.lastContactMsMax,
+    hasFullDisk,
+  });
+  const checks = new ActiveChecks({ ...options, node, replica, metrics, ownNode: () => servers.ownName });
+  return {
+    registry,
+    sessions,
+    leases,
+    hasFullDisk,
+    unrunChecks: () => checks.unrun,
+    refuseCheck: checks.refuse.bind(checks),
+    refuseDefinition: checks.refuseCheck.bind(checks),
+    reload: checks.reload.bind(checks),
+    autopilot: { health: autopilot.health.bind(autopilot), view: autopilot.view.bind(autopilot), settings },
+    stop: () => {
+      registry.leading.stop();
+      sessions.leading.stop();
+      leases.leading.stop();
+      tokens.leading.stop();
+      initialToken.stop();
+      restores.leading.stop();
+      time.leading.stop();
+      leader.stop();
+      checks.stop();
+      servers.stop();
+      autopilot.stop();
+    },
+  };
+}
+
+/** What ends by silence: sessions with their locks, and leases with their keys. */
+export function keepLeases(
+  fsm: Pick<KonsulFsm, "sessions" | "leases" | "stateIndex">,
+  leading: Omit<LeaseKeeperOptions, "rows" | "toEnd" | "endedMax">,
+): { readonly sessions: LeaseKeeper; readonly leases: LeaseKeeper } {
+  return {
+    sessions: new LeaseKeeper({
+      ...leading,
+      rows: fsm.sessions,
+      toEnd: ([id = ""]) => ({ kind: "session-destroy", id }),
+      endedMax: 1,
+    }),
+    leases: new LeaseKeeper({
+      ...leading,
+      rows: fsm.leases,
+      // A restore may be applied first and bring back leases with these IDs. Only a restore lifts indexes this far.
+      toEnd: (ids) => ({ kind: "lease-revoke", ids, seenAt: fsm.stateIndex + INDEX_MARGIN / 2 }),
+      endedMax: ENDED_AT_ONCE,
+      keyCountOf: (id) => fsm.leases.keyCountOf(id),
+    }),
+  };
+}
+
+function keepAutopilot(
+  { clock, config, logger }: KeeperOptions,
+  { node, replica, hasFullDisk }: Pick<KeptParts, "node" | "replica"> & Pick<Keepers, "hasFullDisk">,
+): { readonly autopilot: Autopilot; readonly settings: () => AutopilotSettings } {
+  // Parsed only after a change, as it is needed every few seconds.
+  let text = "";
+  let current: AutopilotSettings = config.autopilot;
+  const settings = (): AutopilotSettings => {
+    const stored = replica.fsm.settings("autopilot") ?? "";
+    if (stored !== text) {
+      text = stored;
+      const parsed: unknown = stored === "" ? {} : JSON.parse(stored);
+      const fields = typeof parsed === "object" && parsed !== null ? Object.entries(parsed) : [];
+      current = mergeAutopilot(config.autopilot, Object.fromEntries(fields));
+    }
+    return current;
+  };
+  const autopilot = new Autopilot({
+    clock,
+    status: node.status.bind(node),
+    settings,
+    hasFullDisk,
+    clusterAgeMs: () => replica.fsm.appliedTime,
+    change: replica.change.bind(replica),
+    transfer: replica.transfer.bind(replica),
+    hold: node.holdPromotions.bind(node),
+    note: (message, fields) =>
+      fields["outcome"] === "done" ? logger.info(message, fields) : logger.warn(message, fields),
+  });
+  node.observe({ onPersist: ({ durationMs }) => autopilot.condition.onWrite(clock.now(), durationMs) });
+  return { autopilot, settings };
+}

@@ -1,0 +1,62 @@
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { messageOf } from "../../base/index.ts";
+import { History, type HistoryOptions } from "../../history/index.ts";
+import type { KonsulFsm } from "../../fsm/index.ts";
+import type { SnapshotStore } from "../../node/index.ts";
+import type { NodeStart } from "../start-options.ts";
+
+/** Opens the file with the changes of the last days. Undefined: it is turned off, or cannot be opened now. */
+export async function openHistory(
+  { config, clock, logger, isDev }: NodeStart,
+  fsm: KonsulFsm,
+  { lineage, isShortOfSpace }: Pick<HistoryOptions, "lineage" | "isShortOfSpace">,
+): Promise<History | undefined> {
+  const { keptMs, bytesMax } = config.history;
+  const path = isDev ? ":memory:" : join(config.dataDir, "history.db");
+  if (keptMs === 0 || bytesMax === 0) {
+    // It would keep old values beyond the limit, and no erasure would reach them.
+    if (!isDev && existsSync(path)) {
+      for (const suffix of ["", "-wal", "-shm"]) rmSync(`${path}${suffix}`, { force: true });
+      logger.warn("Deleted the history, because history.keep or history.max_bytes is 0", { path });
+    }
+    return undefined;
+  }
+  const warn = (message: string): void => logger.warn(message);
+  const history = new History({ path, keptMs, bytesMax, lineage, clock, isShortOfSpace, warn });
+  try {
+    await history.open(fsm);
+    return history;
+  } catch (cause) {
+    const reason = messageOf(cause);
+    warn(`The history cannot be opened, and stays off until the next start: ${path}: ${reason}`);
+    await history.close();
+    return undefined;
+  }
+}
+
+/**
+ * After its next start, a node does not apply the entries before a snapshot again. So a snapshot is complete only when
+ * the history has their changes.
+ */
+export function snapshotsAfterHistory(snapshots: SnapshotStore, history: History | undefined): SnapshotStore {
+  if (history === undefined) return snapshots;
+  return {
+    create: () => {
+      const writer = snapshots.create();
+      return {
+        write: (part, ready) => writer.write(part, ready),
+        complete: (draft, done) => void history.settle().then(() => writer.complete(draft, done)),
+        abort: () => writer.abort(),
+      };
+    },
+    list: () => snapshots.list(),
+    openStored: (id) => snapshots.openStored(id),
+    received: (meta) => snapshots.received(meta),
+    receive: (meta, chunk, done) => snapshots.receive(meta, chunk, done),
+    load: (id, part, done) => snapshots.load(id, part, done),
+    makeRoom: (done) => snapshots.makeRoom(done),
+    sizeBytes: () => snapshots.sizeBytes(),
+    close: (done) => snapshots.close(done),
+  };
+}

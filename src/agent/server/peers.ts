@@ -1,0 +1,289 @@
+import type { Joining } from "../../api/http/index.ts";
+import {
+  EMPTY_BYTES,
+  format,
+  memberKey,
+  ok,
+  parseMemberKey,
+  type BootId,
+  type MemberKey,
+  type Result,
+} from "../../base/index.ts";
+import {
+  answerPeer,
+  applicantFormat,
+  askStanding,
+  encodeTraces,
+  findMovedMembers,
+  form,
+  FoundNodes,
+  invite,
+  RecordKeeper,
+  watchOtherClusters,
+  watchOwnRemoval,
+  type AnsweringOptions,
+  type FormationStore,
+  type Formed,
+  type InviteOutcome,
+  type OtherClustersOptions,
+  type PeerCalls,
+  type PeerIdentity,
+} from "../../cluster/index.ts";
+import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
+import type { TracedEntry } from "../../telemetry/index.ts";
+import type { Introduction, TcpTransport } from "../../transport/index.ts";
+import { createPeerPort, listenForPeers, type OwnCluster, type PeerPortOptions } from "../peer-port.ts";
+import { Forwarding } from "./forwarding.ts";
+
+const CONFESSION_MS_MAX = 1000;
+const TRACE_TIMEOUT_MS = 5000;
+
+/**
+ * Answers a call of another member. The handshake has proved the member's key, so no member can speak for another one.
+ */
+export type MemberCall = (
+  call: { readonly from: MemberKey; readonly boot: BootId; readonly body: Uint8Array },
+  answer: (body: Uint8Array) => void,
+) => void;
+
+export interface PeersOptions extends PeerPortOptions {
+  /** The cluster that this node belonged to before its data was lost; empty: none. */
+  readonly formerCluster: string;
+  readonly formations: FormationStore;
+}
+
+/** The peer port: answers others before this node belongs to a cluster, and carries Raft's messages afterwards. */
+export class Peers implements OwnCluster {
+  readonly transport: TcpTransport;
+  readonly forwarding: Forwarding;
+  readonly #options: PeersOptions;
+  #identity: Identity | undefined;
+  /** Address of a leader that has invited this node into its cluster. */
+  #invitedBy: string | undefined;
+  /** Addresses of members that clients have named. */
+  readonly #named = new Set<string>();
+  #node: RaftNode | undefined;
+  #onForeign: OtherClustersOptions["onForeign"] | undefined;
+  readonly #answering: AnsweringOptions;
+  readonly #found = new FoundNodes();
+  /** The handler of each method. */
+  readonly #memberCalls = new Map<string, MemberCall>();
+  #startSeq = 0;
+
+  private constructor(options: PeersOptions, transport: TcpTransport) {
+    this.#options = options;
+    this.transport = transport;
+    const { clock, config, self, formerCluster, formations, logger } = options;
+    this.#answering = {
+      clock,
+      self,
+      formerCluster,
+      formations,
+      found: this.#found,
+      isBootstrap: config.raft.isBootstrap,
+      expect: config.raft.bootstrapExpect,
+      identity: () => this.#identity,
+      node: () => this.#node,
+      onInvited: (address) => {
+        this.#invitedBy = address;
+      },
+      onRefused: ({ code, reason }) => logger.warn("A node was not let in", { code, reason }),
+      onClaimed: (foreign) => this.#onForeign?.(foreign),
+    };
+    this.forwarding = new Forwarding({
+      transport,
+      requestTimeoutMs: config.limits.requestTimeoutMs,
+      leader: () => this.#node?.status().core.leader,
+    });
+    transport.serve((call, answer) => this.#answer(call, answer));
+  }
+
+  /** Opens the port. The error is a sentence for the operator. */
+  static open(options: PeersOptions): Result<Peers, string> {
+    const holder: { peers?: Peers } = {};
+    const transport = createPeerPort(options, () => holder.peers);
+    if (!transport.ok) return transport;
+    const peers = new Peers(options, transport.value);
+    holder.peers = peers;
+    const listening = listenForPeers(options, transport.value);
+    return listening.ok ? ok(peers) : listening;
+  }
+
+  get identity(): Identity | undefined {
+    return this.#identity;
+  }
+
+  get clusterVersion(): number {
+    return this.#node?.status().core.committedMembership.clusterVersion ?? 0;
+  }
+
+  get startSeq(): number {
+    return this.#startSeq;
+  }
+
+  /** From now on this node belongs to a cluster; peers are told how much its log held at the start. */
+  identify(identity: Identity, log: LogStore): void {
+    this.#identity = identity;
+    this.#startSeq = log.initial.seq;
+  }
+
+  /** From now on this node can let others in. */
+  attach(node: RaftNode): void {
+    this.#node = node;
+    const { clock, logger } = this.#options;
+    const note = (message: string, fields: Readonly<Record<string, string>>): void => logger.warn(message, fields);
+    const records = new RecordKeeper({ node, clock, calls: this.#calls(), note });
+    this.serve("record", ({ from, body }, answer) => {
+      const { member } = format.decode(applicantFormat, body);
+      if (memberKey(member.id, member.incarnation) === from) records.take(member);
+      answer(EMPTY_BYTES);
+    });
+    this.serve("confess", ({ from, boot }, answer) => {
+      logger.warn("A member says that its disk cannot be trusted: nothing of it counts any more", { member: from });
+      node.onConfession({ key: from, boot });
+      answer(EMPTY_BYTES);
+    });
+    node.observe({
+      onCondition: ({ kind }) => {
+        if (kind === "untrusted") this.#confess(node);
+      },
+    });
+  }
+
+  /**
+   * Stops this node if it turns out to be in the wrong cluster, finds members that have moved, and notices that this node
+   * was removed. Returns a function that ends all of it.
+   */
+  watchOtherClusters(
+    node: RaftNode,
+    identity: Identity,
+    { onForeign, isEmpty }: Pick<OtherClustersOptions, "onForeign" | "isEmpty">,
+  ): () => void {
+    const { clock, config, self, logger } = this.#options;
+    this.#onForeign = onForeign;
+    const { joinAddresses } = config.raft;
+    const watched = { clock, node, identity, joinAddresses, calls: this.#calls() };
+    const endWatch = watchOtherClusters({ ...watched, self, onForeign, isEmpty });
+    const endSearch = findMovedMembers({
+      ...watched,
+      onFound: (member, address) => {
+        logger.info("A member is at another address than before", { member: parseMemberKey(member).id, address });
+        this.transport.findAt(member, address);
+      },
+    });
+    const endQuestions = watchOwnRemoval(watched);
+    return () => {
+      endWatch();
+      endSearch();
+      endQuestions();
+    };
+  }
+
+  /** From now on this node answers the calls of this method, if another member makes them. */
+  serve(method: string, answer: MemberCall): void {
+    this.#memberCalls.set(method, answer);
+  }
+
+  /** Best effort: a peer that does not hear of it, or is too old to understand, has no spans in that trace. */
+  tellTraces(to: MemberKey, entries: readonly TracedEntry[]): void {
+    this.transport.call(
+      to,
+      { method: "trace", body: encodeTraces(entries), timeoutMs: TRACE_TIMEOUT_MS },
+      () => undefined,
+    );
+  }
+
+  /** Whether a node at one of these addresses hears a leader. */
+  async knowsLeader(addresses: readonly string[]): Promise<boolean> {
+    const asked = await Promise.all(addresses.map(async (address) => askStanding(this.#calls(), address)));
+    return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
+  }
+
+  /** For clients of a node that waits. */
+  get joining(): Joining {
+    return {
+      ownAddress: this.#options.self.address,
+      askAt: async (address) => {
+        const { outcome, standing } = await askStanding(this.#calls(), address);
+        if (standing === undefined) return outcome.kind === "not-sent" ? outcome.reason : "it is no node of a cluster";
+        this.#named.add(address);
+        return undefined;
+      },
+    };
+  }
+
+  /** Decides how this node becomes part of a cluster; `known` are addresses where members were once. */
+  async form(known: readonly string[] = []): Promise<Formed> {
+    const { config, clock, logger, self, formations, formerCluster } = this.#options;
+    const { isBootstrap, bootstrapExpect } = config.raft;
+    const joinAddresses = [...new Set([...config.raft.joinAddresses, ...known])];
+    const note = (message: string): void => logger.info(message);
+    return form({
+      clock,
+      random: Math.random,
+      calls: this.#calls(),
+      self,
+      isBootstrap,
+      formerCluster,
+      joinAddresses: () => [
+        ...(this.#invitedBy === undefined ? [] : [this.#invitedBy]),
+        ...this.#named,
+        ...joinAddresses,
+        ...(bootstrapExpect > 0 ? this.#found.addresses : []),
+      ],
+      expect: bootstrapExpect,
+      formations,
+      found: this.#found,
+      note,
+    });
+  }
+
+  /** As the leader: dials the address and admits the node that answers. */
+  async invite(address: string, id: string | undefined): Promise<InviteOutcome> {
+    const [node, identity] = [this.#node, this.#identity];
+    if (node === undefined || identity === undefined) return { kind: "not-leading" };
+    const { clock, self } = this.#options;
+    const options = { node, identity, clock, calls: this.#calls(), ownAddress: self.address };
+    return invite(options, { address, id });
+  }
+
+  #calls(): PeerCalls {
+    return {
+      call: this.transport.call.bind(this.transport),
+      ask: (address, request, done) =>
+        this.transport.ask(address, request, (outcome, peer) =>
+          done(outcome, peer === undefined ? undefined : identityOf(peer)),
+        ),
+    };
+  }
+
+  #answer(
+    call: { readonly method: string; readonly body: Uint8Array; readonly peer: Introduction },
+    answer: (body: Uint8Array) => void,
+  ): void {
+    const { method, body, peer } = call;
+    if (method === "http") return void this.forwarding.onRequest(body, answer);
+    const caller = identityOf(peer);
+    const memberCall = this.#memberCalls.get(method);
+    // Only a connection between members proves an identity. Other callers have only proved a join token.
+    if (memberCall !== undefined && peer.purpose === "peer")
+      memberCall({ from: caller.key, boot: peer.boot, body }, answer);
+    else if (!answerPeer(this.#answering, { method, body, peer: caller }, answer)) answer(EMPTY_BYTES);
+  }
+
+  /**
+   * Tells the connected members that this node's disk broke a promise: they must not count on it, even if it comes
+   * back.
+   */
+  #confess(node: RaftNode): void {
+    const { core, self } = node.status();
+    for (const key of core.membership.members.keys()) {
+      const request = { method: "confess", body: EMPTY_BYTES, timeoutMs: CONFESSION_MS_MAX };
+      if (key !== self) this.transport.call(key, request, () => undefined);
+    }
+  }
+}
+
+function identityOf({ id, incarnation, address, clusterId, epoch }: Introduction): PeerIdentity {
+  return { key: memberKey(id, incarnation), address, clusterId, epoch };
+}

@@ -1,0 +1,294 @@
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { hasPermission, reachOf } from "../../acl/index.ts";
+import { ReceivedEvents } from "../../api/consul/index.ts";
+import { RequestMetrics } from "../../api/http/index.ts";
+import { bindKvCounters, Insight, KvMoments, lastBackup, notReady, type Context } from "../../app/index.ts";
+import { COMMIT, EMPTY_BYTES, VERSION } from "../../base/index.ts";
+import type { FullDisks, ServerClocks } from "../../cluster/index.ts";
+import { redact } from "../../config/index.ts";
+import type { History } from "../../history/index.ts";
+import type { Identity, RaftNode } from "../../node/index.ts";
+import { serverNodeNames, type Replica } from "../../replica/index.ts";
+import { collectDiskThreads } from "../../storage/index.ts";
+import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
+import { Announcement } from "../announcement.ts";
+import { AuditFile } from "../audit-file.ts";
+import { certificateEnds } from "../certificates.ts";
+import { startDns } from "../start-dns.ts";
+import type { NodeStart } from "../start-options.ts";
+import { agreeOnTime } from "./agreed-time.ts";
+import { backfillHistory, partOfHistory } from "./backfill-history.ts";
+import { holdMachines, type HeldMachines } from "./client-agents/accept.ts";
+import { composeHttp } from "./compose-app.ts";
+import { exhaustedDisk, fullDisk, lostQuorum, unreached, wrongClocks } from "./conditions.ts";
+import { noteStandstills } from "./event-loop-stall.ts";
+import { giveSpaceBack } from "./full-disk.ts";
+import { startKeepers, type Keepers } from "./keepers.ts";
+import { keepKnownPeers } from "./known-peers.ts";
+import { logCondition } from "./log-condition.ts";
+import { logNode } from "./log-node.ts";
+import type { Peers } from "./peers.ts";
+import { observeRaft } from "./raft-metrics.ts";
+import { rememberRemoval } from "./remember-removal.ts";
+import { ReturnMark } from "./return-mark.ts";
+import { startHistory } from "./start-history.ts";
+
+/** How long the stop waits for the collector of traces. */
+const TRACING_STOP_MS = 1000;
+
+/** A node that runs, and the application on it. */
+export interface NodeAgent {
+  /** Why this node should not get requests; undefined: it is ready. */
+  notReady(): string | undefined;
+  /** Takes over the settings that changed in `config`. */
+  reload(): void;
+  /** Ends waiting requests and all recurring work. */
+  release(): void;
+  /** Hands leadership to another member, if there is one. */
+  handOver(deadline: number): void;
+  /** Hands leadership over and closes the stores, by `deadline` at the latest. The HTTP port stays open. */
+  stop(deadline: number): Promise<void>;
+  /** The node cannot go on, and the process should end. */
+  onHalt(listener: (reason: string) => void): void;
+  /** The disk broke a promise, so the node serves no more requests. */
+  onUntrusted(listener: (reason: string) => void): void;
+  /** Called when a client asks over HTTP that this node stops. */
+  onStopRequest(listener: () => void): void;
+}
+
+export interface ApplicationParts {
+  readonly options: NodeStart;
+  readonly node: RaftNode;
+  readonly replica: Replica;
+  /** Undefined: it is turned off. */
+  readonly history: History | undefined;
+  readonly identity: Identity;
+  readonly peers: Peers | undefined;
+  readonly fullDisks: FullDisks;
+  readonly forgetRecord: () => void;
+  readonly tracing?: Tracing;
+}
+
+/** Starts the HTTP API, the recurring work and the metrics on an open node, then the node itself. */
+export function startApplication(given: ApplicationParts): NodeAgent {
+  const { parts, clocks } = agreeOnTime(given);
+  const { options, node, replica, history, peers, fullDisks, forgetRecord, tracing } = parts;
+  const { config, clock, logger, server, isDev } = options;
+  const { metrics } = options.files;
+  metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
+  const startedAtMs = clock.wall() - performance.now();
+  const process = observeProcess(metrics, clock, startedAtMs);
+  const halt = new Announcement<string>();
+  const untrusted = new Announcement<string>();
+  const stopRequest = new Announcement<undefined>();
+  const returns = noteInFolder(parts);
+  logNode(node, logger, { halted: halt.tell, untrusted: untrusted.tell, comesBack: () => returns.isThere });
+  const machines = holdMachines(parts);
+  const stops = [
+    machines.stop,
+    startDns({ config, replica, clock, metrics, logger }, halt.tell),
+    ...warnOfConditions(parts, clocks),
+    startHistory(parts, clocks),
+    shareHistory(parts),
+    watchOtherClusters(parts),
+    fullDisks.stop.bind(fullDisks),
+    giveSpaceBack(clock, replica, history),
+  ];
+  const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks });
+  const { hasFullDisk } = keepers;
+  const forgetRaft = observeRaft(metrics, { node, replica, config, hasFullDisk });
+  const requests = new RequestMetrics(metrics);
+  const dataDir = isDev ? undefined : config.dataDir;
+  const insight = new Insight({ replica, history, clock, health: config.health, hasFullDisk, dataDir });
+  const endInsight = observeInsight(metrics, insight, replica);
+  const stopNode = (): void => stopRequest.tell(undefined);
+  const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks };
+  const file = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
+  const audit = file?.write.bind(file);
+  const serve = (): void =>
+    server.serve(composeHttp(httpDeps(parts, keepers, lasting), { config, peers, machines, requests, audit }));
+  serve();
+  node.start();
+  // Without a snapshot, the next restart would replay the whole restore.
+  replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
+  return {
+    notReady: () => notReady({ replica, health: config.health }),
+    reload: () => {
+      keepers.reload();
+      serve();
+    },
+    release: () => {
+      for (const stop of stops) stop?.();
+      keepers.stop();
+      endInsight();
+      forgetRecord();
+      replica.stop();
+      process.stop();
+      forgetRaft();
+    },
+    handOver: (deadline) => node.transfer(undefined, deadline, () => undefined),
+    stop: async (deadline) => {
+      await new Promise<void>((resolve) => node.stop(deadline, resolve));
+      await Promise.all([history?.close(deadline), file?.settle()]);
+      await tracing?.stop(TRACING_STOP_MS);
+    },
+    onHalt: halt.listen,
+    onUntrusted: untrusted.listen,
+    onStopRequest: stopRequest.listen,
+  };
+}
+
+/** Returns a function that stops this. */
+function watchOtherClusters({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
+  const { fsm } = replica;
+  return peers?.watchOtherClusters(node, identity, {
+    isEmpty: () => fsm.keyCount() + fsm.services.count === 0,
+    // The reader may have to choose between two folders.
+    onForeign: ({ reason, address }) =>
+      options.onForeign({
+        reason: `${reason}. The folder of this node holds keys: ${fsm.keyCount()}, services: ${fsm.services.count}`,
+        address,
+      }),
+  });
+}
+
+/** Notes beside the log what this node needs to know if it comes back late, or without its log. */
+function noteInFolder({ options, identity, node }: ApplicationParts): ReturnMark {
+  const returns = new ReturnMark(options);
+  if (options.isDev) return returns;
+  keepKnownPeers(options.config.dataDir, node);
+  returns.endWithLeader(node);
+  rememberRemoval(options, { identity, node, returns });
+  return returns;
+}
+
+/** Gives other members what they miss of the history, and asks them for the same. Returns a function that stops this. */
+function shareHistory({ options: { clock }, node, history, peers }: ApplicationParts): (() => void) | undefined {
+  peers?.serve(
+    "history",
+    ({ body }, answer) => void partOfHistory(history, body).then(answer, () => answer(EMPTY_BYTES)),
+  );
+  if (peers === undefined || history === undefined) return undefined;
+  return backfillHistory({ history, clock, node, calls: peers.transport });
+}
+
+/** Returns functions that stop this. */
+function warnOfConditions(
+  { options, node, replica, fullDisks }: ApplicationParts,
+  clocks: ServerClocks,
+): readonly (() => void)[] {
+  const { config, clock, logger } = options;
+  const around = { clock, logger, status: node.status.bind(node) };
+  const bytesToFree = (): number => fullDisks.bytesToFree(node.status().self);
+  const conditions = [
+    lostQuorum(around),
+    unreached(around, config.raft.advertiseAddress),
+    fullDisk(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
+    exhaustedDisk(around, bytesToFree, config.dataDir),
+    ...wrongClocks(around, clocks),
+  ];
+  return [
+    ...conditions.map((condition) => logCondition(clock, condition)),
+    clocks.stop.bind(clocks),
+    noteStandstills({ clock, logger, leaseMs: config.raft.leaderLeaseTimeoutMs }),
+  ];
+}
+
+/** Returns a function that stops the insight itself, too. */
+function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): () => void {
+  const forget = metrics.onScrape(() => {
+    const free = insight.freeBytes();
+    if (free !== undefined) metrics.set("konsul_disk_free_bytes", free);
+    const backup = lastBackup({ replica });
+    if (backup !== undefined) metrics.set("konsul_last_backup_timestamp_seconds", Math.floor(backup.at / 1000));
+    metrics.set("konsul_services_failing", insight.failingServices);
+  });
+  return () => {
+    insight.stop();
+    forget();
+  };
+}
+
+type Remembered = Pick<Context, "machines" | "kvMoments" | "events" | "ownNodeName">;
+/** The parts that stay the same over a reload of the settings. */
+type Lasting = Remembered & Pick<Context, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
+
+function rememberForClients(
+  { options: { clock, config }, replica }: ApplicationParts,
+  { keeper }: HeldMachines,
+): Remembered {
+  const ownNodeName = (): string => {
+    const { core, self } = replica.status();
+    return serverNodeNames(core.membership.members).get(self) ?? config.raft.nodeName;
+  };
+  return {
+    machines: keeper,
+    kvMoments: new KvMoments(clock),
+    events: new ReceivedEvents(replica, ownNodeName),
+    ownNodeName,
+  };
+}
+
+function httpDeps(
+  { options, replica, history, identity, peers, tracing }: ApplicationParts,
+  { registry, sessions, leases, autopilot, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
+  lasting: Lasting,
+): Omit<Context, "handsOver"> {
+  const { config, clock, logger, files, recentLines } = options;
+  return {
+    ...lasting,
+    replica,
+    ...(history === undefined ? {} : { history }),
+    registry,
+    sessions,
+    leases,
+    autopilot,
+    unrunChecks,
+    certificateEnds: () => certificateEnds(files),
+    refuseDefinition,
+    services: { ...config.services, refuseCheck },
+    access: {
+      ...config.acl,
+      hasRight: (token, need) => hasPermission(replica.fsm.acl, token, { need, ...config.acl }),
+      reachOf: (token, resource) => reachOf(replica.fsm.acl, token, { resource, ...config.acl }),
+    },
+    aclReset: aclResetFile(config.dataDir),
+    ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
+    reload: options.reloadSettings,
+    metrics: files.metrics,
+    kvCounters: bindKvCounters(files.metrics),
+    logger,
+    ...(tracing === undefined ? {} : { tracing }),
+    clock,
+    limits: config.limits,
+    health: config.health,
+    hasFullDisk,
+    debug: { settings: redact(config), recentLines, collect: collectGarbage },
+    version: VERSION,
+    dnsPort: config.dns.port.value,
+    random: Math.random,
+    clusterId: identity.clusterId,
+    datacenter: config.datacenter,
+    epoch: identity.epoch,
+  };
+}
+
+/** Collects garbage in this thread and in the Workers, as each thread has its own heap. */
+async function collectGarbage(): Promise<void> {
+  Bun.gc(true);
+  await collectDiskThreads();
+}
+
+/** An operator with write access to the leader's data folder may ask for a new first token by this file. */
+function aclResetFile(dataDir: string): Context["aclReset"] {
+  const file = join(dataDir, "acl-bootstrap-reset");
+  return {
+    file,
+    read: () => {
+      const text = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+      return /^\d{1,15}$/.test(text) ? Number(text) : 0;
+    },
+    clear: () => rmSync(file, { force: true }),
+  };
+}

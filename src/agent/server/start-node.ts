@@ -1,0 +1,226 @@
+import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
+import { CLUSTER_VERSION_MAX, err, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
+import { keepOwnRecord, type Formed, type FullDisks } from "../../cluster/index.ts";
+import type { Config } from "../../config/index.ts";
+import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
+import type { History } from "../../history/index.ts";
+import {
+  openRaftNode,
+  type Identity,
+  type NodeRefusal,
+  type RaftNode,
+  type RaftNodeOptions,
+} from "../../node/index.ts";
+import { Replica, type ReplicaOptions } from "../../replica/index.ts";
+import { createNoTransport } from "../../transport/index.ts";
+import { identify, lineageOf, mintBootId, peerKeyFor } from "../identity.ts";
+import { ownMember, raftSettings } from "../node-settings.ts";
+import type { NodeStart } from "../start-options.ts";
+import { ENOUGH_SPACE, watchDiskSpace, type DiskSpace } from "./disk-space.ts";
+import { createFormationMemory, openFormationFile } from "./formation-file.ts";
+import { diskTerms, watchFullDisks } from "./full-disk.ts";
+import {
+  distrusted,
+  findLost,
+  takeOutOfUse,
+  untilDiskWorks,
+  untilResyncIsDue,
+  type LostMembership,
+} from "./lost-membership.ts";
+import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
+import { Peers } from "./peers.ts";
+import { ReturnMark } from "./return-mark.ts";
+import { startApplication, type NodeAgent } from "./start-application.ts";
+import { startTracing } from "./start-tracing.ts";
+import { openStores, type Stores } from "./stores.ts";
+
+/** A new leader is there much sooner, if there is a quorum. */
+const [LOOKS_MAX, LOOK_MS] = [6, 5_000];
+
+/**
+ * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. If the folder
+ * cannot be trusted, it stays in place until the other members have admitted a new incarnation of this node.
+ */
+export async function startNode(options: NodeStart): Promise<Result<NodeAgent, string>> {
+  const { config, clock, logger, isDev, foreign } = options;
+  const { metrics, peer } = options.files;
+  const boot = mintBootId();
+  let distrust: ((reason: string) => void) | undefined;
+  const onUntrusted = ({ message }: { readonly message: string }): void => {
+    logger.error("The disk broke a promise", { reason: message });
+    distrust?.(message);
+  };
+  const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
+  const found = options.distrust === undefined ? await open() : err(distrusted(config.dataDir, options.distrust));
+  const lost = findLost(config, found);
+  if (!lost.ok) return lost;
+  const known = found.ok ? found.value.log.initial.identity : undefined;
+  const peerKey = peerKeyFor(known);
+  // With port 0 the system chooses the port, and other members need the chosen one.
+  const reached = { ...config, port: options.server.port };
+  const self = { ...ownMember(reached, known ?? lost.value), publicKey: peerKey.publicKey };
+  const promised = isDev ? ok(createFormationMemory()) : openFormationFile(config.dataDir, known !== undefined);
+  if (!promised.ok) return promised;
+  const [formations, formerCluster] = [promised.value, lost.value?.clusterId ?? ""];
+  const peers = config.raft.isEnabled
+    ? Peers.open({ config, clock, logger, metrics, boot, self, peerKey, formerCluster, formations, tls: peer })
+    : ok(undefined);
+  if (!peers.ok) return peers;
+  const returned = lost.value === undefined ? undefined : await comeBack(options, lost.value, peers.value);
+  const stores = found.ok ? found : await openAnew(returned, open);
+  if (!stores.ok) return err(stores.error.message);
+  for (const note of stores.value.notes) logger.warn(note);
+  const { log } = stores.value;
+  const formOrReturn = async (): Promise<Formed> => returned ?? wait(options, peers.value);
+  const identified = await identify(config, { log, self, peerKey, form: formOrReturn });
+  if (!identified.ok) return identified;
+  const { identity, stored } = identified.value;
+  peers.value?.identify(identity, log);
+  formations.write(undefined);
+  const space = isDev ? () => ENOUGH_SPACE : watchDiskSpace(config, clock, stores.value.freeInLog);
+  const isShortOfSpace = (): boolean => space().room !== "enough";
+  const { fsm, history } = await openState(options, { lineage: lineageOf(identity), isShortOfSpace });
+  const opened = await openNode({
+    ...raftSettings(config),
+    self: memberKey(identity.nodeId, identity.incarnation),
+    boot,
+    identity,
+    isRemoved: wasRemoved(stores.value, identity),
+    stored,
+    clock,
+    log,
+    snapshots: snapshotsAfterHistory(stores.value.snapshots, history),
+    transport: peers.value?.transport ?? createNoTransport(),
+    machine: fsm,
+    isShortOfSpace,
+    note: (message) => logger.warn(message),
+  });
+  if (!opened.ok) {
+    await close(stores.value, peers.value, history);
+    if (opened.error.kind === "damaged") return startAnew(options, opened.error.message);
+    return err(`Cannot start with the data in ${config.dataDir}: ${opened.error.message}`);
+  }
+  const node = opened.value;
+  const memberCount = node.status().core.membership.members.size;
+  if (peers.value === undefined && memberCount > 1) return err(peersNotEnabled(config, memberCount));
+  distrust = (reason) => node.distrust(reason);
+  peers.value?.attach(node);
+  const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers.value?.transport });
+  const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers: peers.value });
+  const terms = { node, fsm, clock, limits: config.limits, ...traced };
+  const own = { ...traced, ...createReplica(terms, { identity, peers: peers.value, space }), history };
+  return ok(startApplication({ options, node, identity, peers: peers.value, forgetRecord, ...own }));
+}
+
+async function openState(
+  options: NodeStart,
+  terms: Parameters<typeof openHistory>[2],
+): Promise<{ readonly fsm: KonsulFsm; readonly history: History | undefined }> {
+  const fsm = createKonsulFsm({ watchWindow: options.config.limits.watchWindow });
+  return { fsm, history: await openHistory(options, fsm, terms) };
+}
+
+/**
+ * Connects the replica with the other members: as a follower it hands writes to the leader, as the leader it takes
+ * them.
+ */
+function createReplica(
+  given: Omit<ReplicaOptions, "disk">,
+  {
+    identity,
+    peers,
+    space,
+  }: { readonly identity: Identity; readonly peers: Peers | undefined; readonly space: () => DiskSpace },
+): { readonly replica: Replica; readonly fullDisks: FullDisks } {
+  const { node, clock } = given;
+  const fullDisks = watchFullDisks(clock, { node, peers, space });
+  const options = { ...given, lineage: lineageOf(identity), disk: diskTerms(node, fullDisks, space) };
+  if (peers === undefined) return { replica: new Replica(options), fullDisks };
+  const { transport } = peers;
+  const replica = new Replica({ ...options, callMember: transport.call.bind(transport) });
+  peers.serve("propose", ({ from, body }, answer) => replica.takeOver(from, body, answer));
+  return { replica, fullDisks };
+}
+
+/** Waits, for as long as it takes, until the other members let this node in as an empty learner. */
+async function comeBack(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<Formed> {
+  const { config, clock, logger, onWaiting } = options;
+  const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
+  onWaiting({ code: "untrusted_node", reason });
+  logger.error("The data of this node cannot be used: it starts anew from the other members", {
+    reason: lost.reason,
+    cluster_id: lost.clusterId,
+    asks: lost.addresses.join(", "),
+  });
+  if (lost.hasFolder) await untilResyncIsDue(config, clock, logger);
+  await untilDiskWorks(config, clock, logger);
+  if (lost.hasFolder) new ReturnMark(options).set();
+  const formed = await (peers !== undefined && options.mayBeWhole
+    ? Promise.race([form(peers, lost.addresses), whenNobodyLeads(peers, clock, lost.addresses)])
+    : form(peers, lost.addresses));
+  if (formed.kind === "joined" && lost.hasFolder) takeOutOfUse(config, clock, logger);
+  return formed;
+}
+
+/** The data cannot be restored from this folder, by any process. */
+async function startAnew(options: NodeStart, damage: string): Promise<Result<NodeAgent, string>> {
+  return startNode({ ...options, distrust: damage, mayBeWhole: false });
+}
+
+/** Opens the folder once the members have let this node in. */
+async function openAnew(
+  returned: Formed | undefined,
+  open: () => ReturnType<typeof openStores>,
+): ReturnType<typeof openStores> {
+  return returned?.kind === "stop" ? err({ message: returned.reason, distrust: undefined }) : open();
+}
+
+/**
+ * Ends the wait of a node whose disk has just failed, if no member can let it in: the others may wait for it, too, as
+ * after a storage pool was full. Only a new process can open the folder again, and finds out whether it is whole.
+ */
+async function whenNobodyLeads(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<Formed> {
+  for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
+    await pause(clock, LOOK_MS);
+    if (await peers.knowsLeader(addresses)) looks = 0;
+  }
+  const reason = "no member leads that could send the data anew: start this node again, so that it checks its own";
+  return { kind: "stop", reason };
+}
+
+function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
+  return (
+    `The data in ${dataDir} is that of a member of a cluster of ${memberCount}, but this node is told nothing of peers, so it ` +
+    "could neither follow nor lead: set raft.enabled (--raft), or join addresses"
+  );
+}
+
+async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | undefined): Promise<Formed> {
+  // Without a cluster, this node can check no token.
+  const isOpen = peers !== undefined && !config.acl.isEnabled;
+  onWaiting(isOpen ? { ...WAITING_FOR_CLUSTER, joining: peers.joining } : WAITING_FOR_CLUSTER);
+  return form(peers, foreign === undefined ? [] : [foreign.address]);
+}
+
+async function form(peers: Peers | undefined, addresses: readonly string[] = []): Promise<Formed> {
+  return peers === undefined ? { kind: "create" } : peers.form(addresses);
+}
+
+function wasRemoved({ formerMember }: Stores, { incarnation }: Identity): boolean {
+  return typeof formerMember === "object" && formerMember.removed === incarnation;
+}
+
+async function openNode(
+  options: Omit<RaftNodeOptions, "commandVersion" | "random">,
+): Promise<Result<RaftNode, NodeRefusal>> {
+  const own = { commandVersion: CLUSTER_VERSION_MAX, random: Math.random };
+  return new Promise((resolve) => openRaftNode({ ...options, ...own }, resolve));
+}
+
+/** Closes stores and peer port of a node that did not start. */
+async function close({ log, snapshots }: Stores, peers: Peers | undefined, history?: History): Promise<void> {
+  await history?.close();
+  await new Promise<void>((resolve) => (peers === undefined ? resolve() : peers.transport.stop(resolve)));
+  await new Promise<void>((resolve) => snapshots.close(resolve));
+  await new Promise<void>((resolve) => log.close(resolve));
+}

@@ -1,0 +1,102 @@
+import { err, ok, type BootId, type Result } from "../../base/index.ts";
+import type { Foreign } from "../../cluster/index.ts";
+import type { Config } from "../../config/index.ts";
+import type { LogStore, SnapshotStore, StorageFailure } from "../../node/index.ts";
+import { isBlankCluster, setAside } from "./blank-cluster.ts";
+import {
+  createMemoryLogStore,
+  createMemorySnapshotStore,
+  openStores as openSqliteStores,
+  type MembershipRecord,
+  type OpenFailure,
+} from "../../storage/index.ts";
+
+export interface Stores {
+  readonly log: LogStore;
+  readonly snapshots: SnapshotStore;
+  /** Bytes inside of the log's file that wait for new entries. */
+  readonly freeInLog: () => number;
+  /** Faults that were found and repaired, for the operator. */
+  readonly notes: readonly string[];
+  /** The cluster that this folder belonged to. It may never make or join another one, even if its log is empty now. */
+  readonly formerMember: MembershipRecord | "damaged" | undefined;
+}
+
+export interface StoresOptions {
+  readonly config: Config;
+  readonly boot: BootId;
+  /** Keeps all data in memory. */
+  readonly isDev: boolean;
+  readonly onUntrusted: (failure: StorageFailure) => void;
+  /** The cluster to which this node belongs instead of that of its folder; undefined: there is none. */
+  readonly foreign: Foreign | undefined;
+}
+
+export interface StoresFailure {
+  /** A sentence for the operator, with the remedy. */
+  readonly message: string;
+  /** The evidence, if this disk has lost data that was synced. */
+  readonly distrust: string | undefined;
+}
+
+/** Opens everything that keeps data. */
+export async function openStores(options: StoresOptions): Promise<Result<Stores, StoresFailure>> {
+  const { config, boot, isDev, onUntrusted } = options;
+  if (isDev)
+    return ok({
+      log: createMemoryLogStore(),
+      snapshots: createMemorySnapshotStore(),
+      freeInLog: () => 0,
+      notes: [],
+      formerMember: undefined,
+    });
+  const { dataDir, raft } = config;
+  const folders = { dataDir, raftDir: raft.dataDir };
+  const opened = await openSqliteStores({
+    ...folders,
+    boot,
+    reserveBytes: config.limits.diskReserveBytes,
+    onUntrusted,
+  });
+  if (opened.kind === "opened") return withinCluster(options, { ...opened, freeInLog: () => opened.log.freeInFile });
+  const distrust = opened.kind === "untrusted" ? opened.message : undefined;
+  return err({ message: explain(dataDir, opened), distrust });
+}
+
+/**
+ * A cluster of one that never held anything gives way to the one that the settings name. What holds data never gives
+ * way.
+ */
+async function withinCluster(options: StoresOptions, stores: Stores): Promise<Result<Stores, StoresFailure>> {
+  const { config, boot, foreign } = options;
+  const { initial } = stores.log;
+  // A node that expects itself alone has no others to join: it would make a new cluster at each start.
+  const mayGiveWay = config.raft.bootstrapExpect > 1 || foreign !== undefined;
+  if (initial.identity === undefined || !mayGiveWay) return ok(stores);
+  const isBlank = isBlankCluster(initial);
+  if (!isBlank && foreign === undefined) return ok(stores);
+  await new Promise<void>((resolve) => stores.snapshots.close(resolve));
+  await new Promise<void>((resolve) => stores.log.close(resolve));
+  if (!isBlank) return err({ message: foreign?.reason ?? "", distrust: undefined });
+  const aside = setAside({ dataDir: config.dataDir, raftDir: config.raft.dataDir }, boot);
+  const anew = await openStores({ ...options, foreign: undefined });
+  const note = `This node was a cluster of one that never held anything. It joins the others now; its old log is in ${aside}`;
+  return anew.ok ? ok({ ...anew.value, notes: [...anew.value.notes, note] }) : anew;
+}
+
+function explain(dataDir: string, failure: OpenFailure): string {
+  switch (failure.kind) {
+    case "locked":
+      return `${failure.message}, or set another data_dir`;
+    case "newer-format":
+      return `Cannot use the data folder ${dataDir} as a newer release wrote it: ${failure.message}. Start that release again`;
+    case "untrusted":
+      return `Cannot trust the data in ${dataDir}: ${failure.message}. ${failure.advice}`;
+    case "full":
+      return `Cannot start as the disk of ${dataDir} is full: ${failure.message}. Free some space and start again: a quarter of limits.disk_reserve_bytes (16 MiB by default) is enough to delete keys then`;
+    case "environment":
+      return `Cannot open the data folder ${dataDir}: ${failure.message}`;
+    default:
+      return `Cannot open the data folder ${dataDir}`;
+  }
+}

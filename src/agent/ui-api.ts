@@ -1,0 +1,21 @@
+import type { Api } from "../api/http/index.ts";
+import { pageAnswer } from "../ui/index.ts";
+
+/** The page for people. Its files say nothing about this cluster, and a browser that opens it has no token to send. */
+export const UI_API: Api = {
+  name: "The page",
+  prefix: "/ui/",
+  isUnlimited: true,
+  addRoutes: (routes) =>
+    routes.add("GET", "/ui/*", {
+      answer: (_, { request, url, requestId, caller }) => {
+        caller.open();
+        const response = pageAnswer(request, url.pathname);
+        response.headers.set("X-Request-Id", requestId);
+        return response;
+      },
+    }),
+  secretOf: () => undefined,
+  refuse: ({ status, message, headers }, { requestId }) =>
+    new Response(message, { status, headers: { ...headers, "X-Request-Id": requestId } }),
+};

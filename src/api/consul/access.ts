@@ -1,0 +1,105 @@
+import { tokenRulesOf, toNeed, type ConsulPermission, type TokenPolicies } from "../../acl/index.ts";
+import type { Caller, Context, RequestUrl } from "../../app/index.ts";
+import type { AclIdentity } from "../../fsm/index.ts";
+import { bearerOf } from "../http/index.ts";
+import { ConsulError } from "./consul-error.ts";
+import { Query } from "./query.ts";
+
+/** Rights that never change. */
+export interface Rights {
+  /** Equal rights alone have the same name. */
+  readonly name: string;
+  readonly allows: (right: ConsulPermission) => boolean;
+}
+
+const ALL_RIGHTS: Rights = { name: "", allows: () => true };
+
+/** What a caller may do and see, by Consul's rules. */
+export class Access {
+  readonly #deps: Pick<Context, "access" | "replica">;
+  readonly #caller: Caller;
+  #isFiltered = false;
+
+  constructor(deps: Pick<Context, "access" | "replica">, caller: Caller) {
+    this.#deps = deps;
+    this.#caller = caller;
+  }
+
+  /** Whether rows were left out for a caller with a token. */
+  get isFiltered(): boolean {
+    return this.#isFiltered && !this.#caller.isAnonymous;
+  }
+
+  /** @throws Failure */
+  demand(right: ConsulPermission): void {
+    const decide = (identity: AclIdentity): void => {
+      if (!this.#rightsOf(identity).allows(right)) throw new ConsulError(403, this.denial(right));
+    };
+    this.#caller.grant({ decide, isOfCluster: isOfCluster(right) });
+  }
+
+  /**
+   * For single rows: a row that may not be seen is left out of a list without a word. @throws Failure for a bad token
+   */
+  allows(right: ConsulPermission): boolean {
+    return this.rights(right).allows(right);
+  }
+
+  /** What the caller may see at this moment. @throws Failure for a bad token */
+  rights(asked?: ConsulPermission): Rights {
+    this.#caller.open();
+    if (this.#caller.isOff) return ALL_RIGHTS;
+    return this.#rightsOf(this.#caller.judged(asked !== undefined && isOfCluster(asked)));
+  }
+
+  /** A list lacks rows that the caller may not see. */
+  noteFiltered(): void {
+    this.#isFiltered = true;
+  }
+
+  /** The rows that the caller may see. @throws Failure for a bad token */
+  visible<Row>(rows: readonly Row[], rightOf: (row: Row) => ConsulPermission): readonly Row[] {
+    this.#caller.open();
+    const [first] = rows;
+    if (this.#caller.isOff || first === undefined) return rows;
+    const rights = this.rights(rightOf(first));
+    const seen = rows.filter((row) => rights.allows(rightOf(row)));
+    if (seen.length < rows.length) this.noteFiltered();
+    return seen;
+  }
+
+  /** The text of a refusal. */
+  denial({ resource, level, name, isImplied = false }: ConsulPermission): string {
+    const lacks = `lacks permission '${resource}:${level}'`;
+    if (this.#caller.isAnonymous) {
+      return `Permission denied: anonymous token ${lacks}. The anonymous token is used implicitly when a request does not specify a token.`;
+    }
+    const isHidden = isImplied && !this.allows({ resource, level: "read", name });
+    const on = name === "" || isHidden ? "" : ` on "${name}"`;
+    return `Permission denied: token with AccessorID '${this.#caller.accessor ?? ""}' ${lacks}${on}`;
+  }
+
+  #rightsOf(identity: TokenPolicies): Rights {
+    const { access, replica } = this.#deps;
+    const rules = tokenRulesOf(replica.fsm.acl).of(identity);
+    return {
+      get name() {
+        return rules.name;
+      },
+      allows: (right) => rules.decide(right, toNeed(right), access.isAllowedByDefault && right.resource !== "acl"),
+    };
+  }
+}
+
+/** The first one that is found wins; Go clients may send another scheme of authorization as well. */
+export function secretOf({ headers }: Request, { search }: RequestUrl): string | undefined {
+  const inQuery = search.includes("token=") ? new Query(search.slice(1)).text("token") : undefined;
+  const token = [inQuery, headers.get("x-consul-token"), headers.get("x-konsul-token"), bearerOf(headers)].find(
+    (text) => (text ?? "") !== "",
+  );
+  return token === "anonymous" ? undefined : (token ?? undefined);
+}
+
+function isOfCluster(right: ConsulPermission): boolean {
+  return toNeed(right).resource === "cluster";
+}

@@ -1,0 +1,161 @@
+import { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "../../../acl/index.ts";
+import { hashSecret, type AclLook } from "../../../app/index.ts";
+import {
+  ANONYMOUS,
+  MANAGEMENT_POLICY,
+  type AclPolicyRow,
+  type AclQueries,
+  type AclRows,
+  type AclTokenRow,
+} from "../../../fsm/index.ts";
+import { policyNameOf } from "./policy-ids.ts";
+
+type Json = Readonly<Record<string, unknown>>;
+
+export const MANAGEMENT_ID = "00000000-0000-0000-0000-000000000001";
+export const READ_ONLY_ID = "00000000-0000-0000-0000-000000000002";
+const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
+export const READ_ONLY = "builtin/global-read-only";
+
+const RESOURCES = ["agent", "event", "key", "node", "query", "service", "session"];
+const everything = (level: string): string =>
+  [
+    ...RESOURCES.map((name) => `${name}_prefix "" {\n  policy = "${level}"\n}`),
+    ...["acl", "operator", "keyring", "mesh", "peering"].map((name) => `${name} = "${level}"`),
+  ].join("\n");
+
+export const READ_ONLY_RULES = everything("read");
+
+/** A hash that changes with the content, as Consul has it. */
+function hashOf(value: unknown): string {
+  return new Bun.CryptoHasher("sha256").update(JSON.stringify(value)).digest("base64");
+}
+
+export interface Policy {
+  readonly id: string;
+  readonly name: string;
+  readonly fields: Json;
+}
+
+const BUILT_IN: readonly Policy[] = [
+  [MANAGEMENT_ID, MANAGEMENT_POLICY, "Builtin Policy that grants unlimited access", everything("write")] as const,
+  [
+    READ_ONLY_ID,
+    READ_ONLY,
+    "Builtin Policy that grants unlimited read access to all components",
+    READ_ONLY_RULES,
+  ] as const,
+].map(([id, name, description, rules]) =>
+  policy({ id, name, rules, datacenters: [] }, { description, createIndex: 1, modifyIndex: 1 }),
+);
+
+/** All policies as Consul's API shows them, the built-in ones first. */
+export function* policies(acl: AclRows): Generator<Policy> {
+  yield* BUILT_IN;
+  for (const [name, row] of acl.policies()) yield policyOf(acl, name, row);
+}
+
+export function policyNamed(acl: AclLook, name: string): Policy | undefined {
+  const row = acl.policy(name);
+  return row === undefined ? BUILT_IN.find((one) => one.name === name) : policyOf(acl, name, row);
+}
+
+/** `look`: where its row is read. */
+export function policyWithId(acl: AclQueries, id: string, look: AclLook = acl): Policy | undefined {
+  const name = policyNameOf(acl, id);
+  return name === undefined ? BUILT_IN.find((one) => one.id === id) : policyNamed(look, name);
+}
+
+/** A policy that the native API made has no rules in Consul's words. */
+function policyOf(acl: AclLook, name: string, row: AclPolicyRow): Policy {
+  const detail = policyDetail(acl, name) ?? { id: policyId(acl, name), rules: "", datacenters: [] };
+  return policy({ name, ...detail }, row);
+}
+
+function policy(
+  { id, name, rules, datacenters }: PolicyDetail & { readonly name: string },
+  { description, createIndex, modifyIndex }: Pick<AclPolicyRow, "description" | "createIndex" | "modifyIndex">,
+): Policy {
+  const fields = {
+    ID: id,
+    Name: name,
+    Description: description,
+    Rules: rules,
+    Datacenters: datacenters.length === 0 ? null : datacenters,
+    Hash: hashOf([name, description, rules]),
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  };
+  return { id, name, fields };
+}
+
+/** The accessor id in Consul's API, where the anonymous token has another one. */
+function accessorId(accessor: string): string {
+  return accessor === ANONYMOUS ? ANONYMOUS_ID : accessor;
+}
+
+export function accessorOf(id: string): string {
+  return id === ANONYMOUS_ID ? ANONYMOUS : id;
+}
+
+const NOBODY: AclTokenRow = {
+  secretHash: "",
+  description: "Anonymous Token",
+  policies: [],
+  expiresAt: 0,
+  createIndex: 1,
+  modifyIndex: 1,
+};
+
+export type TokenEntry = readonly [accessor: string, row: AclTokenRow];
+
+/** All tokens. The anonymous token always exists. */
+export function* tokens(acl: AclRows): Generator<TokenEntry> {
+  if (acl.token(ANONYMOUS) === undefined) yield [ANONYMOUS, NOBODY];
+  yield* acl.tokens();
+}
+
+export function tokenWith(acl: AclLook, accessor: string): TokenEntry | undefined {
+  const row = acl.token(accessor) ?? (accessor === ANONYMOUS ? NOBODY : undefined);
+  return row === undefined ? undefined : [accessor, row];
+}
+
+/** Empty: only a hash is kept, as of native tokens. Servers of release 0.2.0 stored texts with some that are none. */
+export function secretOf(row: AclTokenRow | undefined, detail: Pick<TokenDetail, "secret"> | undefined): string {
+  const secret = detail?.secret ?? "";
+  return hashSecret(secret) === row?.secretHash ? secret : "";
+}
+
+/** `showsSecret`: the caller may change access control. */
+export function tokenFields(acl: AclRows, [accessor, row]: TokenEntry, showsSecret: boolean): Json {
+  const detail = tokenDetail(acl, accessor);
+  const names = [...row.policies, ...(detail?.isReadOnly === true ? [READ_ONLY] : [])];
+  const links = names.toSorted().flatMap((name) => linkOf(acl, name) ?? []);
+  const secret = accessor === ANONYMOUS ? ANONYMOUS : secretOf(row, detail);
+  return {
+    AccessorID: accessorId(accessor),
+    SecretID: showsSecret && secret !== "" ? secret : "<hidden>",
+    Description: row.description,
+    ...(links.length === 0 ? {} : { Policies: links }),
+    ...ifAny("ServiceIdentities", detail?.serviceIdentities),
+    ...ifAny("NodeIdentities", detail?.nodeIdentities),
+    ...ifAny("TemplatedPolicies", detail?.templatedPolicies),
+    Local: detail?.isLocal ?? false,
+    ...(row.expiresAt === 0 ? {} : { ExpirationTime: new Date(row.expiresAt).toISOString() }),
+    CreateTime: detail?.createTime ?? "0001-01-01T00:00:00Z",
+    Hash: hashOf([row.description, names]),
+    CreateIndex: row.createIndex,
+    ModifyIndex: row.modifyIndex,
+  };
+}
+
+function linkOf(acl: AclRows, name: string): Json | undefined {
+  const builtIn = BUILT_IN.find((one) => one.name === name);
+  if (builtIn === undefined && acl.policy(name) === undefined) return undefined;
+  return { ID: builtIn?.id ?? policyId(acl, name), Name: name };
+}
+
+/** A list that clients expect to be missing when it has no entries. */
+function ifAny(name: string, list: readonly unknown[] = []): Json {
+  return list.length === 0 ? {} : { [name]: list };
+}

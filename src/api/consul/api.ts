@@ -1,0 +1,66 @@
+import { OutputGate, type KvRow } from "../../fsm/index.ts";
+import type { Api, Shown } from "../http/index.ts";
+import { secretOf } from "./access.ts";
+import { json } from "./answer.ts";
+import { describe } from "./describe.ts";
+import { joinAddress } from "./join-address.ts";
+import { keyFields } from "./key-fields.ts";
+import { refuse } from "./refuse.ts";
+import { respond } from "./respond.ts";
+import type { Route } from "./route.ts";
+import { CONSUL_ROUTES } from "./routes.ts";
+import { runRoute } from "./run-route.ts";
+
+const PREFIX = "/v1/";
+const JOIN = /^\/v1\/agent\/join\/((?:[^/%]|%[\da-f]{2})+)$/i;
+
+/** Consul's API, as its clients know it. */
+export const CONSUL_API: Api = {
+  name: "Consul's API",
+  prefix: PREFIX,
+  addRoutes: (routes) => {
+    for (const route of CONSUL_ROUTES) {
+      const { method, path, takesLong } = route;
+      const endpoint = {
+        answer: runRoute.bind(undefined, route),
+        isOperatorAction: isOperatorAction(route),
+        takesLong,
+      };
+      routes.add(method, PREFIX + path, endpoint, describe(route));
+    }
+  },
+  secretOf,
+  refuse,
+  memberNamedBy: ({ method }, pathname, ownAddress) => {
+    const [, host] = (method === "PUT" ? JOIN.exec(pathname) : undefined) ?? [];
+    return host === undefined ? undefined : joinAddress(unescaped(host), ownAddress);
+  },
+  keys: {
+    path: `${PREFIX}kv/{key}`,
+    matches: (pathname) => pathname.startsWith(`${PREFIX}kv/`),
+    show,
+  },
+};
+
+/** Undefined: this server does not lead, or the answer needs more than the row. */
+function show(name: string, row: KvRow, { deps, request, requestId }: Shown): Response | undefined {
+  const { replica } = deps;
+  const { headers } = request;
+  if (headers.has("x-consul-namespace") || headers.has("x-consul-partition")) return undefined;
+  // At cluster version 1 keys have no index of their own.
+  if (!replica.isSettledLeader() || !replica.fsm.registry.isConverted) return undefined;
+  const state = { index: row.modifyIndex, consistency: "leader" } as const;
+  return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, deps });
+}
+
+/** An address has no letters beyond ASCII, and what is no address is refused later. */
+function unescaped(text: string): string {
+  return text.replaceAll(/%([\da-f]{2})/gi, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
+}
+
+/** Changes of access control, of the servers and of their settings. */
+function isOperatorAction({ needs }: Route): boolean {
+  if (typeof needs === "string") return false;
+  const [resource, level] = needs;
+  return level === "write" && (resource === "acl" || resource === "operator" || resource === "agent");
+}

@@ -1,0 +1,79 @@
+import { utf8, messageOf } from "../../../base/index.ts";
+import { byteStream } from "./byte-stream.ts";
+import { readTar, TAR_END, tarEntry, type TarFile } from "./tar.ts";
+
+/**
+ * Size of one file in the archive. A larger state needs several files, because tar has the size of a file before its
+ * content.
+ */
+const FILE_BYTES_MAX = 64 * 1024 * 1024;
+/** The first file of the state; more are numbered. */
+export const STATE = "state.bin";
+
+export interface SnapshotSummary {
+  readonly index: number;
+  readonly term: number;
+  readonly timeSeconds: number;
+}
+
+/** A backup in the outer form of Consul's snapshots: a gzipped tar with `meta.json`, `state.bin` and `SHA256SUMS`. */
+export function toSnapshotArchive(
+  backup: ReadableStream<Uint8Array>,
+  { index, term, timeSeconds }: SnapshotSummary,
+): ReadableStream<Uint8Array> {
+  const sums: string[] = [];
+  const entry = (file: TarFile): Uint8Array<ArrayBuffer> => {
+    sums.push(`${new Bun.CryptoHasher("sha256").update(file.bytes).digest("hex")}  ${file.name}\n`);
+    return new Uint8Array(tarEntry(file, timeSeconds));
+  };
+  async function* files(): AsyncGenerator<Uint8Array<ArrayBuffer>> {
+    const meta = { Version: 1, ID: `${term}-${index}-${Math.floor(timeSeconds * 1000)}`, Index: index, Term: term };
+    yield entry({ name: "meta.json", bytes: utf8(`${JSON.stringify(meta)}\n`) });
+    let [parts, size, number]: [Uint8Array[], number, number] = [[], 0, 0];
+    const take = (): Uint8Array<ArrayBuffer> => {
+      const file = { name: number === 0 ? STATE : `${STATE}.${number}`, bytes: new Uint8Array(Buffer.concat(parts)) };
+      [parts, size, number] = [[], 0, number + 1];
+      return entry(file);
+    };
+    for await (const part of backup) {
+      parts.push(part);
+      size += part.length;
+      if (size >= FILE_BYTES_MAX) yield take();
+    }
+    yield take();
+    yield new Uint8Array(tarEntry({ name: "SHA256SUMS", bytes: utf8(sums.join("")) }, timeSeconds));
+    yield TAR_END;
+  }
+  return zipped(byteStream(files()), new CompressionStream("gzip"));
+}
+
+/**
+ * Reads the backup out of an archive. The restore checks the backup before it replaces anything. If the bytes are no
+ * archive, `onDamage` gets the reason, and the stream breaks off as if its client had gone away.
+ */
+export function fromSnapshotArchive(
+  archive: ReadableStream<Uint8Array>,
+  onDamage: (reason: string) => void,
+): ReadableStream<Uint8Array> {
+  async function* state(): AsyncGenerator<Uint8Array> {
+    try {
+      const unzipped = zipped(archive, new DecompressionStream("gzip"));
+      for await (const { name, bytes } of readTar(unzipped)) if (name.startsWith(STATE)) yield bytes;
+    } catch (cause) {
+      onDamage(messageOf(cause));
+      throw new DOMException("The archive is damaged", "AbortError");
+    }
+  }
+  return byteStream(state());
+}
+
+/** The types of the runtime know no bytes that share memory, and streams of bytes have none. */
+export function zipped(
+  stream: ReadableStream<Uint8Array>,
+  transform: CompressionStream | DecompressionStream,
+): ReadableStream<Uint8Array> {
+  const copied = new TransformStream<Uint8Array, Uint8Array<ArrayBuffer>>({
+    transform: (part, controller) => controller.enqueue(new Uint8Array(part)),
+  });
+  return stream.pipeThrough(copied).pipeThrough(transform);
+}

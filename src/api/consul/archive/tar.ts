@@ -1,0 +1,82 @@
+import { utf8 } from "../../../base/index.ts";
+
+/** Header and size of the padding of a tar archive. */
+const BLOCK = 512;
+/** Places and sizes of the fields that are written or read. */
+const FIELDS = { name: [0, 100], mode: [100, 8], size: [124, 12], time: [136, 12], sum: [148, 8] } as const;
+const KIND_AT = 156;
+const MAGIC_AT = 257;
+
+export interface TarFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** A file in the form of a tar archive. */
+export function tarEntry({ name, bytes }: TarFile, timeSeconds: number): Uint8Array {
+  const entry = new Uint8Array(BLOCK + Math.ceil(bytes.length / BLOCK) * BLOCK);
+  const put = (at: number, text: string): void => entry.set(utf8(text), at);
+  put(FIELDS.name[0], name);
+  put(FIELDS.mode[0], "0000600\0");
+  put(108, "0000000\0");
+  put(116, "0000000\0");
+  put(FIELDS.size[0], `${bytes.length.toString(8).padStart(11, "0")}\0`);
+  put(FIELDS.time[0], `${Math.floor(timeSeconds).toString(8).padStart(11, "0")}\0`);
+  put(KIND_AT, "0");
+  put(MAGIC_AT, "ustar\x0000");
+  // The checksum is computed with spaces in its own field.
+  put(FIELDS.sum[0], " ".repeat(8));
+  const sum = entry.subarray(0, BLOCK).reduce((total, byte) => total + byte, 0);
+  put(FIELDS.sum[0], `${sum.toString(8).padStart(6, "0")}\0 `);
+  entry.set(bytes, BLOCK);
+  return entry;
+}
+
+/** The end of an archive. */
+export const TAR_END = new Uint8Array(2 * BLOCK);
+
+export interface TarPart {
+  /** The name of the file that the bytes belong to. */
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Reads the files of an archive in pieces, as they arrive. @throws RangeError if the bytes are no archive */
+export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarPart> {
+  let held: Uint8Array = new Uint8Array(0);
+  let name = "";
+  let [left, padding] = [0, 0];
+  for await (const chunk of archive) {
+    held = held.length === 0 ? chunk : new Uint8Array(Buffer.concat([held, chunk]));
+    for (;;) {
+      const take = Math.min(left, held.length);
+      if (take > 0) yield { name, bytes: held.subarray(0, take) };
+      left -= take;
+      held = held.subarray(take);
+      if (left > 0 || held.length < padding) break;
+      held = held.subarray(padding);
+      padding = 0;
+      if (held.length < BLOCK) break;
+      const header = held.subarray(0, BLOCK);
+      held = held.subarray(BLOCK);
+      if (header.every((byte) => byte === 0)) continue;
+      [name, left] = [fieldOf(header, "name"), sizeOf(header)];
+      padding = (BLOCK - (left % BLOCK)) % BLOCK;
+    }
+  }
+  if (left > 0 || held.length > 0) throw new RangeError("the archive is cut short");
+}
+
+function sizeOf(header: Uint8Array): number {
+  const text = fieldOf(header, "size").trim();
+  if (new TextDecoder().decode(header.subarray(MAGIC_AT, MAGIC_AT + 5)) !== "ustar" || !/^[0-7]+$/.test(text)) {
+    throw new RangeError("it is no tar archive");
+  }
+  return Number.parseInt(text, 8);
+}
+
+function fieldOf(header: Uint8Array, field: keyof typeof FIELDS): string {
+  const [at, size] = FIELDS[field];
+  const text = new TextDecoder().decode(header.subarray(at, at + size));
+  return text.split("\0")[0] ?? "";
+}

@@ -1,0 +1,69 @@
+import { countNested, fromUtf8, messageOf, parseExact, repetitionIn } from "../../base/index.ts";
+import { readBytes as readBody } from "../http/index.ts";
+import { badRequest, ConsulError } from "./consul-error.ts";
+import { Fields } from "./fields.ts";
+
+/** Bodies of the agent's, catalog's and session's routes. */
+const JSON_BYTES_MAX = 512 * 1024;
+/**
+ * Several times the number of objects in the largest transaction. The limit exists because parsing an object takes far
+ * longer than sending it.
+ */
+const NESTED_MAX = 8192;
+
+/** The body as it came; never more than that is held in memory. @throws ConsulError 413 */
+export async function readBytes(request: Request, bytesMax: number): Promise<Uint8Array> {
+  return readBody(request, bytesMax, (size) => tooLarge(size, bytesMax));
+}
+
+/**
+ * Reads a JSON object from the body, whatever the content type is. `isOptional`: an empty body counts as an object
+ * without fields. @throws ConsulError
+ */
+export async function readFields(request: Request, isOptional = false): Promise<Fields> {
+  return fieldsOf(await readBytes(request, JSON_BYTES_MAX), isOptional);
+}
+
+/** As `readFields`, of rules and tokens: no name stands twice in them. @throws ConsulError */
+export async function readAclFields(request: Request, isOptional = false): Promise<Fields> {
+  const bytes = await readBytes(request, JSON_BYTES_MAX);
+  const fields = fieldsOf(bytes, isOptional);
+  const problem = repetitionIn(fromUtf8(bytes));
+  if (problem !== undefined) throw badRequest(`Request decode failed: ${problem}`);
+  return fields;
+}
+
+/** As `readFields`, of bytes that were read already. @throws ConsulError */
+export function fieldsOf(bytes: Uint8Array, isOptional = false): Fields {
+  const value = parseBody(bytes, "Request decode failed");
+  if (value === undefined && !isOptional) throw badRequest("Request decode failed: EOF");
+  const fields = Fields.of(value === undefined ? {} : value);
+  if (fields === undefined) throw badRequest("Request decode failed: the body must be a JSON object");
+  return fields;
+}
+
+/** Parses JSON. Undefined: there is no text. @throws ConsulError whose text begins with `failure` */
+export function parseBody(bytes: Uint8Array, failure: string): unknown {
+  const text = textOf(bytes, failure).trim();
+  if (text === "") return undefined;
+  if (countNested(text) > NESTED_MAX) throw badRequest(`${failure}: too many lists and objects`);
+  try {
+    return parseExact(text);
+  } catch (cause) {
+    throw badRequest(`${failure}: ${messageOf(cause)}`);
+  }
+}
+
+/** Other characters must not take the place of wrong bytes: a rule would protect another name than its author wrote. */
+function textOf(bytes: Uint8Array, failure: string): string {
+  try {
+    return fromUtf8(bytes);
+  } catch {
+    throw badRequest(`${failure}: the body is not UTF-8`);
+  }
+}
+
+/** Clients look for `too large` or `is too large`, and then send their data in parts. */
+function tooLarge(size: number, bytesMax: number): ConsulError {
+  return new ConsulError(413, `Request body is too large (${size} bytes), max size: ${bytesMax} bytes.`);
+}

@@ -1,0 +1,172 @@
+import { foldName, isBase64, isObject, parseGoDuration, type LogIndex } from "../../base/index.ts";
+import { badRequest, type ConsulError } from "./consul-error.ts";
+
+/** There is one of each. */
+const SCOPES = ["Namespace", "Partition"] as const;
+/** Fields of all objects. Clients send the indexes back. */
+const EVERYWHERE = `${SCOPES.join(" ")} EnterpriseMeta CreateIndex ModifyIndex`;
+
+/**
+ * An object in a request's body. Field names match in any letter case and in snake case, and `null` counts as missing.
+ * The keys of users' own maps do not change.
+ */
+export class Fields {
+  readonly #values: ReadonlyMap<string, unknown>;
+  readonly #object: object;
+
+  private constructor(object: object) {
+    this.#object = object;
+    const values = new Map<string, unknown>();
+    for (const [name, value] of Object.entries(object)) values.set(foldName(name), value);
+    this.#values = values;
+  }
+
+  /** Undefined: the value is no object. */
+  static of(value: unknown): Fields | undefined {
+    return isObject(value) ? new Fields(value) : undefined;
+  }
+
+  has(name: string): boolean {
+    return this.value(name) !== undefined;
+  }
+
+  /** Whether the value is another one than that of an unset field in Go: empty, 0 or false. */
+  isSet(name: string): boolean {
+    return !isUnset(this.value(name));
+  }
+
+  /**
+   * Refuses fields that are set and have another name than these, which have spaces in between. @throws ConsulError
+   */
+  refuseOthers(names: string): void {
+    const known = new Set(`${names} ${EVERYWHERE}`.split(/\s+/).map(foldName));
+    const other = Object.keys(this.#object).find((name) => !known.has(foldName(name)) && this.isSet(name));
+    if (other !== undefined) throw badRequest(`Request decode failed: json: unknown field ${JSON.stringify(other)}`);
+    for (const scope of SCOPES)
+      if (!["", "default"].includes(this.text(scope)))
+        throw badRequest(`Invalid ${scope}: ${scope}s are a Consul Enterprise feature`);
+  }
+
+  /** For the few fields where `null` says something else than a missing one. */
+  isNull(name: string): boolean {
+    return this.#values.get(foldName(name)) === null;
+  }
+
+  /** As it came; undefined: missing. */
+  value(name: string): unknown {
+    return this.#values.get(foldName(name)) ?? undefined;
+  }
+
+  /** A missing text is empty. @throws ConsulError */
+  text(name: string): string {
+    const value = this.value(name) ?? "";
+    return whole(name, value, "a string");
+  }
+
+  /** @throws ConsulError */
+  truth(name: string): boolean {
+    const value = this.value(name) ?? false;
+    if (typeof value !== "boolean") throw wrong(name, "a boolean", value);
+    return value;
+  }
+
+  /** A missing number is 0. @throws ConsulError */
+  number(name: string): number {
+    const value = this.value(name) ?? 0;
+    if (typeof value !== "number" || !Number.isInteger(value)) throw wrong(name, "a whole number", value);
+    return value;
+  }
+
+  /** An unsigned number of 64 bits, exact. @throws ConsulError */
+  number64(name: string): bigint {
+    const value = this.value(name) ?? 0;
+    // A number that a double cannot hold comes as its digits.
+    const isNumber = typeof value === "number" && Number.isInteger(value);
+    if (!isNumber && !(typeof value === "string" && /^\d{1,20}$/.test(value))) throw wrong(name, "a number", value);
+    const exact = BigInt(value);
+    if (exact < 0n || exact > 0xffff_ffff_ffff_ffffn) throw wrong(name, "a number from 0 to 2^64-1", value);
+    return exact;
+  }
+
+  /** As `number64`; an index above all that a log can have becomes the highest one. @throws ConsulError */
+  index(name: string): LogIndex {
+    return Math.min(Number(this.number64(name)), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** @throws ConsulError */
+  texts(name: string): readonly string[] {
+    return this.list(name).map((value) => whole(name, value, "a list of strings"));
+  }
+
+  /** A missing list is empty. @throws ConsulError */
+  list(name: string): readonly unknown[] {
+    const value = this.value(name) ?? [];
+    if (!Array.isArray(value)) throw wrong(name, "a list", value);
+    return value;
+  }
+
+  /** @throws ConsulError */
+  objects(name: string): readonly Fields[] {
+    return this.list(name).map((value) => {
+      const fields = Fields.of(value);
+      if (fields === undefined) throw wrong(name, "a list of objects", value);
+      return fields;
+    });
+  }
+
+  /** @throws ConsulError */
+  object(name: string): Fields | undefined {
+    const value = this.value(name);
+    if (value === undefined) return undefined;
+    const fields = Fields.of(value);
+    if (fields === undefined) throw wrong(name, "an object", value);
+    return fields;
+  }
+
+  /** A user's map: its keys are the user's own. @throws ConsulError */
+  textMap(name: string): Readonly<Record<string, string>> {
+    const value = this.value(name) ?? {};
+    if (typeof value !== "object" || value === null || Array.isArray(value)) throw wrong(name, "an object", value);
+    const pairs = Object.entries(value).map(
+      ([key, text]: [string, unknown]) =>
+        [whole(name, key, "a string"), whole(`${name}.${key}`, text, "a string")] as const,
+    );
+    return Object.fromEntries(pairs);
+  }
+
+  /** Base64 of any bytes; missing, `null` and `""` are empty. @throws ConsulError */
+  bytes(name: string): Uint8Array {
+    const text = this.text(name);
+    if (!isBase64(text)) throw wrong(name, "base64", text);
+    return new Uint8Array(Buffer.from(text, "base64"));
+  }
+
+  /** Nanoseconds: a number, or text in Go's syntax. Missing and empty: undefined. @throws ConsulError */
+  duration(name: string): number | undefined {
+    const value = this.value(name);
+    if (value === undefined || value === "") return undefined;
+    if (typeof value === "number" && Number.isFinite(value)) return Math.round(value);
+    const nanoseconds = typeof value === "string" ? parseGoDuration(value) : undefined;
+    // Go clients look for these words.
+    if (nanoseconds === undefined)
+      throw badRequest(`Request decode failed: ${name}: time: invalid duration ${JSON.stringify(value)}`);
+    return nanoseconds;
+  }
+}
+
+function isUnset(value: unknown): boolean {
+  if (typeof value === "object" && value !== null) return Object.keys(value).length === 0;
+  return value === undefined || value === null || value === "" || value === 0 || value === false;
+}
+
+/** A text. Half a character, as escapes in JSON can name it, would be stored as another one. @throws ConsulError */
+function whole(name: string, value: unknown, wanted: string): string {
+  if (typeof value !== "string") throw wrong(name, wanted, value);
+  if (!value.isWellFormed()) throw badRequest(`Request decode failed: ${name} has half a character (a lone surrogate)`);
+  return value;
+}
+
+function wrong(name: string, wanted: string, value: unknown): ConsulError {
+  const found = value === null ? "null" : Array.isArray(value) ? "a list" : typeof value;
+  return badRequest(`Request decode failed: ${name} must be ${wanted}, not ${found}`);
+}

@@ -1,0 +1,17 @@
+import { exactNumber } from "../../base/index.ts";
+import { lockCount, type KvRow, type OutputGate } from "../../fsm/index.ts";
+import { base64 } from "./base64.ts";
+
+/** A key as all answers show it. */
+export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<Record<string, unknown>> {
+  const { lock, flags, value, createIndex, modifyIndex } = row;
+  const fields = {
+    LockIndex: lockCount(lock),
+    Key: gate.key(name),
+    Flags: exactNumber(flags),
+    Value: base64(value),
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  };
+  return (lock?.session ?? "") === "" ? fields : { ...fields, Session: lock?.session };
+}

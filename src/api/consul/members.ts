@@ -1,0 +1,102 @@
+import { COMMIT, CONSUL_VERSION, listText, type Rows } from "../../base/index.ts";
+import { registryScope, SERF_HEALTH, type NodeRow } from "../../fsm/index.ts";
+import { serverNodeNames } from "../../replica/index.ts";
+import type { Answer } from "./answer.ts";
+import { filterOf } from "./filter/filter-rows.ts";
+import { map, number, object, text } from "./filter/shape.ts";
+import { joinPort } from "./join-address.ts";
+import { localList, type Sees } from "./lists.ts";
+import { atMoment } from "./registry/read-registry.ts";
+import type { Call } from "./route.ts";
+import { peerAddress, type Server } from "./servers.ts";
+
+/** A server, or the agent of a machine that is none. */
+interface Member {
+  readonly name: string;
+  readonly server?: Server;
+  readonly isAlive: boolean;
+  readonly fields: Readonly<Record<string, unknown>>;
+}
+
+/** Answers the list of all members. */
+export async function members(call: Call): Promise<Answer> {
+  const fits = filterOf(call, MEMBER);
+  const show = (sees: Sees, { name, fields }: Member): object | undefined => {
+    if (!sees({ resource: "node", level: "read", name })) return undefined;
+    const shown = call.query.has("wan") ? { ...fields, Name: `${name}.${call.deps.datacenter}` } : fields;
+    return fits(shown) ? shown : undefined;
+  };
+  return localList(call, {
+    scope: registryScope.everything,
+    // Members of the cluster change without an entry in the registry.
+    isOfNow: true,
+    text: (sees) =>
+      atMoment(call, (moment) => {
+        const rows = function* (): Rows<object> {
+          for (const server of servers(call)) yield show(sees, server);
+          for (const node of moment.nodes())
+            yield node.kind === "machine" ? show(sees, memberOf(call, node)) : undefined;
+        };
+        return listText(rows());
+      }),
+  });
+}
+
+/** A member by its name; a server also by its id. */
+export function memberNamed(call: Call, wanted: string): Member | undefined {
+  const found = servers(call).find(({ name, server }) => name === wanted || server?.id === wanted);
+  if (found !== undefined) return found;
+  const node = call.deps.replica.fsm.registry.node(wanted);
+  return node?.kind === "machine" && node.name === wanted ? memberOf(call, node) : undefined;
+}
+
+function servers(call: Call): readonly Member[] {
+  const { core } = call.deps.replica.status();
+  const names = serverNodeNames(core.membership.members);
+  return [...core.membership.members].map(([key, server]) => {
+    const name = names.get(key) ?? server.id;
+    return memberOf(
+      call,
+      call.deps.replica.fsm.registry.node(name) ?? { name, id: "", address: hostOf(server) },
+      server,
+    );
+  });
+}
+
+/** Consul's numbers for the states of a member. */
+const STATUS = { alive: 1, failed: 4 } as const;
+
+const MEMBER = object({ Name: text, Addr: text, Port: number, Status: number, Tags: map(text) });
+
+const VERSIONS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
+/** Consul's agents talk to each other there. */
+const GOSSIP_PORT = 8301;
+
+function memberOf({ deps }: Call, node: Pick<NodeRow, "name" | "id" | "address">, server?: Server): Member {
+  const { name, id, address } = node;
+  const isAlive = deps.replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status !== "critical";
+  const ofServers = { port: "8300", acls: deps.access.isEnabled ? "1" : "0", raft_vsn: "3" };
+  const tags = {
+    role: server === undefined ? "node" : "consul",
+    dc: deps.datacenter,
+    id,
+    build: `${CONSUL_VERSION}:${COMMIT}`,
+    segment: "",
+    vsn: "2",
+    ...(server === undefined ? {} : ofServers),
+  };
+  const fields = {
+    Name: name,
+    Addr: address,
+    Port: server === undefined ? GOSSIP_PORT : joinPort(server.address),
+    Tags: tags,
+    Status: isAlive ? STATUS.alive : STATUS.failed,
+    ...VERSIONS,
+  };
+  return { name, isAlive, fields, ...(server === undefined ? {} : { server }) };
+}
+
+function hostOf(server: Server): string {
+  const [, found = ""] = /^\[?([^\]]*?)\]?:\d+$/.exec(peerAddress(server)) ?? [];
+  return found;
+}

@@ -1,0 +1,57 @@
+import { truthOf, type LogIndex } from "../../base/index.ts";
+import { badRequest, type ConsulError } from "./consul-error.ts";
+
+const U64_MAX = 0xffff_ffff_ffff_ffffn;
+
+/** The query of a request. A flag is set if it is present, whatever its value is. Unknown parameters are ignored. */
+export class Query {
+  /** Undefined: there is none, as with many requests. */
+  readonly #parameters: URLSearchParams | undefined;
+
+  /** `text` is the part of the URL behind the question mark. */
+  constructor(text: string) {
+    if (text !== "") this.#parameters = new URLSearchParams(text);
+  }
+
+  get isEmpty(): boolean {
+    return this.#parameters === undefined;
+  }
+
+  has(name: string): boolean {
+    return this.#parameters?.has(name) ?? false;
+  }
+
+  /** Undefined: missing or empty. */
+  text(name: string): string | undefined {
+    const value = this.#parameters?.get(name) ?? "";
+    return value === "" ? undefined : value;
+  }
+
+  all(name: string): readonly string[] {
+    return this.#parameters?.getAll(name) ?? [];
+  }
+
+  /** For the few flags whose value counts. Undefined: missing. @throws ConsulError */
+  truth(name: string): boolean | undefined {
+    const value = this.#parameters?.get(name) ?? undefined;
+    if (value === undefined) return undefined;
+    const truth = value === "" ? true : truthOf(value);
+    if (truth === undefined) throw badRequest(`Invalid value for ?${name}`);
+    return truth;
+  }
+
+  /** An unsigned number of 64 bits. @throws the error of `refuse` for any other text */
+  number(name: string, refuse: (text: string) => ConsulError): bigint | undefined {
+    const text = this.text(name);
+    if (text === undefined) return undefined;
+    const value = /^\d{1,20}$/.test(text) ? BigInt(text) : U64_MAX + 1n;
+    if (value > U64_MAX) throw refuse(text);
+    return value;
+  }
+
+  /** As `number`; an index above all that a log can have becomes the highest one. */
+  index(name: string, refuse: (text: string) => ConsulError): LogIndex | undefined {
+    const value = this.number(name, refuse);
+    return value === undefined ? undefined : Math.min(Number(value), Number.MAX_SAFE_INTEGER);
+  }
+}

@@ -1,0 +1,64 @@
+import type { UserEvent } from "../../fsm/index.ts";
+import type { Replica } from "../../replica/index.ts";
+import { Pattern } from "./filter/pattern.ts";
+
+/**
+ * The events that this server shows, as an agent of Consul does: those that mean its node. Whether an event meant it is
+ * decided when it arrives, and for one from before the start whenever it is asked for.
+ */
+export class ReceivedEvents {
+  readonly #replica: Replica;
+  readonly #nodeName: () => string;
+  /** By id: whether it meant this node. Only those that arrived since the start. */
+  #received: ReadonlyMap<string, boolean> = new Map();
+
+  constructor(replica: Replica, nodeName: () => string) {
+    [this.#replica, this.#nodeName] = [replica, nodeName];
+    const { fsm } = replica;
+    fsm.events.onEvent(() => {
+      // Until then, the log tells of the past.
+      if (!replica.hasCaughtUp()) return;
+      const stored = fsm.events.list();
+      const event = stored.at(-1);
+      if (event === undefined) return;
+      const known = stored.flatMap(({ id }) => {
+        const wasMeant = this.#received.get(id);
+        return wasMeant === undefined ? [] : [[id, wasMeant] as const];
+      });
+      this.#received = new Map([...known, [event.id, this.#isMeant(event)]]);
+    });
+    fsm.onRestored(() => (this.#received = new Map()));
+  }
+
+  /** The oldest first. */
+  list(): readonly UserEvent[] {
+    return this.#replica.fsm.events.list().filter((event) => this.#received.get(event.id) ?? this.#isMeant(event));
+  }
+
+  /** From before this server's start, or from a backup: handlers that start now have done its work. */
+  isOld({ id }: UserEvent): boolean {
+    return !this.#received.has(id);
+  }
+
+  #isMeant({ node, service, tag }: UserEvent): boolean {
+    const name = this.#nodeName();
+    if (!fits(node, name)) return false;
+    if (service === "") return true;
+    return this.#replica.fsm.registry
+      .instancesOn(name)
+      .some(
+        ({ instance }) =>
+          fits(service, instance.service) && (tag === "" || instance.tags.some((one) => fits(tag, one))),
+      );
+  }
+}
+
+/** Older releases stored any text, also one that is no expression: it fits nothing. */
+function fits(expression: string, text: string): boolean {
+  try {
+    return expression === "" || new Pattern(expression).isIn(text);
+  } catch (cause) {
+    if (cause instanceof SyntaxError) return false;
+    throw cause;
+  }
+}

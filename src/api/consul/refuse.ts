@@ -1,0 +1,54 @@
+import { ApiError, type ErrorCode, type Failure } from "../../app/index.ts";
+import type { Refused } from "../http/index.ts";
+import { json } from "./answer.ts";
+import { ConsulError, serverError } from "./consul-error.ts";
+import { respond } from "./respond.ts";
+
+/** The answers to questions for servers while no server is known. */
+const WITHOUT_SERVERS = new Map<string, unknown>([
+  ["/v1/status/leader", ""],
+  ["/v1/status/peers", []],
+]);
+
+/** Plain text, as Consul's clients know it. */
+export function refuse(failure: Failure, refused: Refused): Response {
+  const isShared = failure instanceof ApiError;
+  const empty = isShared && failure.code === "no_leader" ? WITHOUT_SERVERS.get(refused.pathname) : undefined;
+  if (empty !== undefined) return respond(json(empty), refused);
+  const { status, message, headers } = isShared ? inConsulsWords(failure, refused) : failure;
+  return respond({ status, body: { text: message }, headers }, refused);
+}
+
+/** For all other codes, the text of the native API is as good as any. */
+function inConsulsWords(error: ApiError, refused: Refused): ConsulError {
+  const { code, message, status, headers } = error;
+  // Consul's servers know no status above 500.
+  return WORDS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
+}
+
+/** The failures of code that all APIs share. Clients compare these texts or their beginning. */
+const WORDS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => ConsulError>> = {
+  no_leader: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
+  stale: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
+  // Clients of Consul follow no redirect, so its Location would lead nowhere.
+  not_leader: () => serverError("No cluster leader"),
+  outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),
+  unauthenticated: (_, { deps }) =>
+    new ConsulError(403, deps?.replica.fsm.acl.tokenCount === 0 ? NO_TOKENS : "ACL not found"),
+  permission_denied: () => new ConsulError(403, "Permission denied"),
+  rate_limited: ({ headers }) => new ConsulError(429, "Your IP is issuing too many requests", headers),
+  overloaded: ({ message, headers }) => new ConsulError(429, message, headers),
+  not_found: () => new ConsulError(404, "404 page not found"),
+  method_not_allowed: ({ headers }, { request }) => wrongMethod(request.method, headers["Allow"] ?? ""),
+  internal: ({ message }, { requestId }) => serverError(`${message} ${requestId}`),
+};
+
+const NO_TOKENS =
+  "ACL system must be bootstrapped before making any requests that require authorization: ACL not found";
+
+/** `OPTIONS` asks which methods there are. */
+function wrongMethod(method: string, taken: string): ConsulError {
+  const allowed = ["OPTIONS", ...taken.split(", ").filter((one) => one !== "HEAD")].join(",");
+  const isAsked = method === "OPTIONS";
+  return new ConsulError(isAsked ? 200 : 405, isAsked ? "" : `method ${method} not allowed`, { Allow: allowed });
+}

@@ -1,0 +1,51 @@
+import { NANOSECONDS_PER_MS } from "../../../base/index.ts";
+import { badRequest, type ConsulError } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+
+const COUNT_MAX = 65_535;
+
+/** The fields with which a check is shown. Clients send them back. */
+export const SHOWN_FIELDS = `Node CheckID Name Notes Status Output ServiceID ServiceName ServiceTags Type Interval Timeout
+  ExposedPort PeerName Definition`;
+
+/** All fields of a check that a server runs. Those of another kind of check have no effect, as in Consul. */
+const FIELDS = `${SHOWN_FIELDS} ID Token TTL DeregisterCriticalServiceAfter OutputMaxSize
+  SuccessBeforePassing FailuresBeforeWarning FailuresBeforeCritical
+  HTTP Header Method Body DisableRedirects TCP TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS
+  TLSServerName TLSSkipVerify Args ScriptArgs Shell AliasNode AliasService`;
+
+const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
+  ["DockerContainerID", "DockerContainerID is not supported: the command would run on the server"],
+  ["OSService", "OSService is not supported"],
+  ["Script", 'Script is not supported: use Args, such as ["sh", "-c", "…"]'],
+  ["ProxyHTTP", "ProxyHTTP is not supported"],
+  ["ProxyGRPC", "ProxyGRPC is not supported"],
+]);
+
+/** @throws ConsulError if the check would be run otherwise than asked */
+export function refuseUnknown(fields: Fields): void {
+  for (const [field, refusal] of UNSUPPORTED) if (fields.isSet(field)) throw invalid(refusal);
+  fields.refuseOthers(`${FIELDS} ${[...UNSUPPORTED.keys()].join(" ")}`);
+}
+
+/** Reads a duration; 0 if it is missing. @throws ConsulError */
+export function msOf(fields: Fields, name: string): number {
+  const nanoseconds = fields.duration(name) ?? 0;
+  const value = fields.value(name);
+  if (nanoseconds < 0) throw invalid(`${name} must not be negative`);
+  // Consul's API takes a number for nanoseconds. Nobody means so few of them.
+  if (typeof value === "number" && nanoseconds > 0 && nanoseconds < NANOSECONDS_PER_MS)
+    throw invalid(`${name} is ${value} nanoseconds: write "${value}s" for seconds`);
+  return Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
+}
+
+/** Reads a number from 0 on; 0 if it is missing. @throws ConsulError */
+export function countOf(fields: Fields, name: string, countMax = COUNT_MAX): number {
+  const count = fields.number(name);
+  if (count < 0 || count > countMax) throw invalid(`${name} must be from 0 to ${countMax}`);
+  return count;
+}
+
+export function invalid(why: string): ConsulError {
+  return badRequest(`Invalid check: ${why}`);
+}

@@ -1,0 +1,72 @@
+import { SERVERS, type CheckRow, type PlacedInstance } from "../../../fsm/index.ts";
+import { ConsulError } from "../consul-error.ts";
+import { prepare } from "../reads.ts";
+import type { Call } from "../route.ts";
+
+/** The nodes that may have the id: first the node of the asked server, then the nodes of the other servers. */
+function* places({ deps }: Call): IterableIterator<string> {
+  yield deps.ownNodeName();
+  for (const { node } of deps.replica.fsm.registry.instancesOf(SERVERS))
+    if (node.name !== deps.ownNodeName()) yield node.name;
+}
+
+/** A service by its id, whichever server it was registered at: any server renews, changes and removes it. */
+export function findInstance(call: Call, id: string): PlacedInstance | undefined {
+  const { registry } = call.deps.replica.fsm;
+  for (const node of places(call)) {
+    const found = registry.instanceOn(node, id);
+    if (found !== undefined) return found;
+  }
+  // Instances of the native API are on nodes that are named like their address.
+  const native = registry.instance(id, id);
+  return native?.instance.id === id ? native : undefined;
+}
+
+/** @throws ConsulError 404 */
+export function instanceNamed(call: Call): PlacedInstance {
+  const found = findInstance(call, call.name);
+  if (found !== undefined) return found;
+  throw new ConsulError(
+    404,
+    `Unknown service ID ${JSON.stringify(call.name)}. Ensure that the service ID is passed, not the service name.`,
+  );
+}
+
+/** A check by its id. @throws ConsulError 404 */
+export function checkNamed(call: Call, id = call.name): CheckRow {
+  const { registry } = call.deps.replica.fsm;
+  for (const node of places(call)) {
+    const found = registry.checkOn(node, id);
+    if (found !== undefined) return found;
+  }
+  const [, service] = /^service:([^]+)$/.exec(id) ?? [];
+  const native =
+    service === undefined ? undefined : findInstance(call, service)?.checks.find((check) => check.id === id);
+  if (native !== undefined) return native;
+  throw new ConsulError(
+    404,
+    `Unknown check ID ${JSON.stringify(id)}. Ensure that the check ID is passed, not the check name.`,
+  );
+}
+
+/** A service of the asked server's own node by its id: in Consul, the routes below `agent/` show this machine alone. */
+export function ownInstance({ deps, name }: Call): PlacedInstance | undefined {
+  const found = deps.replica.fsm.registry.instanceOn(deps.ownNodeName(), name);
+  return found?.instance.origin === "server" ? undefined : found;
+}
+
+/**
+ * Looks for a row. If a follower does not find it, it first catches up with the leader and looks again, because another
+ * server may have just registered it. @throws ConsulError
+ */
+export async function findOrCatchUp<T>(call: Call, find: () => T): Promise<T> {
+  const { replica } = call.deps;
+  try {
+    return find();
+  } catch (cause) {
+    const isUnknown = cause instanceof ConsulError && cause.status === 404;
+    if (!isUnknown || replica.isSettledLeader()) throw cause;
+  }
+  await prepare(call, "consistent");
+  return find();
+}

@@ -1,0 +1,59 @@
+import { formatGoDuration } from "../../../base/index.ts";
+import { checkDefinition, type CheckInput } from "../../../fsm/index.ts";
+import { badRequest } from "../consul-error.ts";
+import { Fields } from "../fields.ts";
+import { SHOWN_FIELDS } from "./check-fields.ts";
+import { statusOf } from "./read-check.ts";
+
+/**
+ * Reads a check of the catalog. The caller sets its status, unless it follows a session. No server runs it. Its
+ * definition is returned unchanged. @throws ConsulError
+ */
+export function readCatalogCheck(fields: Fields): CheckInput {
+  fields.refuseOthers(SHOWN_FIELDS);
+  const name = fields.text("Name");
+  const id = fields.text("CheckID") || name;
+  if (id === "") throw badRequest("Must provide a check name or a check ID");
+  const definition = fields.object("Definition");
+  const type = fields.text("Type") || typeOf(definition);
+  const session = type === "session" ? (definition?.text("SessionName") ?? "") : "";
+  return {
+    id,
+    name,
+    serviceId: fields.text("ServiceID"),
+    notes: fields.text("Notes"),
+    type,
+    definition: checkDefinition(session === "" ? {} : { kind: "session", target: session }),
+    runner: session === "" ? "nobody" : "leader",
+    extra: definition === undefined ? "" : JSON.stringify({ Definition: shownDefinition(fields.value("Definition")) }),
+    output: fields.text("Output"),
+    status: statusOf(fields) ?? "critical",
+  };
+}
+
+function typeOf(definition: Fields | undefined): string {
+  return (
+    ["HTTP", "TCP", "UDP"]
+      .find((name) => definition?.text(name) !== undefined && definition.text(name) !== "")
+      ?.toLowerCase() ?? ""
+  );
+}
+
+const DURATIONS: ReadonlySet<string> = new Set(["interval", "timeout", "deregistercriticalserviceafter"]);
+
+/** Times come back as Go writes them; unset ones are missing, as typed clients take no empty text for a time. */
+function shownDefinition(value: unknown): Readonly<Record<string, unknown>> {
+  if (typeof value !== "object" || value === null) return {};
+  const shown: Record<string, unknown> = {};
+  const entries: readonly (readonly [string, unknown])[] = Object.entries(value);
+  for (const [name, given] of entries) {
+    const folded = name.toLowerCase().replaceAll("_", "");
+    if (folded.endsWith("duration") || given === null) continue;
+    if (!DURATIONS.has(folded)) shown[name] = given;
+    else {
+      const nanoseconds = Fields.of({ time: given })?.duration("time") ?? 0;
+      if (nanoseconds > 0) shown[name] = formatGoDuration(nanoseconds);
+    }
+  }
+  return shown;
+}

@@ -1,0 +1,160 @@
+import { checkDefinition, type CheckDefinition, type CheckInput, type CheckKind } from "../../../fsm/index.ts";
+import { badRequest } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+import { countOf, invalid, msOf, refuseUnknown } from "./check-fields.ts";
+
+const TIMEOUT_MS = 10_000;
+const SCRIPT_TIMEOUT_MS = 30_000;
+const INTERVAL_MS_MIN = 1000;
+const DEREGISTER_MS_MIN = 60_000;
+const TTL_MS_MIN = 1000;
+const OUTPUT_BYTES = 4096;
+/** A row of the registry holds little more. */
+const OUTPUT_BYTES_MAX = 65_000;
+const STATUSES = ["passing", "warning", "critical"] as const;
+
+/** What HTTP takes for a method and for the name of a header. */
+const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
+
+type Status = (typeof STATUSES)[number];
+
+/** The field that makes the kind, and how it is called. */
+const KINDS: readonly (readonly [field: string, kind: CheckKind, type: string])[] = [
+  ["TTL", "ttl", "ttl"],
+  ["HTTP", "http", "http"],
+  ["TCP", "tcp", "tcp"],
+  ["UDP", "udp", "udp"],
+  ["GRPC", "grpc", "grpc"],
+  ["H2PING", "h2ping", "h2ping"],
+  ["Args", "script", "script"],
+  ["ScriptArgs", "script", "script"],
+  ["AliasService", "alias", "alias"],
+  ["AliasNode", "alias", "alias"],
+];
+
+/** @throws ConsulError */
+export function statusOf(fields: Fields, name = "Status"): Status | undefined {
+  const text = fields.text(name);
+  if (text === "") return undefined;
+  const status = STATUSES.find((one) => one === text);
+  if (status === undefined)
+    throw badRequest(`Invalid check: Status must be passing, warning or critical, not "${text}"`);
+  return status;
+}
+
+/** Id, name and service of a check if its own fields do not set them. */
+export interface CheckPlace {
+  readonly id: string;
+  readonly name: string;
+  readonly serviceId: string;
+}
+
+/** Reads a check that a server runs, or whose owner reports its status. @throws ConsulError */
+export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckPlace): CheckInput {
+  refuseUnknown(fields);
+  const [kind, type, target] = readKind(fields);
+  const status = statusOf(fields);
+  const definition = checkDefinition({
+    kind,
+    target,
+    aliasNode: fields.text("AliasNode"),
+    ...times(fields, kind, type),
+    ...thresholds(fields),
+    outputBytesMax: Math.min(
+      countOf(fields, "OutputMaxSize", Number.MAX_SAFE_INTEGER) || OUTPUT_BYTES,
+      OUTPUT_BYTES_MAX,
+    ),
+    ...(kind === "http" ? httpTerms(fields) : {}),
+    usesTls: usesTls(fields, kind),
+    skipsTlsVerify: fields.truth("TLSSkipVerify"),
+    tlsServerName: fields.text("TLSServerName"),
+    args: kind === "script" ? [...fields.texts("Args"), ...fields.texts("ScriptArgs")] : [],
+  });
+  return {
+    id,
+    name,
+    serviceId,
+    notes: fields.text("Notes"),
+    type,
+    definition,
+    runner: definition.kind === "ttl" ? "nobody" : "node",
+    extra: "",
+    output: "",
+    ...(status === undefined ? {} : { status }),
+  };
+}
+
+function readKind(fields: Fields): readonly [CheckKind, type: string, target: string] {
+  const kinds = KINDS.filter(([field]) => fields.isSet(field));
+  const found = kinds[0];
+  if (found === undefined) throw invalid("one of TTL, HTTP, TCP, UDP, GRPC, H2PING, Args and AliasService is needed");
+  const [field, kind, type] = found;
+  if (new Set(kinds.map(([, one]) => one)).size > 1) throw invalid("it is of several kinds at once");
+  if (kind === "script" || kind === "ttl") return [kind, type, ""];
+  return [kind, type, fields.text(kind === "alias" ? "AliasService" : field)];
+}
+
+function times(
+  fields: Fields,
+  kind: CheckKind,
+  type: string,
+): Pick<CheckDefinition, "intervalMs" | "timeoutMs" | "ttlMs" | "deregisterAfterMs"> {
+  const ttlMs = msOf(fields, "TTL");
+  const intervalMs = msOf(fields, "Interval");
+  const timeoutMs = msOf(fields, "Timeout");
+  const deregisterAfterMs = msOf(fields, "DeregisterCriticalServiceAfter");
+  if (kind === "ttl" && intervalMs > 0) throw invalid("Interval and TTL cannot both be specified");
+  if (kind === "ttl" && ttlMs < TTL_MS_MIN) throw invalid('TTL must be at least one second, such as "30s"');
+  const isTimed = kind !== "ttl" && kind !== "alias";
+  if (isTimed && intervalMs <= 0) throw invalid(`Interval must be > 0 for ${type} checks`);
+  return {
+    intervalMs: isTimed ? Math.max(INTERVAL_MS_MIN, intervalMs) : kind === "alias" ? INTERVAL_MS_MIN : 0,
+    timeoutMs: timeoutMs || (kind === "script" ? SCRIPT_TIMEOUT_MS : TIMEOUT_MS),
+    ttlMs,
+    deregisterAfterMs: deregisterAfterMs > 0 ? Math.max(DEREGISTER_MS_MIN, deregisterAfterMs) : 0,
+  };
+}
+
+function thresholds(
+  fields: Fields,
+): Pick<CheckDefinition, "successBeforePassing" | "failuresBeforeWarning" | "failuresBeforeCritical"> {
+  const critical = countOf(fields, "FailuresBeforeCritical");
+  const warning = countOf(fields, "FailuresBeforeWarning") || critical;
+  if (warning > critical) throw invalid("FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
+  return {
+    successBeforePassing: countOf(fields, "SuccessBeforePassing"),
+    failuresBeforeWarning: warning,
+    failuresBeforeCritical: critical,
+  };
+}
+
+function httpTerms(fields: Fields): Pick<CheckDefinition, "method" | "headers" | "body" | "followsRedirects"> {
+  const method = fields.text("Method") || "GET";
+  if (!TOKEN.test(method)) throw invalid(`Method must be a word, not ${JSON.stringify(method)}`);
+  return {
+    method,
+    headers: headersOf(fields),
+    body: fields.text("Body"),
+    followsRedirects: !fields.truth("DisableRedirects"),
+  };
+}
+
+function usesTls(fields: Fields, kind: CheckKind): boolean {
+  if (kind === "tcp") return fields.truth("TCPUseTLS");
+  if (kind === "grpc") return fields.truth("GRPCUseTLS");
+  return kind === "h2ping" && (!fields.has("H2PingUseTLS") || fields.truth("H2PingUseTLS"));
+}
+
+/** A value may stand alone. Each must be one that a request can carry. */
+function headersOf(fields: Fields): CheckDefinition["headers"] {
+  const value = fields.value("Header") ?? {};
+  if (typeof value !== "object" || value === null || Array.isArray(value))
+    throw invalid("Header must be a map of lists");
+  return Object.entries(value).map(([name, texts]: [string, unknown]) => {
+    const list: readonly unknown[] = Array.isArray(texts) ? texts : [texts];
+    const values = list.filter((text) => typeof text === "string");
+    if (!TOKEN.test(name) || values.length < list.length || values.some((text) => /[^\t\x20-\x7e\x80-\xff]/.test(text)))
+      throw invalid(`Header ${JSON.stringify(name)} cannot be sent in a request`);
+    return [name, values] as const;
+  });
+}

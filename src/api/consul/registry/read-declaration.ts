@@ -1,0 +1,37 @@
+import { nodeInput, registration, type RegistryRegister } from "../../../fsm/index.ts";
+import { badRequest, ConsulError } from "../consul-error.ts";
+import { Fields } from "../fields.ts";
+import { readAgentCheck } from "./read-check.ts";
+import { readServices } from "./read-service.ts";
+
+/**
+ * The commands that register a service or check on this node as clients describe it to an agent. A text: why every agent
+ * would refuse it.
+ */
+export function readDeclaration(
+  kind: "service" | "check",
+  definition: object,
+  node: string,
+): readonly RegistryRegister[] | string {
+  const fields = Fields.of(definition);
+  if (fields === undefined) return "must be an object";
+  const place = nodeInput(node, { kind: "derived" });
+  try {
+    if (kind === "service") return readServices(fields).map((read) => registration(place, read));
+    const name = fields.text("Name");
+    if (name === "") throw badRequest("Missing check name");
+    const id = fields.text("ID") || fields.text("CheckID") || name;
+    return [
+      registration(place, { checks: [readAgentCheck(fields, { id, name, serviceId: fields.text("ServiceID") })] }),
+    ];
+  } catch (cause) {
+    if (cause instanceof ConsulError) return cause.message.replace("Request decode failed: ", "");
+    throw cause;
+  }
+}
+
+/** Why every agent would refuse to register this service or check; undefined: its settings decide. */
+export function registrationProblem(kind: "service" | "check", definition: object): string | undefined {
+  const read = readDeclaration(kind, definition, "");
+  return typeof read === "string" ? read : undefined;
+}

@@ -1,0 +1,65 @@
+import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
+import { registryScope, type RegistryMoment, type RegistryScope, type OutputGate } from "../../../fsm/index.ts";
+import type { ListNote } from "../../../replica/index.ts";
+import type { Answer } from "../answer.ts";
+import { filterOf } from "../filter/filter-rows.ts";
+import type { Shape } from "../filter/shape.ts";
+import { localList, readList, type Sees } from "../lists.ts";
+import type { Call } from "../route.ts";
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** A list of rows of the registry. */
+export interface RegistryList<Row> {
+  /** The fields that `?filter=` may name. */
+  readonly shape: Shape;
+  /** The rows that may belong to the list, one after the other. */
+  readonly find: (moment: RegistryMoment) => Iterable<Row>;
+  /** Undefined: the caller does not see the row, or does not ask for it. */
+  readonly show: (row: Row, moment: RegistryMoment) => Fields | undefined;
+}
+
+/** Answers a list of the registry. */
+export async function readRegistry<Row>(
+  call: Call,
+  scope: RegistryScope,
+  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
+): Promise<Answer> {
+  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+    atMoment(call, (moment) => listText(registryRows(call, moment, list(sees, gate))));
+  return readList(call, { scope, text });
+}
+
+/** Answers a list of the asked server's own rows, as an object by the field `id`. */
+export async function localRegistry<Row>(
+  call: Call,
+  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
+  id: string,
+): Promise<Answer> {
+  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+    atMoment(call, (moment) => objectText(by(id, registryRows(call, moment, list(sees, gate)))));
+  return localList(call, { scope: registryScope.everything, text });
+}
+
+/** The rows with the names that they have in an object. */
+export function* by(id: string, rows: Rows<Fields>): Rows<readonly [string, Fields]> {
+  for (const row of rows) yield row === undefined ? undefined : [String(row[id]), row];
+}
+
+/** The rows of a list that the caller sees and asks for, also by `?filter=`. */
+export function* registryRows<Row>(
+  call: Call,
+  moment: RegistryMoment,
+  { shape, find, show }: RegistryList<Row>,
+): Generator<Fields | undefined, void> {
+  const fits = filterOf(call, shape);
+  for (const row of find(moment)) {
+    const fields = show(row, moment);
+    yield fields !== undefined && fits(fields) ? fields : undefined;
+  }
+}
+
+/** The moment is that of the first step. */
+export function* atMoment({ deps }: Call, text: (moment: RegistryMoment) => Texts<ListNote>): Texts<ListNote> {
+  return yield* text(deps.replica.fsm.registry.moment());
+}

@@ -1,0 +1,11 @@
+import type { CheckInput } from "../../../fsm/index.ts";
+import { badRequest } from "../consul-error.ts";
+import type { Call } from "../route.ts";
+
+/** A check that no server would run is refused at once, with the setting that it needs. @throws ConsulError */
+export function refuseChecks({ deps }: Call, checks: readonly CheckInput[]): void {
+  for (const { definition } of checks) {
+    const refusal = deps.refuseDefinition(definition);
+    if (refusal !== undefined) throw badRequest(`Invalid check: ${refusal}`);
+  }
+}

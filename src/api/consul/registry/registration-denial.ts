@@ -1,0 +1,24 @@
+import { Caller, isDenial, type AccessDeps } from "../../../app/index.ts";
+import type { RegistryRegister } from "../../../fsm/index.ts";
+import { Access } from "../access.ts";
+import { rightsOnRows } from "./write-rights.ts";
+
+/** Why the owner of this token may not register these services and checks; undefined: it may. */
+export async function registrationDenial(
+  deps: AccessDeps,
+  secret: string,
+  command: RegistryRegister,
+): Promise<string | undefined> {
+  const caller = new Caller(deps, secret === "" ? undefined : secret);
+  const access = new Access(deps, caller);
+  const rights = rightsOnRows(deps.replica.fsm.registry, command);
+  try {
+    await caller.whenKnown(() => {
+      for (const right of rights) access.demand(right);
+    });
+    return undefined;
+  } catch (cause) {
+    if (isDenial(cause) && cause instanceof Error) return cause.message;
+    throw cause;
+  }
+}

@@ -1,0 +1,46 @@
+import type { ConsulPermission } from "../../../acl/index.ts";
+import type { CheckRow, LocatedInstance } from "../../../fsm/index.ts";
+import type { Sees } from "../lists.ts";
+import type { Call } from "../route.ts";
+
+/** Whether the caller asks for an instance: by `tag` and `node-meta`, which may both be repeated. */
+export function asksFor(call: Call): (placed: LocatedInstance) => boolean {
+  const tags = call.query.all("tag").filter((tag) => tag !== "");
+  const hasMeta = withNodeMeta(call);
+  // There are no other clusters to import services from.
+  const isElsewhere = call.query.text("peer") !== undefined;
+  return ({ instance, node }) => !isElsewhere && tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
+}
+
+/** An instance is seen with its node. */
+export function seesInstance(sees: Sees, { instance, node }: LocatedInstance): boolean {
+  return (
+    sees({ resource: "service", level: "read", name: instance.service }) &&
+    sees({ resource: "node", level: "read", name: node.name })
+  );
+}
+
+/** The right for a check: it belongs to its service, or without one to its node. */
+export function checkRight(
+  { service, node }: Pick<CheckRow, "service" | "node">,
+  level: ConsulPermission["level"],
+): ConsulPermission {
+  return service === "" ? { resource: "node", level, name: node } : serviceRight({ service }, level);
+}
+
+/** The right for the service of an instance or check that a request names by its id. */
+export function serviceRight(
+  { service }: { readonly service: string },
+  level: ConsulPermission["level"],
+): ConsulPermission {
+  return { resource: "service", level, name: service, isImplied: true };
+}
+
+/** Whether a node has all of the `node-meta` pairs. */
+export function withNodeMeta({ query }: Call): (meta: readonly (readonly [string, string])[]) => boolean {
+  const pairs = query.all("node-meta").map((text) => {
+    const at = text.indexOf(":");
+    return at === -1 ? ([text, ""] as const) : ([text.slice(0, at), text.slice(at + 1)] as const);
+  });
+  return (meta) => pairs.every(([name, value]) => meta.some(([key, text]) => key === name && text === value));
+}

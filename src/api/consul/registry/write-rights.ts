@@ -1,0 +1,68 @@
+import type { ConsulPermission } from "../../../acl/index.ts";
+import type { NodeInput, RegistryQueries, RegistryRegister } from "../../../fsm/index.ts";
+import { checkRight } from "./visible.ts";
+
+/** The rights that a registration needs. As in Consul, a node that stays as it is needs no right. */
+export function rightsToRegister(registry: RegistryQueries, command: RegistryRegister): readonly ConsulPermission[] {
+  const { node, skipNodeUpdate } = command;
+  return [
+    ...(isNodeKept(registry, node, skipNodeUpdate) ? [] : [checkRight({ node: node.name, service: "" }, "write")]),
+    ...rightsOnRows(registry, command),
+  ];
+}
+
+/** The same without the node, which an agent's own registrations never change. */
+export function rightsOnRows(
+  registry: RegistryQueries,
+  { node, service, checks }: RegistryRegister,
+): readonly ConsulPermission[] {
+  return [
+    ...(service === undefined ? [] : rightsOnService(registry, node.name, service)),
+    ...checks.flatMap((check) =>
+      rightsOnCheck(registry, node.name, {
+        ...check,
+        serviceName: check.serviceId === service?.id ? service.service : "",
+      }),
+    ),
+  ];
+}
+
+/** A service on a node; one of another name that has the id gives way to it. */
+export function rightsOnService(
+  registry: RegistryQueries,
+  node: string,
+  { id, service }: { readonly id: string; readonly service: string },
+): readonly ConsulPermission[] {
+  const known = registry.instanceOn(node, id)?.instance.service;
+  const names = new Set([service, known].filter((name) => name !== undefined && name !== ""));
+  return (names.size === 0 ? [id] : [...names]).map((name = "") => ({
+    resource: "service",
+    level: "write",
+    name,
+    isImplied: name !== service && name !== id,
+  }));
+}
+
+/**
+ * A check that is put on a node or a service; the present owner of its id loses it. `serviceName` counts where the
+ * service is new.
+ */
+export function rightsOnCheck(
+  registry: RegistryQueries,
+  node: string,
+  { id, serviceId, serviceName }: { readonly id: string; readonly serviceId: string; readonly serviceName: string },
+): readonly ConsulPermission[] {
+  const owner = registry.instanceOn(node, serviceId)?.instance.service ?? (serviceName || serviceId);
+  const known = registry.checkOn(node, id);
+  return [{ node, service: owner }, ...(known === undefined ? [] : [known])].map((one) => checkRight(one, "write"));
+}
+
+function isNodeKept(registry: RegistryQueries, node: NodeInput, skipNodeUpdate: boolean): boolean {
+  const known = registry.node(node.name);
+  if (known === undefined || skipNodeUpdate) return known !== undefined;
+  return partsOf(known) === partsOf(node);
+}
+
+function partsOf({ id, address, taggedAddresses, meta }: Omit<NodeInput, "kind">): string {
+  return JSON.stringify([id, address, taggedAddresses, meta]);
+}

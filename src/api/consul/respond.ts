@@ -1,0 +1,79 @@
+import type { Context } from "../../app/index.ts";
+import type { Freshness } from "../../replica/index.ts";
+import { CommonHeaders } from "../http/index.ts";
+import type { Answer } from "./answer.ts";
+import type { Query } from "./query.ts";
+
+/** Smaller answers gain nothing from being compressed. */
+export const GZIP_BYTES_MIN = 1024;
+export const PLAIN_TEXT = "text/plain; charset=utf-8";
+
+/** A request, as far as the form of its answer depends on it. */
+export interface Answered {
+  readonly request: Request;
+  readonly requestId: string;
+  /** Missing: its answer has no parameters. */
+  readonly query?: Query;
+  /** Rows were left out that the caller may not see. */
+  readonly isFiltered?: boolean;
+  /** Missing: no node runs yet, or it was not asked. */
+  readonly deps?: Pick<Context, "replica" | "access">;
+}
+
+const OF_ALL = { "Content-Type": "application/json", Vary: "Accept-Encoding" };
+const PLAIN = new CommonHeaders(OF_ALL);
+const OF_STATE = new CommonHeaders(OF_ALL);
+OF_STATE.write("X-Consul-Query-Backend", "blocking-query");
+
+/** Makes the response, with the headers that Consul's clients read. */
+export function respond(answer: Answer, { request, requestId, query, isFiltered, deps }: Answered): Response {
+  const { body, state, status = 200 } = answer;
+  const [content, type] = contentOf(body, query?.has("pretty") === true);
+  const common = state === undefined || deps === undefined ? PLAIN : ofState(state, deps.replica.freshness());
+  const isAllowed = deps?.access.isEnabled !== true || deps.access.isAllowedByDefault;
+  common.write("X-Consul-Default-Acl-Policy", isAllowed ? "allow" : "deny");
+  common.headers.set("X-Request-Id", requestId);
+  const isZipped = typeof content === "string" && content.length >= GZIP_BYTES_MIN && acceptsGzip(request);
+  const response = new Response(isZipped ? Bun.gzipSync(content, { level: 1 }) : content, {
+    status,
+    headers: common.headers,
+  });
+  const { headers } = response;
+  if (isZipped) headers.set("Content-Encoding", "gzip");
+  if (state !== undefined && state.index === undefined) headers.delete("X-Consul-Index");
+  if (type !== undefined) headers.set("Content-Type", type);
+  // The client would take an answer from a cache: all answers are as new as those.
+  if (state !== undefined && query?.has("cached") === true) {
+    headers.set("X-Cache", "HIT");
+    headers.set("Age", "0");
+  }
+  if (isFiltered === true) headers.set("X-Consul-Results-Filtered-By-Acls", "true");
+  for (const name in answer.headers) headers.set(name, answer.headers[name] ?? "");
+  return response;
+}
+
+function ofState(
+  { index, consistency }: NonNullable<Answer["state"]>,
+  { hasLeader, lastContactMs }: Freshness,
+): CommonHeaders {
+  if (index !== undefined) OF_STATE.write("X-Consul-Index", String(index));
+  OF_STATE.write("X-Consul-KnownLeader", hasLeader);
+  OF_STATE.write("X-Consul-LastContact", Math.round(Math.min(lastContactMs, 2 ** 31)));
+  OF_STATE.write("X-Consul-Effective-Consistency", consistency);
+  return OF_STATE;
+}
+
+/** The bytes of the body, and the content type if it is not JSON. */
+function contentOf(
+  body: Answer["body"],
+  isPretty: boolean,
+): readonly [string | Uint8Array<ArrayBuffer> | ReadableStream<Uint8Array>, string?] {
+  if ("json" in body) return [isPretty ? `${JSON.stringify(body.json, null, 4)}\n` : JSON.stringify(body.json)];
+  if ("text" in body) return [body.text, PLAIN_TEXT];
+  return [body.bytes instanceof Uint8Array ? new Uint8Array(body.bytes) : body.bytes, body.type];
+}
+
+export function acceptsGzip({ headers }: Request): boolean {
+  const accepted = headers.get("accept-encoding");
+  return accepted !== null && /\bgzip\b(?!\s*;\s*q=0(\.0+)?\s*(,|$))/.test(accepted);
+}

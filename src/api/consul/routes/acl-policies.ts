@@ -1,0 +1,173 @@
+import { unexpected, type AclLook } from "../../../app/index.ts";
+import type { AclQueries, AclResult } from "../../../fsm/index.ts";
+import { toNativeRules } from "../acl/native-rules.ts";
+import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
+import { readAcl } from "../acl/read-acl.ts";
+import { json, type Answer } from "../answer.ts";
+import { readAclFields } from "../body.ts";
+import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { READ } from "../parameters.ts";
+import { read } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { edit } from "../writes.ts";
+
+const POLICY = "Name, Description, Rules and Datacenters";
+
+export const POLICY_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "acl/policies",
+    needs: ["acl", "read"],
+    summary: "All policies without their rules",
+    query: READ,
+    answer: listPolicies,
+  },
+  {
+    method: "PUT",
+    path: "acl/policy",
+    needs: ["acl", "write"],
+    summary: "Makes a policy",
+    body: { json: POLICY },
+    answer: async (call) => putPolicy(call, undefined),
+  },
+  {
+    method: "GET",
+    path: "acl/policy/name/{name}",
+    needs: ["acl", "read"],
+    summary: "A policy by its name",
+    query: READ,
+    answer: (call) => onePolicy(call, (acl) => policyNamed(acl, decoded(call.name))),
+  },
+  {
+    method: "GET",
+    path: "acl/policy/{id}",
+    needs: ["acl", "read"],
+    summary: "A policy by its ID",
+    query: READ,
+    answer: (call) => onePolicy(call, (acl) => policyWithId(acl, call.name)),
+  },
+  {
+    method: "PUT",
+    path: "acl/policy/{id}",
+    needs: ["acl", "write"],
+    summary: "Changes a policy",
+    body: { json: POLICY },
+    answer: async (call) => putPolicy(call, call.name),
+  },
+  {
+    method: "DELETE",
+    path: "acl/policy/{id}",
+    needs: ["acl", "write"],
+    summary: "Deletes a policy",
+    answer: deletePolicy,
+  },
+];
+
+const ALL = { all: "acl" } as const;
+const BUILT_IN = "Changes of built-in policies are not permitted";
+const NAME = /^[A-Za-z0-9_-]{1,128}$/;
+
+/** Go clients encode these names twice. */
+function decoded(name: string): string {
+  try {
+    return decodeURIComponent(name);
+  } catch {
+    return name;
+  }
+}
+
+async function listPolicies(call: Call): Promise<Answer> {
+  return readAcl(call, function* (acl) {
+    for (const { fields } of policies(acl)) {
+      const { Rules: _rules, ...shown } = fields;
+      yield shown;
+    }
+  });
+}
+
+function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): Answer | Promise<Answer> {
+  return read(call, {
+    scope: ALL,
+    answer: () => {
+      const found = find(call.deps.replica.fsm.acl);
+      if (found === undefined) throw new ConsulError(404, "Requested policy does not exist: ACL not found");
+      return json(found.fields);
+    },
+  });
+}
+
+async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
+  const fields = await readAclFields(call.request);
+  const { acl } = call.deps.replica.fsm;
+  const given = fields.text("ID");
+  if (id === undefined && given !== "") throw badRequest("Cannot specify the ID when creating a new policy");
+  if (id !== undefined && given !== "" && given !== id) throw badRequest("Policy ID in URL and payload do not match");
+  const datacenters = fields.texts("Datacenters");
+  if (datacenters.length > 0 && !datacenters.includes(call.deps.datacenter))
+    throw serverError(
+      `Invalid Policy: it would count in other data centres alone, and there is only ${call.deps.datacenter}`,
+    );
+  const rules = fields.text("Rules");
+  const detail = { id: id ?? crypto.randomUUID(), rules, datacenters };
+  const policy = { description: fields.text("Description"), rules: nativeRules(rules), detail: JSON.stringify(detail) };
+  const result = await edit(call, (look) => {
+    const before = id === undefined ? undefined : policyWithId(acl, id, look)?.name;
+    const name = newName(look, { id, before, given: fields.text("Name") });
+    const change = { kind: "acl-policy-write", name, ...policy } as const;
+    return before === undefined || before === name
+      ? [change]
+      : [{ kind: "acl-policy-rename", name: before, to: name }, change];
+  });
+  checkBuiltIn(result);
+  return json(policyWithId(acl, detail.id)?.fields ?? null);
+}
+
+interface Named {
+  /** Undefined: the policy is a new one. */
+  readonly id: string | undefined;
+  readonly before: string | undefined;
+  readonly given: string;
+}
+
+/** The name that the policy gets. @throws ConsulError */
+function newName(look: AclLook, { id, before, given }: Named): string {
+  if (id !== undefined && before === undefined)
+    throw new ConsulError(404, "Cannot find policy to update: ACL not found");
+  if (id === MANAGEMENT_ID || id === READ_ONLY_ID) throw serverError(BUILT_IN);
+  const name = given || (before ?? "");
+  if (name === "") throw serverError("Invalid Policy: no Name is set");
+  if (!NAME.test(name))
+    throw serverError("Invalid Policy: invalid Name. Only alphanumeric characters, '-' and '_' are allowed");
+  const taken = policyNamed(look, name);
+  if (taken !== undefined && taken.id !== id)
+    throw serverError(`Invalid Policy: A Policy with Name ${JSON.stringify(name)} already exists`);
+  return name;
+}
+
+function nativeRules(text: string): ReturnType<typeof toNativeRules> {
+  try {
+    return toNativeRules(text);
+  } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
+    throw serverError(`Invalid Policy: Failed to parse ACL rules: ${cause.message}`);
+  }
+}
+
+async function deletePolicy(call: Call): Promise<Answer> {
+  const { acl } = call.deps.replica.fsm;
+  const result = await edit(call, (look) => {
+    const found = policyWithId(acl, call.name, look);
+    if (found === undefined) throw new ConsulError(404, "Cannot find policy to delete: ACL not found");
+    const { id, name } = found;
+    if (id === MANAGEMENT_ID || id === READ_ONLY_ID) throw serverError(BUILT_IN);
+    return [{ kind: "acl-policy-remove", name }];
+  });
+  checkBuiltIn(result);
+  return json(true);
+}
+
+function checkBuiltIn(result: AclResult): void {
+  if (result.kind === "acl-built-in") throw serverError(BUILT_IN);
+  if (result.kind === "acl-not-found") throw new ConsulError(404, "ACL not found");
+  if (result.kind !== "acl-changed") throw unexpected(result);
+}

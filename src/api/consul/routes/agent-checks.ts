@@ -1,0 +1,144 @@
+import { isHeard, retryWithoutLeader, unexpected } from "../../../app/index.ts";
+import { firstBytes } from "../../../base/index.ts";
+import { nodeInput, registration, SERF_HEALTH, type CheckStatus } from "../../../fsm/index.ts";
+import { EMPTY, type Answer } from "../answer.ts";
+import { readFields } from "../body.ts";
+import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { FILTER } from "../parameters.ts";
+import { checkNamed, findInstance, findOrCatchUp } from "../registry/find.ts";
+import { readAgentCheck, statusOf } from "../registry/read-check.ts";
+import { localRegistry } from "../registry/read-registry.ts";
+import { refuseChecks } from "../registry/refuse-checks.ts";
+import { checkFields } from "../registry/rows.ts";
+import { CHECK } from "../registry/shapes.ts";
+import { checkRight } from "../registry/visible.ts";
+import { rightsOnRows } from "../registry/write-rights.ts";
+import type { Call, Method, Route } from "../route.ts";
+import { write } from "../writes.ts";
+
+const REPORTS = { pass: "passing", warn: "warning", fail: "critical" } as const;
+
+export const AGENT_CHECK_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "agent/checks",
+    needs: "asked-by-handler",
+    summary: "The checks of this server's node and its services, by their ids",
+    query: FILTER,
+    answer: list,
+  },
+  {
+    method: "PUT",
+    path: "agent/check/register",
+    needs: "asked-by-handler",
+    summary: "Registers a check of a service, or of this server's node",
+    body: { json: "the check: Name, its kind such as HTTP, TCP or TTL, and ServiceID if it is of a service" },
+    answer: register,
+  },
+  {
+    method: "PUT",
+    path: "agent/check/deregister/{id}",
+    needs: "asked-by-handler",
+    summary: "Removes a check",
+    answer: async (call) => {
+      const check = await findOrCatchUp(call, () => checkNamed(call));
+      call.access.demand(checkRight(check, "write"));
+      await write(call, { kind: "registry-deregister", node: check.node, checkId: check.id });
+      return EMPTY;
+    },
+  },
+  ...(["PUT", "GET"] as const).flatMap((method) =>
+    Object.entries(REPORTS).map(([word, status]) => reportRoute(method, word, status)),
+  ),
+  {
+    method: "PUT",
+    path: "agent/check/update/{id}",
+    needs: "asked-by-handler",
+    summary: "Reports the status and the output of a TTL check",
+    body: { json: "Status and Output" },
+    answer: async (call) => {
+      const fields = await readFields(call.request);
+      const status = statusOf(fields);
+      if (status === undefined) throw badRequest(`Invalid check status: ''`);
+      return report(call, status, fields.text("Output"));
+    },
+  },
+];
+
+/** Old Python clients report by GET. */
+function reportRoute(method: Method, word: string, status: CheckStatus): Route {
+  return {
+    method,
+    path: `agent/check/${word}/{id}`,
+    needs: "asked-by-handler",
+    summary: `Reports that a TTL check is ${status}`,
+    query: { note: "the output of the check" },
+    answer: async (call) => report(call, status, call.query.text("note") ?? ""),
+  };
+}
+
+async function report(call: Call, status: CheckStatus, text: string): Promise<Answer> {
+  // By its method, a report of an old client is a read, but a look at another token must change nothing, and neither may
+  // an image in a page of another origin.
+  const site = call.method === "GET" ? (call.request.headers.get("sec-fetch-site") ?? "none") : "none";
+  if (call.caller.isSeen || !["none", "same-origin"].includes(site)) throw new ConsulError(403, "Permission denied");
+  const check = await findOrCatchUp(call, () => checkNamed(call));
+  call.access.demand(checkRight(check, "write"));
+  if (check.definition.kind !== "ttl")
+    throw serverError(`CheckID ${JSON.stringify(check.id)} does not have associated TTL`);
+  const output = shortened(text, check.definition.outputBytesMax);
+  const { registry, clock } = call.deps;
+  const given = { node: check.node, checkId: check.id, status, output };
+  const terms = { handsOver: true, confirm: () => call.caller.confirm() };
+  if (await retryWithoutLeader(clock, async () => isHeard(await registry.report(given, terms)))) return EMPTY;
+  throw new ConsulError(
+    404,
+    `Unknown check ID ${JSON.stringify(check.id)}. Ensure that the check ID is passed, not the check name.`,
+  );
+}
+
+/** At most so many bytes of the output, and how many there were. */
+function shortened(output: string, bytesMax: number): string {
+  const size = Buffer.byteLength(output);
+  return size <= bytesMax ? output : `${firstBytes(output, bytesMax)} ... (captured ${bytesMax} of ${size} bytes)`;
+}
+
+async function register(call: Call): Promise<Answer> {
+  const { request, access, deps } = call;
+  const fields = await readFields(request);
+  const name = fields.text("Name");
+  if (name === "") throw badRequest("Missing check name");
+  const serviceId = fields.text("ServiceID");
+  const instance = await findOrCatchUp(call, () => {
+    const found = serviceId === "" ? undefined : findInstance(call, serviceId)?.instance;
+    if (serviceId === "" || found !== undefined) return found;
+    throw new ConsulError(404, `ServiceID ${JSON.stringify(serviceId)} does not exist`);
+  });
+  const node = instance?.node ?? deps.ownNodeName();
+  const id = fields.text("ID") || fields.text("CheckID") || name;
+  const check = readAgentCheck(fields, { id, name, serviceId });
+  const given = nodeInput(node, { kind: "derived" });
+  const command = registration(given, { checks: [check], skipNodeUpdate: true, keepStatus: true });
+  for (const right of rightsOnRows(deps.replica.fsm.registry, command)) access.demand(right);
+  refuseChecks(call, [check]);
+  const result = await write(call, command);
+  if (result.kind !== "registry-registered") throw unexpected(result);
+  return EMPTY;
+}
+
+async function list(call: Call): Promise<Answer> {
+  return localRegistry(
+    call,
+    (sees, gate) => ({
+      shape: CHECK,
+      find: (moment) => moment.checksOn(call.deps.ownNodeName()),
+      show: (check, moment) => {
+        const instance = moment.instanceWith(check);
+        if (check.id === SERF_HEALTH || instance?.origin === "server" || !sees(checkRight(check, "read")))
+          return undefined;
+        return { ...checkFields(check, instance?.tags ?? [], gate), CreateIndex: 0, ModifyIndex: 0 };
+      },
+    }),
+    "CheckID",
+  );
+}

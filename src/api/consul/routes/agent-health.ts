@@ -1,0 +1,95 @@
+import { listText, type Texts } from "../../../base/index.ts";
+import { serviceRight } from "../registry/visible.ts";
+import { registryScope, type PlacedInstance, type RegistryMoment, type OutputGate } from "../../../fsm/index.ts";
+import type { ListNote } from "../../../replica/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { localList } from "../lists.ts";
+import { ownInstance } from "../registry/find.ts";
+import { atMoment } from "../registry/read-registry.ts";
+import { agentServiceFields, checkFields } from "../registry/rows.ts";
+import { PLAIN_TEXT } from "../respond.ts";
+import type { Call, Route } from "../route.ts";
+
+const FORMAT = { format: "text: only the status, as text" };
+
+export const AGENT_HEALTH_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "agent/health/service/id/{id}",
+    needs: "asked-by-handler",
+    summary: "The health of a service of this server's node by its id, also as the status of the answer",
+    query: FORMAT,
+    answer: healthOfOne,
+  },
+  {
+    method: "GET",
+    path: "agent/health/service/name/{name}",
+    needs: "asked-by-handler",
+    summary: "The health of a service's instances on this server's node; the status of the answer is that of the worst",
+    query: FORMAT,
+    answer: healthOfAll,
+  },
+];
+
+type Health = "passing" | "warning" | "critical" | "maintenance";
+
+const CODES: Readonly<Record<Health, number>> = { passing: 200, warning: 429, critical: 503, maintenance: 503 };
+const ORDER: readonly Health[] = ["maintenance", "critical", "warning", "passing"];
+
+function healthOfOne(call: Call): Answer {
+  const placed = ownInstance(call);
+  if (placed === undefined) call.caller.open();
+  else call.access.demand(serviceRight(placed.instance, "read"));
+  const health = placed && healthOf(placed);
+  const status = codeOf(health);
+  if (wantsText(call)) return { status, body: { text: health ?? "critical" } };
+  const nothing = { AggregatedStatus: "critical", Service: null, Checks: null };
+  return json(placed === undefined ? nothing : healthFields(call, placed, call.caller.gate), { status });
+}
+
+async function healthOfAll(call: Call): Promise<Answer> {
+  call.access.demand({ resource: "service", level: "read", name: call.name });
+  const isText = wantsText(call);
+  const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListNote> {
+    const found = new Set<Health>();
+    const rows = moment.instancesOn(call.deps.ownNodeName()).map((located) => {
+      const { service, origin } = located.instance;
+      if (service !== call.name || origin === "server") return undefined;
+      const placed = moment.place(located);
+      found.add(healthOf(placed));
+      return healthFields(call, placed, gate);
+    });
+    // As text, the rows only tell the status.
+    for (const piece of listText(rows)) yield isText ? undefined : piece;
+    const worst = ORDER.find((health) => found.has(health));
+    if (isText) yield worst ?? "critical";
+    return { status: codeOf(worst) };
+  };
+  return localList(call, {
+    scope: registryScope.everything,
+    text: (_, gate) => atMoment(call, (moment) => text(moment, gate)),
+    ...(isText ? { type: PLAIN_TEXT } : {}),
+  });
+}
+
+function wantsText({ query, request }: Call): boolean {
+  return query.text("format") === "text" || request.headers.get("accept") === "text/plain";
+}
+
+function healthOf({ checks, status }: PlacedInstance): Health {
+  return checks.some(({ id }) => id.startsWith("_")) ? "maintenance" : status;
+}
+
+/** Undefined: there is no such service. */
+function codeOf(health: Health | undefined): number {
+  return health === undefined ? 404 : CODES[health];
+}
+
+function healthFields({ deps }: Call, placed: PlacedInstance, gate: OutputGate): object {
+  const { instance, checks } = placed;
+  return {
+    AggregatedStatus: healthOf(placed),
+    Service: agentServiceFields(instance, deps.datacenter, gate),
+    Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags, gate)),
+  };
+}

@@ -1,0 +1,205 @@
+import { unexpected } from "../../../app/index.ts";
+import {
+  checkDefinition,
+  checkInput,
+  nodeInput,
+  registration,
+  registryScope,
+  type CheckInput,
+  type InstanceInput,
+  type PlacedInstance,
+  type RegistryRegister,
+} from "../../../fsm/index.ts";
+import { EMPTY, json, type Answer } from "../answer.ts";
+import { readFields } from "../body.ts";
+import { badRequest, ConsulError } from "../consul-error.ts";
+import { FILTER } from "../parameters.ts";
+import { readUntil } from "../reads.ts";
+import { findInstance, findOrCatchUp, instanceNamed, ownInstance } from "../registry/find.ts";
+import { localRegistry } from "../registry/read-registry.ts";
+import { readServices, type ReadService } from "../registry/read-service.ts";
+import { refuseChecks } from "../registry/refuse-checks.ts";
+import { agentServiceFields } from "../registry/rows.ts";
+import { SERVICE } from "../registry/shapes.ts";
+import { serviceRight } from "../registry/visible.ts";
+import { rightsOnRows } from "../registry/write-rights.ts";
+import type { Call, Route } from "../route.ts";
+import { write } from "../writes.ts";
+
+const MAINTENANCE = { enable: "true to take it out, false to put it back in", reason: "a text for people" };
+
+export const AGENT_SERVICE_ROUTES: readonly Route[] = [
+  {
+    method: "PUT",
+    path: "agent/service/register",
+    needs: "asked-by-handler",
+    summary: "Registers a service with its checks at this server; any server renews and removes it",
+    query: { "replace-existing-checks": "removes the checks that the body does not have" },
+    body: { json: "the service: Name, ID, Address, Port, Tags, Meta, Check or Checks" },
+    answer: register,
+  },
+  {
+    method: "PUT",
+    path: "agent/service/deregister/{id}",
+    needs: "asked-by-handler",
+    summary: "Removes a service and its checks",
+    answer: deregister,
+  },
+  {
+    method: "PUT",
+    path: "agent/service/maintenance/{id}",
+    needs: "asked-by-handler",
+    summary: "Takes a service out, or back in, by a check that is critical",
+    query: MAINTENANCE,
+    answer: async (call) => {
+      const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
+      call.access.demand(serviceRight(instance, "write"));
+      return maintain(call, instance.node, {
+        id: `_service_maintenance:${instance.id}`,
+        name: "Service Maintenance Mode",
+        serviceId: instance.id,
+      });
+    },
+  },
+  {
+    method: "PUT",
+    path: "agent/maintenance",
+    needs: "asked-by-handler",
+    summary: "Takes this server's node out, or back in, by a check that is critical",
+    query: MAINTENANCE,
+    answer: async (call) => {
+      const nodeName = call.deps.ownNodeName();
+      call.access.demand({ resource: "node", level: "write", name: nodeName });
+      return maintain(call, nodeName, { id: "_node_maintenance", name: "Node Maintenance Mode", serviceId: "" });
+    },
+  },
+  {
+    method: "GET",
+    path: "agent/services",
+    needs: "asked-by-handler",
+    summary: "The services of this server's node, by their ids",
+    query: FILTER,
+    answer: async (call) =>
+      localRegistry(
+        call,
+        (sees, gate) => ({
+          shape: SERVICE,
+          find: (moment) => moment.instancesOn(call.deps.ownNodeName()),
+          show: ({ instance }) =>
+            instance.origin !== "server" && sees({ resource: "service", level: "read", name: instance.service })
+              ? agentServiceFields(instance, call.deps.datacenter, gate)
+              : undefined,
+        }),
+        "ID",
+      ),
+  },
+  {
+    method: "GET",
+    path: "agent/service/{id}",
+    needs: "asked-by-handler",
+    summary: "A service of this server's node by its id",
+    query: { hash: "waits while the service has this ContentHash", wait: "longest wait, 5m by default" },
+    answer: oneService,
+  },
+];
+
+async function register(call: Call): Promise<Answer> {
+  const { request, query, access, deps } = call;
+  const fields = await readFields(request);
+  const read = readServices(fields);
+  const flag = query.has("replace-existing-checks") ? (query.text("replace-existing-checks") ?? "true") : "false";
+  const commands = read.map((one, at) => commandFor(call, { ...one, replaceChecks: at === 0 && flag === "true" }));
+  // All rights come before the first write. They include those on the services whose ids would be taken over.
+  for (const command of commands)
+    for (const right of rightsOnRows(deps.replica.fsm.registry, command)) access.demand(right);
+  refuseChecks(
+    call,
+    read.flatMap(({ checks }) => checks),
+  );
+  for (const command of commands) {
+    const result = await write(call, command);
+    if (result.kind !== "registry-registered") throw unexpected(result);
+  }
+  return EMPTY;
+}
+
+interface Registered extends ReadService {
+  readonly replaceChecks: boolean;
+}
+
+function commandFor(call: Call, registered: Registered): RegistryRegister {
+  const node = nodeInput(placeOf(call, registered.service), { kind: "derived" });
+  return registration(node, { ...registered, skipNodeUpdate: true, keepStatus: true });
+}
+
+/**
+ * The node for a service: the node of the asked server. But if the same service with the same address is registered
+ * through another server already, it stays there, because clients may reach all servers behind one address.
+ */
+function placeOf(call: Call, { id, service, address, port }: InstanceInput): string {
+  const known = findInstance(call, id)?.instance;
+  const isSame = known?.service === service && address !== "" && known.address === address && known.port === port;
+  return known !== undefined && isSame && known.origin === "agent" ? known.node : call.deps.ownNodeName();
+}
+
+async function deregister(call: Call): Promise<Answer> {
+  const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
+  const { access, deps } = call;
+  access.demand(serviceRight(instance, "write"));
+  const sidecar = deps.replica.fsm.registry.instanceOn(instance.node, `${instance.id}-sidecar-proxy`)?.instance;
+  await write(call, { kind: "registry-deregister", node: instance.node, serviceId: instance.id });
+  // The service with this id may belong to another owner.
+  if (sidecar !== undefined && access.allows({ resource: "service", level: "write", name: sidecar.service }))
+    await write(call, { kind: "registry-deregister", node: instance.node, serviceId: sidecar.id });
+  return EMPTY;
+}
+
+async function maintain(
+  call: Call,
+  node: string,
+  { id, name, serviceId }: Pick<CheckInput, "id" | "name" | "serviceId">,
+): Promise<Answer> {
+  const { query } = call;
+  if (!query.has("enable")) throw badRequest("Missing value for enable");
+  if (query.truth("enable") !== true) {
+    await write(call, { kind: "registry-deregister", node, checkId: id });
+    return EMPTY;
+  }
+  const standard = `Maintenance mode is enabled for this ${serviceId === "" ? "node" : "service"}, but no reason was provided. This is a default message.`;
+  const check = checkInput(id, {
+    name,
+    serviceId,
+    notes: query.text("reason") ?? standard,
+    type: "maintenance",
+    definition: checkDefinition({}),
+    status: "critical",
+  });
+  const result = await write(
+    call,
+    registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true }),
+  );
+  if (result.kind !== "registry-registered") throw unexpected(result);
+  return EMPTY;
+}
+
+async function oneService(call: Call): Promise<Answer> {
+  const find = (): PlacedInstance => {
+    const placed = ownInstance(call);
+    if (placed === undefined) throw new ConsulError(404, `unknown service ID: ${call.name}`);
+    call.access.demand(serviceRight(placed.instance, "read"));
+    return placed;
+  };
+  const look = (): { readonly hash: string; readonly fields: object } => {
+    const fields = agentServiceFields(find().instance, call.deps.datacenter, call.caller.gate);
+    return { hash: Bun.hash(JSON.stringify(fields)).toString(16).padStart(16, "0"), fields };
+  };
+  const known = call.query.text("hash");
+  if (known !== undefined)
+    await readUntil(
+      call,
+      registryScope.service((await findOrCatchUp(call, find)).instance.service),
+      () => look().hash !== known,
+    );
+  const { hash, fields } = await findOrCatchUp(call, look);
+  return json({ ...fields, ContentHash: hash }, { headers: { "X-Consul-ContentHash": hash } });
+}

@@ -1,0 +1,256 @@
+import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:os";
+import { admitMember, leaveCluster, removeMember } from "../../../app/index.ts";
+import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
+import { emptyLargeNode } from "../../../replica/index.ts";
+import { EMPTY, json, type Answer } from "../answer.ts";
+import { atLeader, operate } from "../at-leader.ts";
+import { readFields } from "../body.ts";
+import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { joinAddress, joinPort } from "../join-address.ts";
+import { memberNamed, members } from "../members.ts";
+import { FILTER } from "../parameters.ts";
+import type { Call, Route } from "../route.ts";
+import { peerAddress } from "../servers.ts";
+import { write } from "../writes.ts";
+
+export const AGENT_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "agent/self",
+    needs: "asked-by-handler",
+    summary: "This server: its name, data centre and version",
+    answer: self,
+  },
+  {
+    method: "GET",
+    path: "agent/members",
+    needs: "asked-by-handler",
+    summary: "All servers and machines of the cluster",
+    query: { ...FILTER, wan: "with the data centre behind each name" },
+    answer: members,
+  },
+  {
+    method: "PUT",
+    path: "agent/join/{address}",
+    needs: ["agent", "write"],
+    summary: "Lets the server at this address join the cluster",
+    answer: async (call) => {
+      const join = async (): Promise<Answer> => {
+        await admitMember(call.deps, call, { address: joinAddress(call.name, ownAddress(call)) });
+        return EMPTY;
+      };
+      return atLeader(call, join);
+    },
+  },
+  {
+    method: "PUT",
+    path: "agent/force-leave/{node}",
+    needs: ["operator", "write"],
+    summary: "Removes a server from the cluster",
+    answer: async (call) => atLeader(call, async () => forceLeave(call)),
+  },
+  {
+    method: "PUT",
+    path: "agent/leave",
+    needs: ["agent", "write"],
+    summary: "This server leaves the cluster and stops",
+    answer: leave,
+  },
+  {
+    method: "PUT",
+    path: "agent/reload",
+    needs: ["agent", "write"],
+    summary: "This server reads its settings again",
+    answer: async ({ deps }) => {
+      const problem = await deps.reload();
+      if (problem !== undefined) throw serverError(`Error reloading: ${problem}`);
+      return EMPTY;
+    },
+  },
+  {
+    method: "GET",
+    path: "agent/metrics",
+    needs: ["agent", "read"],
+    summary: "Some figures of this process",
+    query: { format: "prometheus: all metrics, as text" },
+    answer: metrics,
+  },
+  {
+    method: "GET",
+    path: "agent/host",
+    needs: ["operator", "read"],
+    summary: "The machine of this server",
+    answer: host,
+  },
+  {
+    method: "GET",
+    path: "agent/version",
+    needs: ["agent", "read"],
+    summary: "The release of Consul whose API is spoken",
+    answer: () => json({ SHA: COMMIT, BuildDate: "0001-01-01T00:00:00Z", HumanVersion: CONSUL_VERSION, FIPS: "" }),
+  },
+  {
+    method: "PUT",
+    path: "agent/token/{kind}",
+    needs: ["agent", "write"],
+    summary: "Takes a token for the agent's own work, which needs none here; others are refused",
+    body: { json: "Token" },
+    answer: takeToken,
+  },
+];
+
+const OF_NOBODY = "DNS and requests without a token have the rights of the anonymous token: give that one the policies";
+const OF_RECOVERY = "There is no recovery token: use one with a policy for agents";
+const OF_FILES = "Name the token of services in files in the agent's settings";
+
+/** Why a token would have no effect, by its current and its older name. Empty: the agent needs none for this. */
+const TOKENS: ReadonlyMap<string, string> = new Map([
+  ["agent", ""],
+  ["acl_agent_token", ""],
+  ["replication", ""],
+  ["acl_replication_token", ""],
+  ["default", OF_NOBODY],
+  ["acl_token", OF_NOBODY],
+  ["dns", OF_NOBODY],
+  ["agent_recovery", OF_RECOVERY],
+  ["agent_master", OF_RECOVERY],
+  ["acl_agent_master_token", OF_RECOVERY],
+  ["config_file_service_registration", OF_FILES],
+]);
+
+async function takeToken({ name, deps, request }: Call): Promise<Answer> {
+  if (!deps.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
+  const why = TOKENS.get(name);
+  if (why === undefined) throw new ConsulError(404, `Token ${JSON.stringify(name)} is unknown`);
+  const isSet = (await readFields(request, true)).text("Token") !== "";
+  if (isSet && why !== "") throw badRequest(why);
+  return EMPTY;
+}
+
+function ownAddress({ deps }: Call): string {
+  const { core, self: own } = deps.replica.status();
+  return core.membership.members.get(own)?.address ?? "";
+}
+
+/** The network coordinate of a node that has measured none. Monitors that ping nodes compute with it. */
+const UNMEASURED = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
+
+function self(call: Call): Answer {
+  const { datacenter } = call.deps;
+  const nodeName = call.deps.ownNodeName();
+  call.access.demand({ resource: "agent", level: "read", name: nodeName });
+  const member = memberNamed(call, nodeName)?.fields;
+  const node = call.deps.replica.fsm.registry.node(nodeName);
+  return json({
+    Config: {
+      Datacenter: datacenter,
+      PrimaryDatacenter: datacenter,
+      NodeName: nodeName,
+      NodeID: node?.id ?? "",
+      Server: call.deps.isMachine !== true,
+      Revision: COMMIT,
+      Version: CONSUL_VERSION,
+      BuildDate: "0001-01-01T00:00:00Z",
+      // Patroni takes this when its own TTL is refused.
+      SessionTTLMin: 10_000_000_000,
+    },
+    DebugConfig: {
+      SerfAdvertiseAddrLAN: `tcp://${node?.address ?? ""}:${joinPort(ownAddress(call))}`,
+      ConnectEnabled: false,
+      GRPCPort: -1,
+      GRPCTLSPort: -1,
+      DNSPort: call.deps.dnsPort,
+      DNSAddrs: [`udp://${node?.address ?? ""}:${call.deps.dnsPort}`],
+    },
+    Coord: UNMEASURED,
+    Member: member ?? null,
+    Stats: stats(call),
+    Meta: node === undefined ? null : Object.fromEntries(node.meta),
+    xDS: null,
+  });
+}
+
+/** What `consul info` prints. All values are texts. */
+function stats({ deps }: Call): Readonly<Record<string, Readonly<Record<string, string>>>> {
+  const { core } = deps.replica.status();
+  const leader = deps.replica.leader();
+  const isLeading = deps.replica.leadingTerm() !== undefined;
+  return {
+    agent: { version: CONSUL_VERSION },
+    consul: {
+      server: String(deps.isMachine !== true),
+      leader: String(isLeading),
+      leader_addr: leader === undefined ? "" : peerAddress(leader),
+    },
+    raft: {
+      state: isLeading ? "Leader" : "Follower",
+      term: String(core.term),
+      commit_index: String(core.commit),
+      applied_index: String(core.applied),
+      last_log_index: String(core.lastIndex),
+      num_peers: String(core.membership.voters.length - 1),
+    },
+  };
+}
+
+async function leave(call: Call): Promise<Answer> {
+  const { core, self: own } = call.deps.replica.status();
+  const isAlone = core.membership.voters.length === 1 && core.membership.voters[0] === own;
+  // The last server has nothing to leave. Scripts stop it by this command, and start it again with its data.
+  if (isAlone) call.deps.stopNode();
+  else await operate(leaveCluster(call.deps, call));
+  return EMPTY;
+}
+
+async function forceLeave(call: Call): Promise<Answer> {
+  const found = memberNamed(call, call.name);
+  if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
+  // In Consul, a server that is alive joins again at once. Here it would lose its place.
+  if (found.isAlive) return EMPTY;
+  if (found.server !== undefined) await removeMember(call.deps, call, found.server.id);
+  else {
+    await emptyLargeNode(call.deps.replica.fsm, found.name, async (command) => write(call, command));
+    await write(call, { kind: "registry-deregister", node: found.name });
+  }
+  return EMPTY;
+}
+
+function gauge(name: string, Value: number): object {
+  return { Name: `consul.${hostname()}.${name}`, Value, Labels: {} };
+}
+
+async function metrics(call: Call): Promise<Answer> {
+  const format = call.query.text("format");
+  const accepted = call.request.headers.get("accept") ?? "";
+  if (format === "prometheus" || accepted.includes("openmetrics") || accepted.includes("version=0.0.4")) {
+    const bytes = utf8(await call.deps.metrics.scrape());
+    return { body: { bytes, type: "text/plain; version=0.0.4; charset=utf-8" } };
+  }
+  if (format !== undefined) throw badRequest(`Unknown format ${JSON.stringify(format)}`);
+  const { heapUsed, rss } = process.memoryUsage();
+  const { core } = call.deps.replica.status();
+  return json({
+    Timestamp: `${new Date(call.deps.clock.wall()).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`,
+    Gauges: [
+      gauge("runtime.alloc_bytes", heapUsed),
+      gauge("runtime.sys_bytes", rss),
+      gauge("raft.commitIndex", core.commit),
+      gauge("server.isLeader", call.deps.replica.leadingTerm() === undefined ? 0 : 1),
+    ],
+    Points: [],
+    Counters: [],
+    Samples: [],
+  });
+}
+
+function host(call: Call): Answer {
+  const total = totalmem();
+  return json({
+    Memory: { total, available: freemem(), used: total - freemem() },
+    CPU: cpus().map(({ model, speed }, cpu) => ({ cpu, modelName: model, mhz: speed })),
+    Host: { hostname: hostname(), uptime: Math.floor(uptime()), os: platform(), kernelArch: arch() },
+    Disk: null,
+    CollectionTime: call.deps.clock.wall() * 1_000_000,
+    Errors: null,
+  });
+}

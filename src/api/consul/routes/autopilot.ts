@@ -1,0 +1,165 @@
+import { changeAutopilot } from "../../../app/index.ts";
+import { formatGoDuration, NANOSECONDS_PER_MS } from "../../../base/index.ts";
+import type { ServerState } from "../../../cluster/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { atLeader } from "../at-leader.ts";
+import { fieldsOf, readBytes } from "../body.ts";
+import { serverError } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+import { CONSISTENCY } from "../parameters.ts";
+import { consistencyOf, prepare } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { peerAddress } from "../servers.ts";
+
+export const AUTOPILOT_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "operator/autopilot/configuration",
+    needs: ["operator", "read"],
+    summary: "Autopilot's settings",
+    query: CONSISTENCY,
+    answer: async (call) => {
+      await prepare(call, consistencyOf(call));
+      return json(settingsOf(call));
+    },
+  },
+  {
+    method: "PUT",
+    path: "operator/autopilot/configuration",
+    needs: ["operator", "write"],
+    summary: "Sets autopilot's settings",
+    query: { cas: "only if the settings have this ModifyIndex" },
+    body: { json: "the settings, as GET shows them" },
+    answer: async (call) => {
+      const body = await readBytes(call.request, 8192);
+      return atLeader(call, async () => putSettings(call, fieldsOf(body)), body);
+    },
+  },
+  {
+    method: "GET",
+    path: "operator/autopilot/health",
+    needs: ["operator", "read"],
+    summary: "The health of all servers; status 429 if one is not healthy",
+    answer: async (call) => atLeader(call, async () => health(call)),
+  },
+  {
+    method: "GET",
+    path: "operator/autopilot/state",
+    needs: ["operator", "read"],
+    summary: "The servers as autopilot sees them",
+    answer: async (call) => atLeader(call, async () => state(call)),
+  },
+];
+
+/** The least that can be set. */
+const CONTACT_NANOSECONDS_MIN = 100e6;
+const UNSET_INDEX = 1;
+
+function settingsOf({ deps }: Call): Readonly<Record<string, unknown>> {
+  const settings = deps.autopilot.settings();
+  const index = deps.replica.fsm.settingsRow("autopilot")?.modifyIndex ?? UNSET_INDEX;
+  return {
+    CleanupDeadServers: settings.cleanupDeadServers,
+    LastContactThreshold: formatGoDuration(settings.lastContactThresholdMs * NANOSECONDS_PER_MS),
+    MaxTrailingLogs: settings.trailingLogsMax,
+    MinQuorum: settings.minQuorum,
+    ServerStabilizationTime: formatGoDuration(settings.stabilizationMs * NANOSECONDS_PER_MS),
+    RedundancyZoneTag: settings.hasRedundancyZones ? "zone" : "",
+    DisableUpgradeMigration: !settings.hasUpgradeMigration,
+    UpgradeVersionTag: "",
+    CreateIndex: index,
+    ModifyIndex: index,
+  };
+}
+
+/**
+ * Changes the settings. Clients send every field, and unset ones as `null`, 0 or an empty text. So an unset time does
+ * not change.
+ */
+async function putSettings(call: Call, given: Fields): Promise<Answer> {
+  const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
+  if (known === 0) return json(false);
+  // Settings that were never changed are shown with this index.
+  const isUnset = known === UNSET_INDEX && call.deps.replica.fsm.settingsRow("autopilot") === undefined;
+  const contact = given.duration("LastContactThreshold") ?? 0;
+  const stable = given.duration("ServerStabilizationTime") ?? 0;
+  const body = {
+    cleanup_dead_servers: given.truth("CleanupDeadServers"),
+    ...(contact === 0 ? {} : { last_contact_threshold: msText(Math.max(contact, CONTACT_NANOSECONDS_MIN)) }),
+    ...(stable === 0 ? {} : { server_stabilization_time: msText(stable) }),
+    ...(given.number("MaxTrailingLogs") === 0 ? {} : { max_trailing_logs: given.number("MaxTrailingLogs") }),
+    min_quorum: given.number("MinQuorum"),
+    redundancy_zones: given.text("RedundancyZoneTag") !== "",
+    upgrade_migration: !given.truth("DisableUpgradeMigration"),
+  };
+  const { kind } = await changeAutopilot(call.deps, call, { body, index: isUnset ? 0 : known });
+  return json(kind === "settings-changed");
+}
+
+function msText(nanoseconds: number): string {
+  return `${Math.ceil(nanoseconds / NANOSECONDS_PER_MS)}ms`;
+}
+
+function health(call: Call): Answer {
+  const { failureTolerance, servers } = call.deps.autopilot.health();
+  const seen = [...servers.values()].map((server) => seenServer(call, server));
+  const isHealthy = seen.every(({ fields }) => fields.Healthy);
+  const answer = {
+    Healthy: isHealthy,
+    FailureTolerance: failureTolerance,
+    Servers: seen.map(({ fields, role, isAlive }) => ({
+      ...fields,
+      SerfStatus: isAlive ? "alive" : "failed",
+      Leader: role === "leader",
+      Voter: role === "leader" || role === "voter",
+    })),
+  };
+  return json(answer, { status: isHealthy ? 200 : 429 });
+}
+
+function state(call: Call): Answer {
+  const { isHealthy, failureTolerance, leader, voters, servers } = call.deps.autopilot.health();
+  const seen = [...servers.values()].map((server): readonly [string, unknown] => {
+    const { fields, role, isAlive } = seenServer(call, server);
+    const NodeStatus = isAlive ? "alive" : "failed";
+    return [fields.ID, { ...fields, NodeStatus, ReadReplica: false, Status: role, Meta: {}, NodeType: "voter" }];
+  });
+  return json({
+    Healthy: isHealthy,
+    FailureTolerance: failureTolerance,
+    OptimisticFailureTolerance: failureTolerance,
+    Leader: leader,
+    Voters: voters,
+    Servers: Object.fromEntries(seen),
+  });
+}
+
+/** A server that was not heard for longer has failed. */
+const ALIVE_MS = 10_000;
+
+interface SeenServer {
+  readonly role: string;
+  readonly isAlive: boolean;
+  readonly fields: Readonly<Record<string, unknown>> & { readonly ID: string; readonly Healthy: boolean };
+}
+
+function seenServer({ deps }: Call, { id, state: role, isHealthy, stableSince, stats }: ServerState): SeenServer {
+  const { core } = deps.replica.status();
+  const member = [...core.membership.members.values()].find((one) => one.id === id);
+  const contactMs = Math.round(stats.lastContactMs);
+  return {
+    role,
+    isAlive: stats.lastContactMs >= 0 && contactMs < ALIVE_MS,
+    fields: {
+      ID: id,
+      Name: member?.name ?? id,
+      Address: member === undefined ? "" : peerAddress(member),
+      Version: member?.version ?? "",
+      LastContact: formatGoDuration(Math.max(0, contactMs) * NANOSECONDS_PER_MS),
+      LastTerm: core.term,
+      LastIndex: stats.lastIndex,
+      Healthy: isHealthy,
+      StableSince: new Date(stableSince).toISOString(),
+    },
+  };
+}

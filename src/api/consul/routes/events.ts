@@ -1,0 +1,107 @@
+import { unexpected } from "../../../app/index.ts";
+import { messageOf } from "../../../base/index.ts";
+import type { UserEvent } from "../../../fsm/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { base64 } from "../base64.ts";
+import { readBytes } from "../body.ts";
+import { badRequest, serverError } from "../consul-error.ts";
+import { Pattern } from "../filter/pattern.ts";
+import { READ } from "../parameters.ts";
+import { readUntil } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { write } from "../writes.ts";
+
+/** A handler that starts begins behind this event, or it would do old work once more. */
+const LAST_OLD_EVENT = "X-Konsul-Last-Old-Event";
+
+export const EVENT_ROUTES: readonly Route[] = [
+  {
+    method: "PUT",
+    path: "event/fire/{name}",
+    needs: ["event", "write"],
+    summary: "Sends an event to all that watch for its name",
+    query: {
+      node: "for nodes whose names fit this expression",
+      service: "for nodes with a service that fits this expression",
+      tag: "with service: and with a tag that fits this expression",
+    },
+    body: { bytes: "the payload" },
+    answer: fire,
+  },
+  {
+    method: "GET",
+    path: "event/list",
+    needs: "asked-by-handler",
+    summary: "The last events that this server received for its node, the oldest first",
+    query: { ...READ, name: "only events with this name" },
+    answer: list,
+  },
+];
+
+async function fire(call: Call): Promise<Answer> {
+  const { name, query, request, deps } = call;
+  if (name === "") throw badRequest("Missing name");
+  const event = {
+    id: crypto.randomUUID(),
+    name,
+    payload: await readBytes(request, deps.limits.valueBytesMax),
+    node: query.text("node") ?? "",
+    service: query.text("service") ?? "",
+    tag: query.text("tag") ?? "",
+  };
+  checkFilters(event);
+  const result = await write(call, { kind: "event-fire", ...event });
+  if (result.kind !== "event-fired") throw unexpected(result);
+  return json(eventFields(event));
+}
+
+/** @throws ConsulError */
+function checkFilters(event: Pick<UserEvent, "node" | "service" | "tag">): void {
+  if (event.tag !== "" && event.service === "") throw serverError("Cannot provide tag filter without service filter");
+  for (const name of ["node", "service", "tag"] as const) {
+    try {
+      void new Pattern(event[name]);
+    } catch (cause) {
+      throw serverError(`Invalid ${name} filter: ${messageOf(cause)}`);
+    }
+  }
+}
+
+async function list(call: Call): Promise<Answer> {
+  const { query, access, deps } = call;
+  const name = query.text("name");
+  const find = (): readonly UserEvent[] => {
+    const found = deps.events.list().filter((event) => name === undefined || event.name === name);
+    return access.visible(found, (event) => ({ resource: "event", level: "read", name: event.name }));
+  };
+  const known = query.number("index", () => badRequest("Invalid index")) ?? 0n;
+  const consistency = await readUntil(call, { all: "events" }, () => known === 0n || indexOf(find()) !== known);
+  const events = find();
+  const old = events.findLast((event) => deps.events.isOld(event))?.id;
+  return json(events.map(eventFields), {
+    state: { index: indexOf(events), consistency },
+    ...(old === undefined ? {} : { headers: { [LAST_OLD_EVENT]: old } }),
+  });
+}
+
+/**
+ * The index of the events, computed from the id of the last one as Consul's clients do it. These indexes have no order,
+ * so a wait ends when the index differs.
+ */
+function indexOf(events: readonly UserEvent[]): bigint {
+  const digits = events.at(-1)?.id.replaceAll("-", "");
+  return digits === undefined ? 1n : BigInt(`0x${digits.slice(0, 16)}`) ^ BigInt(`0x${digits.slice(16)}`);
+}
+
+function eventFields({ id, name, payload, node, service, tag }: UserEvent): Readonly<Record<string, unknown>> {
+  return {
+    ID: id,
+    Name: name,
+    Payload: base64(payload),
+    NodeFilter: node,
+    ServiceFilter: service,
+    TagFilter: tag,
+    Version: 1,
+    LTime: 0,
+  };
+}

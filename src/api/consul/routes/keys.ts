@@ -1,0 +1,213 @@
+import { fullSession, unexpected } from "../../../app/index.ts";
+import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
+import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { readBytes } from "../body.ts";
+import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { keyFields } from "../key-fields.ts";
+import { readList, type Sees } from "../lists.ts";
+import { READ } from "../parameters.ts";
+import type { Query } from "../query.ts";
+import { read } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { write } from "../writes.ts";
+
+export const KEY_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "kv/{key}",
+    needs: "asked-by-handler",
+    summary: "A key, or the keys that begin with the path",
+    query: {
+      ...READ,
+      raw: "the bytes of the value alone",
+      recurse: "all keys that begin with the path",
+      keys: "only the names of the keys that begin with the path",
+      separator: "with keys: cuts the names behind the next separator, as folders",
+    },
+    answer: (call) => {
+      if (call.query.has("keys")) return readNames(call);
+      return call.query.has("recurse") ? readTree(call) : readKey(call);
+    },
+  },
+  {
+    method: "PUT",
+    path: "kv/{key}",
+    needs: ["key", "write"],
+    summary: "Writes a key, and locks or unlocks it",
+    query: {
+      flags: "a number of 64 bits for the client's own use",
+      cas: "only if the key has this ModifyIndex; 0: only if it is absent",
+      acquire: "locks the key with this session",
+      release: "unlocks the key with this session",
+    },
+    body: { bytes: "the value" },
+    answer: writeKey,
+  },
+  {
+    method: "DELETE",
+    path: "kv/{key}",
+    needs: "asked-by-handler",
+    summary: "Deletes a key, or the keys that begin with the path",
+    query: { recurse: "all keys that begin with the path", cas: "only if the key has this ModifyIndex" },
+    answer: (call) => (call.query.has("recurse") ? deleteTree(call) : deleteKey(call)),
+  },
+];
+
+const NONE: Answer = { status: 404, body: { text: "" } };
+
+/** Consul's fields have no place for a TTL or lease. */
+const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
+
+const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
+
+function readKey(call: Call): Answer | Promise<Answer> {
+  const { name, deps, query } = call;
+  const key = keyOf(name);
+  call.access.demand({ resource: "key", level: "read", name });
+  return read(call, {
+    scope: { key },
+    answer: () => {
+      deps.kvCounters.get.increase();
+      const row = deps.replica.fsm.kv.get(key);
+      if (row === undefined) return NONE;
+      const { gate } = call.caller;
+      if (!query.has("raw")) return json([keyFields(name, row, gate)], row.lease === undefined ? {} : EXPIRES);
+      gate.key(name);
+      return { body: { bytes: row.value, type: "text/plain" }, headers: RAW_HEADERS };
+    },
+  });
+}
+
+async function readTree(call: Call): Promise<Answer> {
+  return readKeys(call, NONE, function* (keys, sees, gate) {
+    for (const { key, row } of keys.pairs({ prefix: utf8(call.name) })) {
+      const name = fromUtf8(key);
+      yield sees({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
+    }
+  });
+}
+
+async function readNames(call: Call): Promise<Answer> {
+  const separator = call.query.text("separator") ?? call.query.text("seperator") ?? "";
+  return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, sees, gate) {
+    let last: string | undefined;
+    for (const key of keys.names({ prefix: utf8(call.name) })) {
+      const name = fromUtf8(key);
+      const at = separator === "" ? -1 : name.indexOf(separator, call.name.length);
+      const cut = at === -1 ? name : name.slice(0, at + separator.length);
+      const isShown = cut !== last && sees({ resource: "key", level: "list", name });
+      if (isShown) gate.keyName(name);
+      yield isShown ? cut : undefined;
+      if (isShown) last = cut;
+    }
+  });
+}
+
+/** Answers a list of the keys below the path. */
+async function readKeys(
+  call: Call,
+  none: Answer | undefined,
+  rows: (keys: KvRows, sees: Sees, gate: OutputGate) => Rows<unknown>,
+): Promise<Answer> {
+  const answer = await readList(call, {
+    scope: { prefix: utf8(call.name) },
+    *text(sees, gate) {
+      return yield* listText(rows(call.deps.replica.fsm.kv.moment(), sees, gate));
+    },
+    ...(none === undefined ? {} : { none }),
+  });
+  call.deps.kvCounters.list.increase();
+  return answer;
+}
+
+async function writeKey(call: Call): Promise<Answer> {
+  const { query, request, deps } = call;
+  const given = exclusive(query, ["cas", "acquire", "release"]);
+  const key = writtenKeyOf(call);
+  const flags = query.number("flags", notNumber) ?? 0n;
+  const index = query.index("cas", notNumber) ?? 0;
+  const session = query.text("acquire") ?? query.text("release") ?? "";
+  if (given !== undefined && given !== "cas" && session === "") throw serverError("missing session");
+  const value = await readBytes(request, deps.limits.valueBytesMax);
+  const [verb, counted] = VERBS[given ?? "plain"];
+  const isDone = await change(call, { verb, key, value, flags, index, session });
+  deps.kvCounters[counted].increase();
+  return json(isDone);
+}
+
+/** What the state machine does, and how metrics count it. */
+const VERBS = {
+  plain: ["set", "put"],
+  cas: ["cas", "put"],
+  acquire: ["lock", "acquire"],
+  release: ["unlock", "release"],
+} as const;
+
+async function deleteKey(call: Call): Promise<Answer> {
+  const { name, query, access } = call;
+  const key = keyOf(name);
+  access.demand({ resource: "key", level: "write", name });
+  const index = query.index("cas", notNumber);
+  const verb = query.has("cas") ? "delete-cas" : "delete";
+  const operation = { verb, key, value: new Uint8Array(0), flags: 0n, index: index ?? 0, session: "" } as const;
+  const isDone = await change(call, operation);
+  call.deps.kvCounters.delete.increase();
+  return json(isDone);
+}
+
+async function deleteTree(call: Call): Promise<Answer> {
+  const { name, query, access } = call;
+  exclusive(query, ["recurse", "cas"]);
+  access.demand({ resource: "key", level: "write", name, isPrefix: true });
+  const command = {
+    kind: "kv-delete-prefix",
+    prefix: utf8(name),
+    limit: KEYS_DELETED_IN_STEP,
+    whenMore: "slice",
+  } as const;
+  for (;;) {
+    const result = await write(call, command);
+    if (result.kind !== "kv-delete-prefix") throw unexpected(result);
+    if (result.more) continue;
+    call.deps.kvCounters["delete-tree"].increase();
+    return json(true);
+  }
+}
+
+/** Whether the operation was done. @throws ConsulError for a session that is gone */
+async function change(call: Call, operation: KeyOperation): Promise<boolean> {
+  const refused = operation.verb === "lock" ? fullSession(call.deps.replica.fsm.sessions, operation) : undefined;
+  if (refused !== undefined) throw serverError(refused);
+  const result = await write(call, { kind: "txn", operations: [operation] });
+  if (result.kind === "txn-done") return true;
+  if (result.kind !== "txn-failed") throw unexpected(result);
+  // Patroni looks for these words at the very beginning.
+  if (result.errors[0]?.reason === "no-session") throw serverError(`invalid session "${operation.session}"`);
+  return false;
+}
+
+/** Returns the one of these parameters that is present. @throws ConsulError if there are several */
+function exclusive<const Name extends string>(query: Query, names: readonly Name[]): Name | undefined {
+  const given = names.filter((name) => query.has(name));
+  if (given.length > 1) throw badRequest(`Conflicting flags: ${given.join("&")}`);
+  return given[0];
+}
+
+function keyOf(name: string): Uint8Array {
+  if (name === "") throw badRequest("Missing key name");
+  return utf8(name);
+}
+
+/** The key of a write. Its limits do not apply to reading and deleting. @throws ConsulError */
+function writtenKeyOf({ name, deps }: Call): Uint8Array {
+  const key = keyOf(name);
+  if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');
+  const { keyBytesMax } = deps.limits;
+  if (key.length <= keyBytesMax) return key;
+  throw new ConsulError(413, `Key name is too large (${key.length} bytes), max size: ${keyBytesMax} bytes.`);
+}
+
+function notNumber(text: string): ConsulError {
+  return serverError(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
+}

@@ -1,0 +1,129 @@
+import { isDenial } from "../../../app/index.ts";
+import { utf8 } from "../../../base/index.ts";
+import type { LogFields, LogReader } from "../../../telemetry/index.ts";
+import type { Answer } from "../answer.ts";
+import { byteStream } from "../archive/byte-stream.ts";
+import { badRequest } from "../consul-error.ts";
+import type { Call, Route } from "../route.ts";
+
+export const MONITOR_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "agent/monitor",
+    needs: ["agent", "read"],
+    summary: "The log lines of this server from now on",
+    query: { loglevel: "trace, debug, info, warn or error; info by default", logjson: "lines of JSON" },
+    answer: monitor,
+  },
+];
+
+const LEVELS: ReadonlyMap<string, LogReader["level"]> = new Map([
+  ["trace", "debug"],
+  ["debug", "debug"],
+  ["info", "info"],
+  ["warn", "warn"],
+  ["err", "error"],
+  ["error", "error"],
+]);
+
+/** Text fields that never name a key or a service. */
+const WITHOUT_DATA = new Set([
+  "actor",
+  "address",
+  "leader",
+  "member",
+  "method",
+  "request_id",
+  "role",
+  "route",
+  "server",
+]);
+
+/** A reader that is slower than the log misses lines. */
+const LINES_MAX = 1000;
+/** The server closes a connection that is silent for some minutes. */
+const SILENCE_MS_MAX = 60_000;
+
+function monitor(call: Call): Answer {
+  const name = call.query.text("loglevel") ?? "info";
+  const level = LEVELS.get(name.toLowerCase());
+  if (level === undefined) throw badRequest(`Unknown log level: ${name}`);
+  const format = call.query.has("logjson") ? "json" : "text";
+  return {
+    body: { bytes: byteStream(linesOf(call, { level, format })), type: "text/plain; charset=utf-8" },
+    // nginx would hold the lines back until its buffer is full.
+    headers: { "X-Accel-Buffering": "no" },
+  };
+}
+
+/** The rights to the log may be taken away while it is read. */
+function isDenied({ caller }: Call): boolean {
+  try {
+    return caller.denial() !== undefined;
+  } catch (cause) {
+    if (isDenial(cause)) return true;
+    throw cause;
+  }
+}
+
+function readsAllData({ caller }: Call): boolean {
+  return (["kv", "service"] as const).every((resource) =>
+    caller.may({ resource, capability: "read", scope: { prefix: "" } }),
+  );
+}
+
+/** Paths and reasons in the log name keys and services, which the permission to read the log does not cover. */
+function withoutData(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value !== "string" || WITHOUT_DATA.has(name) ? value : "(hidden)",
+    ]),
+  );
+}
+
+async function* linesOf(
+  call: Call,
+  { level, format }: Pick<LogReader, "level" | "format">,
+): AsyncGenerator<Uint8Array> {
+  const { deps, request } = call;
+  let waiting = new AbortController();
+  const lines: string[] = [];
+  const write = (line: string): void => {
+    if (lines.length < LINES_MAX) lines.push(`${format === "json" ? toJsonLine(line) : toTextLine(line)}\n`);
+    waiting.abort();
+  };
+  let showsData = readsAllData(call);
+  const redact = (fields: LogFields): LogFields => (showsData ? fields : withoutData(fields));
+  const { say, stop } = deps.logger.follow({ level, format, write, redact });
+  try {
+    // Clients wait for the head of the answer, which leaves with its first byte.
+    say("The lines of the log follow");
+    while (!request.signal.aborted) {
+      if (isDenied(call)) return;
+      showsData = readsAllData(call);
+      if (lines.length > 0) {
+        yield utf8(lines.splice(0).join(""));
+        continue;
+      }
+      waiting = new AbortController();
+      const signal = AbortSignal.any([request.signal, waiting.signal]);
+      if ((await deps.replica.rest(SILENCE_MS_MAX, signal)) !== undefined) return;
+      if (lines.length === 0) say("Nothing was logged for a minute");
+    }
+  } finally {
+    stop();
+  }
+}
+
+/** Clients look for the level in brackets. */
+function toTextLine(line: string): string {
+  return line.replace(/^(\S+) ([A-Z]+) */, "$1 [$2] ");
+}
+
+/** The log writes these fields first, in this order. */
+function toJsonLine(line: string): string {
+  const [, time, level] = /^{"time":("[^"]*"),"level":("[^"]*"),/.exec(line) ?? [];
+  const rest = line.slice(line.indexOf('"message":') + 1);
+  return `{"@timestamp":${time},"@level":${level},"@module":"agent","@${rest}`;
+}

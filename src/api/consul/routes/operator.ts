@@ -1,0 +1,119 @@
+import { moveLead, removeMember } from "../../../app/index.ts";
+import { objectText, type Rows } from "../../../base/index.ts";
+import { registryScope, SERVERS, type RegistryMoment } from "../../../fsm/index.ts";
+import { EMPTY, json, type Answer } from "../answer.ts";
+import { atLeader } from "../at-leader.ts";
+import { badRequest, serverError } from "../consul-error.ts";
+import { readList } from "../lists.ts";
+import { READ } from "../parameters.ts";
+import { atMoment } from "../registry/read-registry.ts";
+import type { Call, Route } from "../route.ts";
+import { peerAddress, type Server } from "../servers.ts";
+
+export const OPERATOR_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "operator/raft/configuration",
+    needs: ["operator", "read"],
+    summary: "The servers, as Raft knows them",
+    query: { stale: "the server that is asked answers, which may know no last index but its own" },
+    answer: (call) => {
+      // Only the leader knows how far the others are. Without one, people still want to see the servers.
+      const isOwn = call.query.has("stale") || call.deps.replica.status().core.leader === undefined;
+      return isOwn ? raftConfiguration(call) : atLeader(call, async () => raftConfiguration(call));
+    },
+  },
+  {
+    method: "GET",
+    path: "operator/usage",
+    needs: ["operator", "read"],
+    summary: "How many nodes, services and instances there are",
+    query: READ,
+    answer: usage,
+  },
+  {
+    method: "DELETE",
+    path: "operator/raft/peer",
+    needs: ["operator", "write"],
+    summary: "Removes the server with this id or address",
+    query: { id: "of the server", address: "IP:port of the server, in place of its id" },
+    answer: async (call) => atLeader(call, async () => removePeer(call)),
+  },
+  {
+    method: "POST",
+    path: "operator/raft/transfer-leader",
+    needs: ["operator", "write"],
+    summary: "Another server leads from now on",
+    query: { id: "of the server that is to lead; without it, any" },
+    answer: async (call) => atLeader(call, async () => transferLeader(call)),
+  },
+];
+
+function raftConfiguration({ deps }: Call): Answer {
+  const { core, self } = deps.replica.status();
+  const servers = [...core.membership.members].map(([key, member]) => ({
+    ID: member.id,
+    Node: member.name,
+    Address: peerAddress(member),
+    Leader: key === core.leader,
+    ProtocolVersion: "3",
+    Voter: core.membership.voters.includes(key),
+    LastIndex: key === self ? core.lastIndex : (core.peers.find((peer) => peer.key === key)?.match ?? 0),
+  }));
+  return json({ Servers: servers, Index: core.membershipIndex });
+}
+
+async function usage(call: Call): Promise<Answer> {
+  return readList(call, {
+    scope: registryScope.services,
+    text: () => atMoment(call, (moment) => objectText(usageSteps(call, moment))),
+  });
+}
+
+function* usageSteps({ deps }: Call, moment: RegistryMoment): Rows<readonly [string, unknown]> {
+  const [nodes, services] = [new Set<string>(), new Set<string>()];
+  for (const { name } of moment.nodes()) {
+    nodes.add(name);
+    yield undefined;
+  }
+  let [instances, servers] = [0, 0];
+  for (const { instance } of moment.instances()) {
+    services.add(instance.service);
+    instances += 1;
+    if (instance.service === SERVERS) servers += 1;
+    yield undefined;
+  }
+  const counted = {
+    Nodes: nodes.size,
+    Services: services.size,
+    ServiceInstances: instances,
+    ConnectServiceInstances: {},
+    BillableServiceInstances: instances - servers,
+  };
+  yield ["Usage", { [deps.datacenter]: counted }];
+}
+
+async function removePeer(call: Call): Promise<Answer> {
+  const { query } = call;
+  const [id, address] = [query.text("id"), query.text("address")];
+  if ((id === undefined) === (address === undefined)) {
+    throw badRequest("Must specify either ?id with the server's ID or ?address with IP:port of peer to remove");
+  }
+  const server = findServer(call, (one) => one.id === id || peerAddress(one) === address);
+  if (server === undefined) throw serverError(`${id ?? address} was not found in the Raft configuration`);
+  await removeMember(call.deps, call, server.id);
+  return EMPTY;
+}
+
+async function transferLeader(call: Call): Promise<Answer> {
+  const id = call.query.text("id");
+  if (id !== undefined && findServer(call, (one) => one.id === id) === undefined) {
+    throw serverError(`${id} was not found in the Raft configuration`);
+  }
+  await moveLead(call.deps, call, id);
+  return json({ Success: true });
+}
+
+function findServer({ deps }: Call, isMeant: (server: Server) => boolean): Server | undefined {
+  return [...deps.replica.status().core.membership.members.values()].find(isMeant);
+}

@@ -1,0 +1,214 @@
+import type { ConsulPermission } from "../../../acl/index.ts";
+import { ApiError, retryWithoutLeader, unexpected } from "../../../app/index.ts";
+import { formatGoDuration, listText, NANOSECONDS_PER_MS, parseGoDuration, type Rows } from "../../../base/index.ts";
+import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { atLeader } from "../at-leader.ts";
+import { readFields } from "../body.ts";
+import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+import { readList } from "../lists.ts";
+import { READ } from "../parameters.ts";
+import { read } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { write } from "../writes.ts";
+
+export const SESSION_ROUTES: readonly Route[] = [
+  {
+    method: "PUT",
+    path: "session/create",
+    needs: "asked-by-handler",
+    summary: "Makes a session, which may hold locks",
+    body: { json: "Name, Node, TTL, Behavior, LockDelay, NodeChecks and ServiceChecks, as far as wanted" },
+    answer: createSession,
+  },
+  {
+    method: "PUT",
+    path: "session/destroy/{id}",
+    needs: "asked-by-handler",
+    summary: "Ends a session and gives its locks back",
+    answer: destroySession,
+  },
+  {
+    method: "PUT",
+    path: "session/renew/{id}",
+    needs: "asked-by-handler",
+    summary: "Starts the TTL of a session anew",
+    answer: async (call) => atLeader(call, async () => renewSession(call)),
+  },
+  {
+    method: "GET",
+    path: "session/info/{id}",
+    needs: "asked-by-handler",
+    summary: "A session, as a list of one or none",
+    query: READ,
+    answer: oneSession,
+  },
+  {
+    method: "GET",
+    path: "session/list",
+    needs: "asked-by-handler",
+    summary: "All sessions",
+    query: READ,
+    answer: async (call) => listSessions(call, () => true),
+  },
+  {
+    method: "GET",
+    path: "session/node/{node}",
+    needs: "asked-by-handler",
+    summary: "The sessions of a node",
+    query: READ,
+    answer: async (call) => listSessions(call, (session) => nodeOf(session) === call.name),
+  },
+];
+
+const LOCK_DELAY_MS = 15_000;
+const LOCK_DELAY_MS_MAX = 60_000;
+const TTL_MS_MIN = 10_000;
+const TTL_MS_MAX = 86_400_000;
+/**
+ * A session ends this many TTLs after its last renewal, as in Consul. Clients count on it: Patroni asks for half the
+ * time in which its primary gives up, so a shorter life would allow two primaries.
+ */
+const TTLS_TO_LIVE = 2;
+/** A number below this is meant as seconds, though a duration is a number of nanoseconds. */
+const SECONDS_MAX = 1000;
+
+async function createSession(call: Call): Promise<Answer> {
+  const { deps, access, request } = call;
+  const body = await readFields(request, true);
+  const binding = bindingOf(body, deps.ownNodeName());
+  access.demand({ resource: "session", level: "write", name: binding.node });
+  const id = crypto.randomUUID();
+  const terms = termsOf(body);
+  const withoutNode = serverError("Missing node registration");
+  const open = async (): Promise<Answer> => {
+    const result = await write(call, { kind: "session-open", id, terms, binding });
+    if (result.kind === "session-created") return json({ ID: id });
+    if (result.kind !== "session-unfounded") throw unexpected(result);
+    const { check, isCritical } = result;
+    if (check === undefined) throw withoutNode;
+    throw serverError(isCritical ? `Check '${check}' is in critical state` : `Missing check '${check}' registration`);
+  };
+  // A server registers its own node soon after its start.
+  return retryWithoutLeader(deps.clock, open, (cause) => cause === withoutNode && binding.node === deps.ownNodeName());
+}
+
+async function destroySession(call: Call): Promise<Answer> {
+  demandWrite(call);
+  const result = await write(call, { kind: "session-destroy", id: idOf(call) });
+  if (result.kind === "session-destroyed" || result.kind === "session-not-found") return json(true);
+  throw unexpected(result);
+}
+
+async function renewSession(call: Call): Promise<Answer> {
+  demandWrite(call);
+  const { deps } = call;
+  const id = idOf(call);
+  const outcome = await deps.sessions.renew(id);
+  if (outcome.kind === "not-leading" || outcome.kind === "failed")
+    throw new ApiError("no_leader", "No quorum has confirmed the renewal");
+  const row = deps.replica.fsm.sessions.get(id);
+  if (outcome.kind === "not-found" || row === undefined) throw new ConsulError(404, `Session id '${id}' not found`);
+  return json([sessionFields({ id, row })]);
+}
+
+function oneSession(call: Call): Answer | Promise<Answer> {
+  return read(call, {
+    scope: { all: "sessions" },
+    answer: () => {
+      const row = call.deps.replica.fsm.sessions.get(call.name);
+      const found = row === undefined ? [] : [{ id: call.name, row }];
+      return json(call.access.visible(found, rightToSee).map(sessionFields));
+    },
+  });
+}
+
+async function listSessions(call: Call, isWanted: (session: SessionEntry) => boolean): Promise<Answer> {
+  return readList(call, {
+    scope: { all: "sessions" },
+    *text(sees) {
+      const moment = call.deps.replica.fsm.sessions.moment();
+      const rows = function* (): Rows<unknown> {
+        for (const session of moment.list())
+          yield isWanted(session) && sees(rightToSee(session)) ? sessionFields(session) : undefined;
+      };
+      try {
+        return yield* listText(rows());
+      } finally {
+        moment.release();
+      }
+    },
+  });
+}
+
+function rightToSee(session: SessionEntry): ConsulPermission {
+  return { resource: "session", level: "read", name: nodeOf(session) };
+}
+
+function idOf({ name }: Call): string {
+  if (name === "") throw badRequest("Missing session");
+  return name;
+}
+
+function demandWrite({ deps, access, name }: Call): void {
+  const row = deps.replica.fsm.sessions.get(name);
+  access.demand({ resource: "session", level: "write", name: row?.binding?.node ?? "" });
+}
+
+/** The node of a session; empty for sessions of the native API. */
+function nodeOf({ row }: SessionEntry): string {
+  return row.binding?.node ?? "";
+}
+
+function sessionFields({ id, row }: SessionEntry): Readonly<Record<string, unknown>> {
+  const { name, behavior, lockDelayMs, ttlMs, createIndex, binding } = row;
+  const services = binding?.serviceChecks ?? [];
+  return {
+    ID: id,
+    Name: name,
+    Node: binding?.node ?? "",
+    LockDelay: lockDelayMs * NANOSECONDS_PER_MS,
+    Behavior: behavior,
+    TTL: binding?.ttl ?? (ttlMs === 0 ? "" : formatGoDuration(ttlMs * NANOSECONDS_PER_MS)),
+    NodeChecks: binding?.nodeChecks ?? [],
+    ServiceChecks: services.length === 0 ? null : services.map((check) => ({ ID: check, Namespace: "" })),
+    CreateIndex: createIndex,
+    ModifyIndex: createIndex,
+  };
+}
+
+function bindingOf(body: Fields, ownNode: string): SessionBinding {
+  const given = body.isNull("NodeChecks") || body.has("NodeChecks") ? "NodeChecks" : "Checks";
+  const isGiven = body.isNull(given) || body.has(given);
+  return {
+    node: body.text("Node") || ownNode,
+    nodeChecks: isGiven ? body.texts(given) : ["serfHealth"],
+    serviceChecks: body.objects("ServiceChecks").map((check) => check.text("ID")),
+    ttl: body.text("TTL"),
+  };
+}
+
+/** @throws ConsulError in the words that clients look for */
+function termsOf(body: Fields): SessionTerms {
+  const behavior = body.text("Behavior") || "release";
+  if (behavior !== "release" && behavior !== "delete") throw serverError(`Invalid Behavior setting '${behavior}'`);
+  const ttlMs = ttlOf(body.text("TTL")) * TTLS_TO_LIVE;
+  return { name: body.text("Name"), behavior, ttlMs, lockDelayMs: lockDelayOf(body) };
+}
+
+function ttlOf(text: string): number {
+  const nanoseconds = text === "" ? 0 : parseGoDuration(text);
+  if (nanoseconds === undefined) throw serverError(`Session TTL '${text}' invalid: time: invalid duration "${text}"`);
+  const ms = Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
+  if (ms === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
+  throw serverError(`Invalid Session TTL '${nanoseconds}', must be between [10s=24h0m0s]`);
+}
+
+function lockDelayOf(body: Fields): number {
+  const value = body.value("LockDelay");
+  const nanoseconds = body.duration("LockDelay");
+  if (nanoseconds === undefined) return LOCK_DELAY_MS;
+  const ms = typeof value === "number" && value < SECONDS_MAX ? value * 1000 : nanoseconds / NANOSECONDS_PER_MS;
+  return Math.min(Math.max(0, Math.ceil(ms)), LOCK_DELAY_MS_MAX);
+}

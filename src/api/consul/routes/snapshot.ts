@@ -1,0 +1,58 @@
+import { leftOutCounts, restore, takeBackup } from "../../../app/index.ts";
+import { EMPTY, type Answer } from "../answer.ts";
+import { fromSnapshotArchive, toSnapshotArchive } from "../archive/snapshot-archive.ts";
+import { operate, refuseOlderLeader } from "../at-leader.ts";
+import { badRequest, serverError } from "../consul-error.ts";
+import { CONSISTENCY } from "../parameters.ts";
+import { consistencyOf, prepare } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+
+export const SNAPSHOT_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "snapshot",
+    needs: ["acl", "write"],
+    takesLong: true,
+    summary: "The whole state of one moment, as a gzipped tar archive",
+    query: CONSISTENCY,
+    answer: save,
+  },
+  {
+    method: "PUT",
+    path: "snapshot",
+    needs: ["acl", "write"],
+    takesLong: true,
+    summary: "Puts the state of an archive in the place of everything",
+    body: { bytes: "the archive" },
+    answer: restoreArchive,
+  },
+];
+
+async function save(call: Call): Promise<Answer> {
+  const { replica, clock } = call.deps;
+  const consistency = consistencyOf(call);
+  await prepare(call, consistency === "stale" ? "stale" : "consistent");
+  const { stream, index } = takeBackup(call.deps, call.caller);
+  const summary = { index, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 };
+  return {
+    body: { bytes: toSnapshotArchive(stream, summary), type: "application/x-gzip" },
+    state: { index, consistency },
+  };
+}
+
+async function restoreArchive(call: Call): Promise<Answer> {
+  const { body } = call.request;
+  if (body === null) throw badRequest("The snapshot is missing");
+  refuseOlderLeader(call);
+  let damage = "";
+  const backup = fromSnapshotArchive(body, (reason) => {
+    damage = reason;
+  });
+  try {
+    const counts = leftOutCounts((await operate(restore(call.deps, call, backup))).leftOut);
+    // Consul's response has no body.
+    return counts === "" ? EMPTY : { ...EMPTY, headers: { "X-Konsul-Left-Out": counts } };
+  } catch (cause) {
+    throw damage === "" ? cause : serverError(`failed to read snapshot file: ${damage}`);
+  }
+}

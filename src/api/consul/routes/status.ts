@@ -1,0 +1,36 @@
+import type { Context } from "../../../app/index.ts";
+import { json } from "../answer.ts";
+import type { Call, Route } from "../route.ts";
+import { peerAddress } from "../servers.ts";
+
+export const STATUS_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "status/leader",
+    needs: "nothing",
+    summary: "The address of the server that leads; empty without one",
+    answer: ({ deps: { replica } }) => {
+      // A server that was removed remembers a leader, and probes take its address for a sign of health.
+      const leader = replica.refusal() === undefined ? replica.leader() : undefined;
+      return json(leader === undefined ? "" : peerAddress(leader));
+    },
+  },
+  {
+    method: "GET",
+    path: "status/peers",
+    needs: "nothing",
+    summary: "The addresses of all servers",
+    answer: ({ deps }) => json(addresses(deps)),
+  },
+  {
+    method: "GET",
+    path: "catalog/datacenters",
+    needs: "nothing",
+    summary: "The names of all data centres",
+    answer: ({ deps }: Call) => json([deps.datacenter]),
+  },
+];
+
+function addresses({ replica }: Context): readonly string[] {
+  return [...replica.status().core.membership.members.values()].map(peerAddress);
+}

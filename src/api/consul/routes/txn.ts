@@ -1,0 +1,111 @@
+import { fullSession, unexpected } from "../../../app/index.ts";
+import { isOnKey, type TxnOperation } from "../../../fsm/index.ts";
+import { json, type Answer } from "../answer.ts";
+import { parseBody, readBytes } from "../body.ts";
+import { badRequest, ConsulError } from "../consul-error.ts";
+import { Fields } from "../fields.ts";
+import { CONSISTENCY } from "../parameters.ts";
+import { consistencyOf, prepare } from "../reads.ts";
+import type { Call, Route } from "../route.ts";
+import { failureText } from "../txn/failure-text.ts";
+import { isReading, readKeyOperation } from "../txn/key-operation.ts";
+import { refuseLargeRead } from "../txn/refuse-large-read.ts";
+import { readRegistryOperation } from "../txn/registry-operation.ts";
+import type { RequestedOperation } from "../txn/requested-operation.ts";
+import { resultRows } from "../txn/result-rows.ts";
+import { write } from "../writes.ts";
+
+export const TXN_ROUTES: readonly Route[] = [
+  {
+    method: "PUT",
+    path: "txn",
+    needs: "asked-by-handler",
+    summary: "Up to 128 operations on keys, nodes, services and checks, all or nothing",
+    query: CONSISTENCY,
+    body: { json: "a list of objects, each with one of KV, Node, Service and Check" },
+    answer: transact,
+  },
+];
+
+const OPERATIONS_MAX = 128;
+
+interface Failure {
+  readonly OpIndex: number;
+  readonly What: string;
+}
+
+async function transact(call: Call): Promise<Answer> {
+  const { deps, access, request } = call;
+  const given = toObjects(await readBytes(request, deps.limits.txnBytesMax));
+  const asked: RequestedOperation[] = [];
+  const failures: Failure[] = [];
+  for (const [at, fields] of given.entries()) {
+    const one = readOperation(call, fields);
+    const refusal = typeof one === "string" ? one : refusalOf(call, one);
+    if (refusal !== undefined) failures.push({ OpIndex: at, What: refusal });
+    else if (typeof one !== "string") asked.push(one);
+  }
+  if (failures.length > 0) return rolledBack(call, failures);
+  for (const right of asked.flatMap(({ rights }) => rights)) access.demand(right);
+  const operations = asked.map(({ operation }) => operation);
+  refuseLargeRead(deps.replica.fsm.kv, operations);
+  const isRead = operations.every(changesNothing);
+  const consistency = consistencyOf(call);
+  if (isRead) await prepare(call, consistency);
+  const txn = { kind: "txn", operations } as const;
+  const result = isRead ? deps.replica.fsm.look(txn) : await write(call, txn);
+  if (operations.some(isOnKey)) deps.kvCounters.txn.increase();
+  if (result.kind === "txn-failed") {
+    const texts = result.errors.map((error) => {
+      const operation = operations[error.operation];
+      return { OpIndex: error.operation, What: operation === undefined ? "" : failureText(operation, error) };
+    });
+    return rolledBack(call, texts);
+  }
+  if (result.kind !== "txn-done") throw unexpected(result);
+  const answer = json({ Results: resultRows(call, operations, result.rows), Errors: null });
+  return isRead ? { ...answer, state: { consistency } } : answer;
+}
+
+/** @throws ConsulError */
+function toObjects(body: Uint8Array): readonly Fields[] {
+  const list = parseBody(body, "Failed to parse body");
+  if (!Array.isArray(list)) throw badRequest("Failed to parse body: it must be a list of operations");
+  if (list.length > OPERATIONS_MAX) {
+    throw new ConsulError(413, `Transaction contains too many operations (${list.length} > ${OPERATIONS_MAX})`);
+  }
+  return list.map((one: unknown) => {
+    const fields = Fields.of(one);
+    if (fields === undefined) throw badRequest("Failed to parse body: each operation must be an object");
+    return fields;
+  });
+}
+
+/** Reads an operation. Returns an error text if it can only fail. @throws ConsulError */
+function readOperation(call: Call, fields: Fields): RequestedOperation | string {
+  const key = fields.object("KV");
+  if (key !== undefined) return readKeyOperation(call, key);
+  for (const kind of ["Node", "Service", "Check"] as const) {
+    const operation = fields.object(kind);
+    if (operation !== undefined) return readRegistryOperation(call, kind, operation);
+  }
+  throw badRequest("Failed to parse body: each operation must have one of KV, Node, Service and Check");
+}
+
+/** Undefined: the caller may do it. */
+function refusalOf({ access, deps }: Call, { operation, rights }: RequestedOperation): string | undefined {
+  const missing = rights.find((right) => !access.allows(right));
+  if (missing !== undefined) return access.denial(missing);
+  const isLock = isOnKey(operation) && operation.verb === "lock";
+  return isLock ? fullSession(deps.replica.fsm.sessions, operation) : undefined;
+}
+
+function changesNothing(operation: TxnOperation): boolean {
+  return isOnKey(operation) ? isReading(operation.verb) : operation.verb === "get";
+}
+
+function rolledBack({ caller }: Call, errors: readonly Failure[]): Answer {
+  // Each operation that can be done was judged.
+  caller.open();
+  return json({ Results: null, Errors: errors }, { status: 409 });
+}

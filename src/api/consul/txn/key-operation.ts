@@ -1,0 +1,45 @@
+import { utf8 } from "../../../base/index.ts";
+import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
+import { badRequest, ConsulError } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+import type { Call } from "../route.ts";
+import type { RequestedOperation } from "./requested-operation.ts";
+
+const READING: ReadonlySet<KeyVerb> = new Set([
+  "get",
+  "get-or-empty",
+  "get-tree",
+  "check-index",
+  "check-session",
+  "check-not-exists",
+]);
+
+/** Reads an operation on a key. Returns an error text if it can only fail. @throws ConsulError */
+export function readKeyOperation({ deps }: Call, fields: Fields): RequestedOperation | string {
+  const given = fields.text("Verb");
+  const verb = KEY_VERBS.find((one) => one === given);
+  if (verb === undefined) return `unknown KV verb "${given}"`;
+  const name = fields.text("Key");
+  const isPrefix = verb === "get-tree" || verb === "delete-tree";
+  if (name === "" && !isPrefix) throw badRequest("Missing key name");
+  const value = fields.bytes("Value");
+  const { valueBytesMax } = deps.limits;
+  if (value.length > valueBytesMax) {
+    throw new ConsulError(413, `Value for key "${name}" is too large (${value.length} > ${valueBytesMax} bytes)`);
+  }
+  const operation = {
+    verb,
+    key: utf8(name),
+    value,
+    flags: fields.number64("Flags"),
+    index: fields.index("Index"),
+    session: fields.text("Session"),
+  };
+  // The result of a read tree leaves out the keys that the caller may not see.
+  if (verb === "get-tree") return { operation, rights: [] };
+  return { operation, rights: [{ resource: "key", level: READING.has(verb) ? "read" : "write", name, isPrefix }] };
+}
+
+export function isReading(verb: KeyVerb): boolean {
+  return READING.has(verb);
+}

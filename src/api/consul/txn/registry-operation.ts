@@ -1,0 +1,101 @@
+import type { ConsulPermission } from "../../../acl/index.ts";
+import {
+  nodeInput,
+  registration,
+  REGISTRY_VERBS,
+  type RegistryOperation,
+  type RegistryVerb,
+} from "../../../fsm/index.ts";
+import { badRequest, ConsulError } from "../consul-error.ts";
+import type { Fields } from "../fields.ts";
+import { readCatalogCheck } from "../registry/read-catalog-check.ts";
+import { readInstance, readNode } from "../registry/read-service.ts";
+import { checkRight } from "../registry/visible.ts";
+import { rightsOnCheck, rightsOnService } from "../registry/write-rights.ts";
+import type { Call } from "../route.ts";
+import type { RequestedOperation } from "./requested-operation.ts";
+
+/** The object of an operation. */
+interface Read {
+  readonly place: Pick<RegistryOperation, "node" | "serviceId" | "checkId" | "registration">;
+  readonly rights: readonly ConsulPermission[];
+}
+
+interface Given {
+  readonly verb: RegistryVerb;
+  readonly isPut: boolean;
+  readonly operation: Fields;
+  readonly object: Fields;
+}
+
+const READERS: Readonly<Record<"Node" | "Service" | "Check", (call: Call, given: Given) => Read>> = {
+  Node: readNodePart,
+  Service: readServicePart,
+  Check: readCheckPart,
+};
+
+/** Reads an operation on the registry. Returns an error text if it can only fail. */
+export function readRegistryOperation(
+  call: Call,
+  kind: keyof typeof READERS,
+  operation: Fields,
+): RequestedOperation | string {
+  const text = operation.text("Verb");
+  const verb = REGISTRY_VERBS.find((one) => one === text);
+  if (verb === undefined) return `unknown ${kind} verb "${text}"`;
+  const object = operation.object(kind);
+  if (object === undefined) return `Must provide ${kind.toLowerCase()}`;
+  try {
+    const isPut = verb === "set" || verb === "cas";
+    const { place, rights } = READERS[kind](call, { verb, isPut, operation, object });
+    const level = verb === "get" ? "read" : "write";
+    return {
+      operation: { verb, index: object.index("ModifyIndex"), ...place },
+      rights: rights.map((right) => ({ ...right, level })),
+    };
+  } catch (cause) {
+    if (cause instanceof ConsulError) return cause.message;
+    throw cause;
+  }
+}
+
+function readNodePart({ deps }: Call, { verb, isPut, object }: Given): Read {
+  const known = verb === "get" ? deps.replica.fsm.registry.nodeWithId(object.text("ID")) : undefined;
+  const node = known?.name ?? object.text("Node");
+  if (node === "") throw badRequest(verb === "get" ? `node "" doesn't exist` : "Must provide node");
+  const place = isPut ? { node, registration: registration(readNode(object, "Meta")) } : { node };
+  return { place, rights: [{ resource: "node", level: "write", name: node }] };
+}
+
+function readServicePart({ deps }: Call, { isPut, operation, object }: Given): Read {
+  const node = operation.text("Node");
+  const serviceId = object.text("ID") || object.text("Service");
+  if (node === "") throw badRequest("Missing node registration");
+  if (serviceId === "") throw badRequest("Missing service name");
+  const service = isPut ? readInstance(object, "catalog") : undefined;
+  const named = { id: serviceId, service: object.text("Service") };
+  return {
+    place: { node, serviceId, ...(service === undefined ? {} : { registration: onNode(node, { service }) }) },
+    rights: rightsOnService(deps.replica.fsm.registry, node, named),
+  };
+}
+
+function readCheckPart({ deps }: Call, { isPut, object }: Given): Read {
+  const { registry } = deps.replica.fsm;
+  const node = object.text("Node");
+  const checkId = object.text("CheckID") || object.text("Name");
+  if (node === "") throw badRequest("Missing node registration");
+  if (checkId === "") throw badRequest("Missing check name");
+  const known = registry.checkOn(node, checkId);
+  const named = { id: checkId, serviceId: object.text("ServiceID"), serviceName: object.text("ServiceName") };
+  const check = isPut ? readCatalogCheck(object) : undefined;
+  return {
+    place: { node, checkId, ...(check === undefined ? {} : { registration: onNode(node, { checks: [check] }) }) },
+    rights: isPut || known === undefined ? rightsOnCheck(registry, node, named) : [checkRight(known, "write")],
+  };
+}
+
+/** A registration on an existing node, which does not change the node. */
+function onNode(node: string, fields: Parameters<typeof registration>[1]): ReturnType<typeof registration> {
+  return registration(nodeInput(node), { ...fields, skipNodeUpdate: true });
+}

@@ -1,0 +1,48 @@
+import type { ConsulPermission } from "../../../acl/index.ts";
+import { fromUtf8 } from "../../../base/index.ts";
+import type { OutputGate, TxnOperation, TxnRow } from "../../../fsm/index.ts";
+import { keyFields } from "../key-fields.ts";
+import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
+import { checkRight } from "../registry/visible.ts";
+import type { Call } from "../route.ts";
+
+/** The results of a transaction, without rows that the caller may not see. */
+export function resultRows(
+  call: Call,
+  operations: readonly TxnOperation[],
+  rows: readonly TxnRow[],
+): readonly unknown[] {
+  const { gate } = call.caller;
+  return call.access
+    .visible(rows, rightOf)
+    .map((row) => fieldsOf(row, operations[row.operation], call.deps.datacenter, gate));
+}
+
+function rightOf(row: TxnRow): ConsulPermission {
+  if ("key" in row) return { resource: "key", level: "read", name: fromUtf8(row.key) };
+  if ("node" in row) return { resource: "node", level: "read", name: row.node.name };
+  if ("check" in row) return checkRight(row.check, "read");
+  return { resource: "service", level: "read", name: row.instance.service };
+}
+
+/** Lists and maps without entries are `null` or missing here: a test of the Go client compares exactly. */
+function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: string, gate: OutputGate): unknown {
+  if ("node" in row) return { Node: nodeFields(row.node, datacenter) };
+  if ("check" in row) return { Check: { ...checkFields(row.check, row.tags, gate), ServiceTags: orNull(row.tags) } };
+  if ("instance" in row) {
+    const { tags, meta } = row.instance;
+    const fields = serviceFields(row.instance, gate);
+    return { Service: { ...fields, Tags: orNull(tags), Meta: meta.length === 0 ? null : fields["Meta"] } };
+  }
+  const name = fromUtf8(row.key);
+  if (row.row === undefined) {
+    return { KV: { LockIndex: 0, Key: name, Flags: 0, Value: null, CreateIndex: 0, ModifyIndex: 0 } };
+  }
+  const fields = keyFields(name, row.row, gate);
+  // Only the verbs that read give the value.
+  return { KV: operation?.verb.startsWith("get") === true ? fields : { ...fields, Value: null } };
+}
+
+function orNull(list: readonly string[]): readonly string[] | null {
+  return list.length === 0 ? null : list;
+}

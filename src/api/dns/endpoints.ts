@@ -1,0 +1,118 @@
+import { registryScope, type PlacedInstance, type RegistryChange, type RegistryQueries } from "../../fsm/index.ts";
+import { addressBytes, addressLabel } from "./addresses.ts";
+import { lower } from "./names.ts";
+
+/** A service instance that may be named in an answer. */
+export interface Endpoint {
+  readonly service: string;
+  readonly node: string;
+  /** In lower case. */
+  readonly tags: readonly string[];
+  readonly port: number;
+  readonly weight: number;
+  /** Undefined: `host` is a host name, which the client has to look up. */
+  readonly address: Uint8Array | undefined;
+  /** The address in hexadecimal digits. */
+  readonly label: string;
+  readonly host: string;
+  readonly hasAddressOfNode: boolean;
+}
+
+/** The instances of one service, in any order: whoever reads the lists may change it. */
+interface Known {
+  readonly byId: Map<string, Endpoint>;
+  /** By tag, made when it is asked for; "" has all. */
+  readonly lists: Map<string, Endpoint[]>;
+}
+
+/** Services that are remembered; above it all are forgotten and read again. */
+const REMEMBERED_MAX = 100_000;
+const SERVICE_MARK = registryScope.service("").registry;
+const NODE_MARK = registryScope.node("").registry;
+
+/** The instances of each service that may get requests. A change costs no more than the instances that it concerns. */
+export class Endpoints {
+  readonly #registry: RegistryQueries;
+  readonly #isWanted: (instance: PlacedInstance) => boolean;
+  readonly #known = new Map<string, Known>();
+
+  constructor(registry: RegistryQueries, isWanted: (instance: PlacedInstance) => boolean) {
+    this.#registry = registry;
+    this.#isWanted = isWanted;
+    registry.onChange((change) => this.#onChange(change));
+  }
+
+  /** All instances, or those with the tag, which must be in lower case. */
+  of(service: string, tag = ""): Endpoint[] {
+    const { byId, lists } = this.#known.get(service) ?? this.#read(service);
+    let list = lists.get(tag);
+    if (list === undefined) {
+      const all = [...byId.values()];
+      list = tag === "" ? all : all.filter(({ tags }) => tags.includes(tag));
+      // A flood of made-up tags costs no memory.
+      if (tag === "" || list.length > 0) lists.set(tag, list);
+    }
+    return list;
+  }
+
+  #read(service: string): Known {
+    if (this.#known.size >= REMEMBERED_MAX) this.#known.clear();
+    const wanted = this.#registry.instancesOf(service).filter(this.#isWanted);
+    const known = { byId: new Map(wanted.map((one) => [one.instance.instance, endpointOf(one)])), lists: new Map() };
+    this.#known.set(service, known);
+    return known;
+  }
+
+  #onChange({ marks, instances, checks, isReset }: RegistryChange): void {
+    if (isReset) return this.#known.clear();
+    const touched = [...marks.keys()].filter((mark) => mark.startsWith(SERVICE_MARK));
+    const services = touched.map((mark) => mark.slice(SERVICE_MARK.length)).filter((name) => this.#known.has(name));
+    if (services.length === 0) return;
+    const ids = new Map<string, Set<string>>(services.map((name) => [name, new Set()]));
+    const places = [...instances, ...checks].map(({ key }) => key.split("\0"));
+    for (const [service = "", id = ""] of places) ids.get(service)?.add(id);
+    for (const { service, instance } of this.#onNodes(marks)) ids.get(service)?.add(instance);
+    // A check of a node counts for instances that this change does not name.
+    const isOfNode = places.some(([service]) => service === "");
+    for (const [service, changed] of ids) {
+      if (isOfNode || changed.size === 0) this.#known.delete(service);
+      else this.#renew(service, changed);
+    }
+  }
+
+  /** The instances on nodes that came, went or changed their address. */
+  #onNodes(marks: RegistryChange["marks"]): readonly PlacedInstance["instance"][] {
+    if (!marks.has(registryScope.nodes.registry)) return [];
+    const nodes = [...marks.keys()].filter((mark) => mark.startsWith(NODE_MARK));
+    return nodes.flatMap((mark) =>
+      this.#registry.instancesOn(mark.slice(NODE_MARK.length)).map(({ instance }) => instance),
+    );
+  }
+
+  #renew(service: string, ids: Iterable<string>): void {
+    const known = this.#known.get(service);
+    for (const id of ids) {
+      const placed = this.#registry.instance(service, id);
+      if (placed !== undefined && this.#isWanted(placed)) known?.byId.set(id, endpointOf(placed));
+      else known?.byId.delete(id);
+    }
+    known?.lists.clear();
+  }
+}
+
+function endpointOf({ instance, node, status }: PlacedInstance): Endpoint {
+  const { service, tags, port, weights, address } = instance;
+  const host = address === "" ? node.address : address;
+  const bytes = addressBytes(host);
+  return {
+    service,
+    node: node.name,
+    tags: tags.map(lower),
+    port,
+    weight: status === "warning" ? weights.warning : weights.passing,
+    address: bytes,
+    label: bytes === undefined ? "" : addressLabel(bytes),
+    host,
+    hasAddressOfNode: address === "",
+  };
+}

@@ -1,0 +1,28 @@
+import type { NodeRow } from "../../fsm/index.ts";
+import { addressBytes } from "./addresses.ts";
+import { addressData, canonical, found, type Answer } from "./answer.ts";
+import { nameOf } from "./names.ts";
+import type { Query } from "./read-query.ts";
+import { TYPE, type Name, type ResourceRecord } from "./record-types.ts";
+
+/** Undefined: the node has no record of the wanted type. */
+export function answerNode(node: NodeRow, { name, type }: Query): Answer | undefined {
+  if (node.address !== "" && addressBytes(node.address) === undefined) return canonical(name, nameOf(node.address), 0);
+  const records = nodeRecords(node, name).filter((record) => type === record.type || type === TYPE.any);
+  return records.length === 0 ? undefined : found(records);
+}
+
+/** The address of the node, and its metadata. */
+export function nodeRecords(node: NodeRow, name: Name): readonly ResourceRecord[] {
+  const address = addressBytes(node.address);
+  // Entries whose key begins with rfc1035- are written without their key, the others as KEY=VALUE.
+  const texts = node.meta.map(([key, value]) => (/^rfc1035-/i.test(key) ? value : `${key}=${value}`));
+  const txt = texts.map((text): ResourceRecord => ({ name, ttlSeconds: 0, type: TYPE.txt, texts: pieces(text) }));
+  return address === undefined ? txt : [{ name, ttlSeconds: 0, ...addressData(address) }, ...txt];
+}
+
+/** A text of the wire has at most 255 bytes. */
+function pieces(text: string): readonly string[] {
+  const bytes = Buffer.from(text, "utf8").toString("latin1");
+  return bytes === "" ? [""] : (bytes.match(/[^]{1,255}/g) ?? []);
+}

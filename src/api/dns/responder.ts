@@ -1,0 +1,165 @@
+import { copyBytes, type Clock } from "../../base/index.ts";
+import { OutputDenied } from "../../fsm/index.ts";
+import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
+import { plain, type Answer } from "./answer.ts";
+import { AnswerLimit } from "./answer-limit.ts";
+import { rcodeOf, type Transport } from "./exchange.ts";
+import { withForeignAddresses } from "./foreign-names.ts";
+import { KnownAnswers } from "./known-answers.ts";
+import { u16 } from "./read-name.ts";
+import { readQuery, type Query } from "./read-query.ts";
+import { RCODE, TYPE } from "./record-types.ts";
+import { Recursors } from "./recursors.ts";
+import { AnswerWriter } from "./write-answer.ts";
+import { Zone, type ZoneAnswer, type ZoneOptions } from "./zone.ts";
+
+export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random"> {
+  /** DNS servers for all other domains. */
+  readonly recursors: readonly string[];
+  readonly answersPerAddress: number;
+  /** Changes whenever the rights of clients without a token change. */
+  readonly rightsVersion: () => number;
+  readonly clock: Clock;
+  readonly metrics: Metrics;
+  readonly logger: Logger;
+}
+
+const PLAIN_UDP_BYTES = 512;
+/** The most that fits into a packet of UDP and IPv4. */
+const UDP_BYTES_MAX = 65_507;
+const TCP_BYTES_MAX = 65_535;
+
+const WORDS: ReadonlyMap<number, string> = new Map(
+  Object.entries({
+    NOERROR: RCODE.noError,
+    FORMERR: RCODE.formatError,
+    SERVFAIL: RCODE.serverFailure,
+    NXDOMAIN: RCODE.noSuchName,
+    NOTIMP: RCODE.notImplemented,
+    REFUSED: RCODE.refused,
+    BADVERS: RCODE.badVersion,
+  }).map(([word, code]) => [code, word]),
+);
+
+/** An answer, a later answer, or no answer at all. */
+export type Reply = Uint8Array | Promise<Uint8Array> | undefined;
+
+/** A question on its way through this server. */
+interface Question {
+  readonly query: Query;
+  /** The question as it came. */
+  readonly bytes: Uint8Array;
+  readonly transport: Transport;
+  readonly bytesMax: number;
+  readonly startedAt: number;
+}
+
+/** Answers questions over UDP and TCP. An answer that is there at once is valid until the next call. */
+export class DnsResponder {
+  readonly #options: ResponderOptions;
+  readonly #zone: Zone;
+  readonly #recursors: Recursors;
+  readonly #limit: AnswerLimit;
+  readonly #writer = new AnswerWriter();
+  readonly #counters = new Map<number, BoundCounter>();
+  readonly #durations: BoundHistogram;
+  readonly #known = new KnownAnswers();
+
+  constructor(options: ResponderOptions) {
+    const { clock } = options;
+    this.#options = options;
+    this.#durations = options.metrics.histogram("konsul_dns_query_duration_seconds", {});
+    this.#zone = new Zone({ ...options, wallMs: () => clock.wall(), random: Math.random });
+    this.#recursors = new Recursors(options.recursors, options);
+    this.#limit = new AnswerLimit(options.answersPerAddress, clock);
+    options.registry.onChange(({ marks, isReset }) => {
+      if (isReset || marks.size > 0) this.#known.forget();
+    });
+  }
+
+  overUdp(bytes: Uint8Array, client: string): Reply {
+    const { clock, isReadable, rightsVersion } = this.#options;
+    const startedAt = clock.now();
+    const isOverLimit = this.#limit.isReached(client);
+    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, rightsVersion());
+    if (known === undefined) return this.#reply(bytes, "udp", isOverLimit);
+    this.#count(RCODE.noError, startedAt);
+    return known;
+  }
+
+  overTcp(bytes: Uint8Array): Reply {
+    return this.#reply(bytes, "tcp", false);
+  }
+
+  #reply(bytes: Uint8Array, transport: Transport, isOverLimit: boolean): Reply {
+    const startedAt = this.#options.clock.now();
+    const query = readQuery(bytes);
+    if (query === undefined) return undefined;
+    if ("rcode" in query) {
+      this.#count(query.rcode, startedAt);
+      return this.#writer.writeFailure(query);
+    }
+    const question = { query, bytes, transport, startedAt };
+    // An empty answer makes the client use TCP, where senders cannot be forged.
+    if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError));
+    const bytesMax = transport === "tcp" ? TCP_BYTES_MAX : udpBytesMax(query);
+    try {
+      return this.#answer({ ...question, bytesMax }, this.#zone.answer(query));
+    } catch (cause) {
+      if (!(cause instanceof OutputDenied)) throw cause;
+      this.#options.logger.error("A DNS query failed in an unexpected way", { error: cause.message });
+      return this.#write({ ...question, bytesMax }, plain(RCODE.serverFailure));
+    }
+  }
+
+  #answer(question: Question, answer: ZoneAnswer): Reply {
+    const { query, bytes, transport } = question;
+    if (answer === "elsewhere") {
+      if (this.#recursors.isEmpty) return this.#write(question, plain(RCODE.refused));
+      return this.#recurse(question);
+    }
+    if (answer.alias !== undefined && query.type !== TYPE.cname && !this.#recursors.isEmpty) {
+      const whole = withForeignAddresses(answer, query.type, this.#recursors);
+      return whole.then((found) => copyBytes(this.#write(question, found)));
+    }
+    const written = this.#write(question, answer);
+    if (transport === "udp" && isFixed(written)) this.#known.keep(bytes, written);
+    return written;
+  }
+
+  #write({ query, bytesMax, startedAt }: Question, answer: Answer): Uint8Array {
+    this.#count(answer.rcode, startedAt);
+    return this.#writer.write(query, answer, { bytesMax, isRecursive: !this.#recursors.isEmpty });
+  }
+
+  /** Hands the question on as it is, so that the other server sees the client's size and flags. */
+  async #recurse(question: Question): Promise<Uint8Array> {
+    const { bytes, transport, bytesMax, startedAt } = question;
+    const answer = await this.#recursors.ask(bytes, transport);
+    if (answer === undefined) return copyBytes(this.#write(question, plain(RCODE.serverFailure)));
+    if (answer.length > bytesMax) return copyBytes(this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError)));
+    this.#count(rcodeOf(answer), startedAt);
+    return answer;
+  }
+
+  #count(rcode: number, startedAt: number): void {
+    const { metrics, clock } = this.#options;
+    let counter = this.#counters.get(rcode);
+    if (counter === undefined) {
+      counter = metrics.counter("konsul_dns_queries_total", { outcome: WORDS.get(rcode) ?? "other" });
+      this.#counters.set(rcode, counter);
+    }
+    counter.increase();
+    this.#durations.observe((clock.now() - startedAt) / 1000);
+  }
+}
+
+function udpBytesMax({ edns }: Query): number {
+  return Math.min(UDP_BYTES_MAX, Math.max(PLAIN_UDP_BYTES, edns?.udpBytesMax ?? 0));
+}
+
+/** One record has no order to change, and an answer without authority no time in it. */
+function isFixed(answer: Uint8Array): boolean {
+  const isTruncated = (u16(answer, 2) & 0x0200) !== 0;
+  return u16(answer, 6) === 1 && u16(answer, 8) === 0 && !isTruncated;
+}

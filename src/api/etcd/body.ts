@@ -1,0 +1,99 @@
+import type { RequestContext } from "../../app/index.ts";
+import { parseJson, readBytes } from "../http/index.ts";
+import { CODE, EtcdError, invalid, type Code } from "./errors.ts";
+import { fromJson, toJson } from "./json.ts";
+import type { AnyMessage, GivenOf, Message, ValueOf } from "./message.ts";
+import { decode, encode, MalformedMessage } from "./protobuf.ts";
+
+/** etcd's own limits: for a request, and for what the transport takes. */
+const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
+export const MESSAGE_BYTES_MAX = REQUEST_BYTES_MAX + 512 * 1024;
+/** Before each message of gRPC: a zero, as nothing is compressed, and its length. */
+const HEAD_BYTES = 5;
+
+/** gRPC's calls come as HTTP requests with this content type. Everything else is JSON. */
+export const GRPC = "application/grpc";
+
+export function isGrpc({ headers }: Request): boolean {
+  return headers.get("content-type")?.startsWith(GRPC) === true;
+}
+
+/** Reads the one message of a request. @throws Failure */
+export async function readMessage<M extends AnyMessage>(type: M, { request }: RequestContext): Promise<ValueOf<M>> {
+  const bytes = await readBytes(request, MESSAGE_BYTES_MAX * 2);
+  if (!isGrpc(request)) return fromJson(type, bytes.length === 0 ? {} : parseJson(bytes));
+  const [message] = takeMessages(bytes).messages;
+  if (message === undefined) throw new EtcdError(CODE.internal, "the request has no message");
+  return decodeRequest(type, message);
+}
+
+/** @throws EtcdError */
+export function decodeRequest<M extends AnyMessage>(type: M, message: Uint8Array): ValueOf<M> {
+  if (message.length > REQUEST_BYTES_MAX) throw invalid("request is too large");
+  try {
+    return decode(type, message);
+  } catch (cause) {
+    if (cause instanceof MalformedMessage)
+      throw new EtcdError(CODE.internal, `the request is malformed: ${cause.message}`);
+    throw cause;
+  }
+}
+
+/** The whole messages at the beginning, and the bytes behind them. @throws EtcdError for a message that is too large */
+export function takeMessages(
+  bytes: Uint8Array,
+  sizeMax = MESSAGE_BYTES_MAX,
+): {
+  readonly messages: readonly Uint8Array[];
+  readonly rest: Uint8Array;
+} {
+  const messages: Uint8Array[] = [];
+  let at = 0;
+  while (bytes.length - at >= HEAD_BYTES) {
+    const size = new DataView(bytes.buffer, bytes.byteOffset + at + 1, 4).getUint32(0);
+    if (bytes[at] !== 0) throw new EtcdError(CODE.unimplemented, "compressed messages are not taken");
+    if (size > sizeMax)
+      throw new EtcdError(CODE.resourceExhausted, `grpc: received message larger than max (${size} vs. ${sizeMax})`);
+    if (bytes.length - at - HEAD_BYTES < size) break;
+    messages.push(bytes.subarray(at + HEAD_BYTES, at + HEAD_BYTES + size));
+    at += HEAD_BYTES + size;
+  }
+  return { messages, rest: bytes.subarray(at) };
+}
+
+/** The bytes of a message as the client of this request reads it. */
+export function writeMessage<Value, Given>(
+  request: Request,
+  type: Message<Value, Given>,
+  value: GivenOf<Message<Value, Given>>,
+): Uint8Array<ArrayBuffer> {
+  if (!isGrpc(request)) return new TextEncoder().encode(JSON.stringify(toJson(type, value)));
+  return frame(encode(type, value));
+}
+
+/** A message with its head, as gRPC sends it. */
+export function frame(message: Uint8Array): Uint8Array<ArrayBuffer> {
+  const framed = new Uint8Array(HEAD_BYTES + message.length);
+  framed.set(headOf(message.length));
+  framed.set(message, HEAD_BYTES);
+  return framed;
+}
+
+export function headOf(size: number): Uint8Array {
+  return Uint8Array.of(0, size >>> 24, size >>> 16, size >>> 8, size);
+}
+
+/** An answer without a message. */
+export function refuseWith(request: Request, error: EtcdError, own: Readonly<Record<string, string>>): Response {
+  const { code, message, status } = error;
+  // gRPC's clients get the code alone: the status is for log and metrics.
+  if (isGrpc(request)) return new Response(null, { status, headers: { ...own, ...statusHeaders(code, message) } });
+  // Older clients read `error`.
+  return Response.json({ error: message, code, message }, { status, headers: own });
+}
+
+/** The outcome of a call, which gRPC sends behind the answer. */
+export function statusHeaders(code: Code, message: string): Readonly<Record<string, string>> {
+  const text = encodeURI(message);
+  return { "content-type": GRPC, "grpc-status": String(code), ...(text === "" ? {} : { "grpc-message": text }) };
+}

@@ -1,0 +1,92 @@
+import type { LogIndex } from "../../base/index.ts";
+import type { KeySource } from "../../fsm/index.ts";
+import { numberOf, type Call } from "./call.ts";
+import type { GivenOf, ValueOf } from "./message.ts";
+import type * as M from "./messages.ts";
+import { checkRevision } from "./keys.ts";
+import { keysAt } from "./past.ts";
+import { toSee } from "./rights.ts";
+import { compactedAt } from "./compaction.ts";
+
+/** The version whose API this is. Clients choose by it what they ask for. */
+export const VERSION = "3.6.0";
+
+/** The servers. Clients connect to the addresses that they find here. */
+export async function listMembers(call: Call): Promise<GivenOf<typeof M.MemberListResponse>> {
+  call.caller.open();
+  await call.readable(false);
+  const { members, voters } = call.deps.replica.status().core.membership;
+  return {
+    header: call.header(),
+    members: Array.from(members, ([key, { name, id, address, httpAddress }]) => ({
+      ID: numberOf(key),
+      name: name === "" ? id : name,
+      peerURLs: address === "" ? [] : [`http://${address}`],
+      clientURLs: call.urlsOf(httpAddress),
+      isLearner: !voters.includes(key),
+    })),
+  };
+}
+
+export async function status(call: Call): Promise<GivenOf<typeof M.StatusResponse>> {
+  call.caller.open();
+  const { replica } = call.deps;
+  const { core } = replica.status();
+  const size = replica.fsm.stateBytes();
+  return {
+    header: call.header(),
+    version: VERSION,
+    storageVersion: VERSION,
+    dbSize: size,
+    dbSizeInUse: size,
+    leader: core.leader === undefined ? 0n : numberOf(core.leader),
+    raftIndex: core.commit,
+    raftAppliedIndex: replica.fsm.appliedIndex,
+    raftTerm: core.term,
+    errors: core.leader === undefined ? ["etcdserver: no leader"] : [],
+  };
+}
+
+const NO_SPACE = 1;
+
+export async function alarms(call: Call): Promise<GivenOf<typeof M.AlarmResponse>> {
+  call.caller.open();
+  const { replica } = call.deps;
+  const own = { memberID: numberOf(replica.status().self), alarm: NO_SPACE };
+  return { header: call.header(), alarms: replica.isDiskFull() ? [own] : [] };
+}
+
+/** For calls that have nothing to do here. */
+export async function nothing(call: Call): Promise<GivenOf<typeof M.OnlyHeader>> {
+  call.caller.open();
+  return { header: call.header() };
+}
+
+const EVERYTHING = { from: new Uint8Array() };
+
+/** A hash over all keys at a revision, the same on every server. */
+export async function hashOfKeys(
+  call: Call,
+  { revision }: ValueOf<typeof M.HashKVRequest>,
+): Promise<GivenOf<typeof M.HashKVResponse>> {
+  await call.demand(...toSee(EVERYTHING));
+  await call.readable(true);
+  const { fsm, lists } = call.deps.replica;
+  checkRevision(call, revision);
+  const at: LogIndex = revision > 0 ? revision : fsm.keysChangedAt;
+  const source = at === fsm.keysChangedAt ? fsm.kv.moment() : await keysAt(call.deps, at, {});
+  const hash = await lists.run(hashInSteps(source));
+  return { header: call.header(), hash, hash_revision: at, compact_revision: compactedAt(fsm) };
+}
+
+const HASHED_IN_STEP = 100;
+
+function* hashInSteps(source: KeySource): Generator<undefined, number> {
+  let [hash, count] = [0, 0];
+  for (const [key, { value, modifyIndex }] of source.range({})) {
+    hash = Bun.hash.xxHash32(value, Bun.hash.xxHash32(key, hash ^ (modifyIndex >>> 0)));
+    count += 1;
+    if (count % HASHED_IN_STEP === 0) yield;
+  }
+  return hash;
+}

@@ -1,0 +1,101 @@
+import { Failure, type ApiError, type ErrorCode } from "../../app/index.ts";
+
+/** The codes of gRPC. */
+export const CODE = {
+  ok: 0,
+  unknown: 2,
+  invalidArgument: 3,
+  notFound: 5,
+  permissionDenied: 7,
+  resourceExhausted: 8,
+  failedPrecondition: 9,
+  outOfRange: 11,
+  unimplemented: 12,
+  internal: 13,
+  unavailable: 14,
+  unauthenticated: 16,
+} as const;
+
+export type Code = (typeof CODE)[keyof typeof CODE];
+
+/** The status of an answer in JSON. */
+const STATUS: Readonly<Record<Code, number>> = {
+  0: 200,
+  2: 500,
+  3: 400,
+  5: 404,
+  7: 403,
+  8: 429,
+  9: 400,
+  11: 400,
+  12: 501,
+  13: 500,
+  14: 503,
+  16: 401,
+};
+
+/**
+ * A call without success. Clients recognise most errors by their text, so each is word for word that of etcd. Konsul's
+ * own sentences begin with a capital letter.
+ */
+export class EtcdError extends Failure {
+  override readonly name = "EtcdError";
+  readonly code: Code;
+  readonly status: number;
+  readonly headers = {};
+
+  constructor(code: Code, text: string, status = STATUS[code]) {
+    super(/^(?:etcdserver: |grpc: |mutex: |election: |[A-Z"])/.test(text) ? text : `etcdserver: ${text}`);
+    this.code = code;
+    this.status = status;
+  }
+}
+
+export function invalid(text: string): EtcdError {
+  return new EtcdError(CODE.invalidArgument, text);
+}
+
+export const COMPACTED = "mvcc: required revision has been compacted";
+
+/** What clients of etcd know of the failures that all APIs share. */
+const KNOWN: Partial<Record<ErrorCode, readonly [Code, string]>> = {
+  no_leader: [CODE.unavailable, "no leader"],
+  not_leader: [CODE.unavailable, "no leader"],
+  timeout: [CODE.unavailable, "request timed out"],
+  outcome_unknown: [CODE.unavailable, "request timed out"],
+  shutting_down: [CODE.unavailable, "server stopped"],
+  overloaded: [CODE.resourceExhausted, "too many requests"],
+  rate_limited: [CODE.resourceExhausted, "too many requests"],
+  unauthenticated: [CODE.unauthenticated, "invalid auth token"],
+  permission_denied: [CODE.permissionDenied, "permission denied"],
+  disk_full: [CODE.resourceExhausted, "mvcc: database space exceeded"],
+  state_full: [CODE.resourceExhausted, "mvcc: database space exceeded"],
+  too_large: [CODE.invalidArgument, "request is too large"],
+  forgotten: [CODE.outOfRange, COMPACTED],
+};
+
+const OTHERS: Partial<Record<ErrorCode, Code>> = {
+  not_found: CODE.unimplemented,
+  method_not_allowed: CODE.unimplemented,
+  internal: CODE.internal,
+  conflict: CODE.failedPrecondition,
+  untrusted_node: CODE.unavailable,
+  stale: CODE.unavailable,
+};
+
+/** `isAnonymous`: the request came without a token. */
+export function toEtcdError(failure: Failure, isAnonymous: boolean): EtcdError {
+  if (failure instanceof EtcdError) return failure;
+  if (!isApiError(failure)) return new EtcdError(CODE.internal, failure.message);
+  // So Go's client learns that it must authenticate. By its status, the log knows it for a denial.
+  if (isAnonymous && failure.code === "unauthenticated")
+    return new EtcdError(CODE.invalidArgument, "user name is empty", failure.status);
+  const known = KNOWN[failure.code];
+  return known === undefined
+    ? new EtcdError(OTHERS[failure.code] ?? CODE.invalidArgument, failure.message)
+    : new EtcdError(...known);
+}
+
+function isApiError(failure: Failure): failure is ApiError {
+  return failure.name === "ApiError";
+}

@@ -1,0 +1,189 @@
+// Turns what clients send into operations of the replicated state, and refuses what etcd refuses.
+import { checkKey, checkWrittenKey, type Context } from "../../app/index.ts";
+import { compareBytes, type LogIndex } from "../../base/index.ts";
+import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../../fsm/index.ts";
+import { CODE, EtcdError, invalid } from "./errors.ts";
+import type { ValueOf } from "./message.ts";
+import type * as M from "./messages.ts";
+
+export type RangeRequest = ValueOf<typeof M.RangeRequest>;
+export type PutRequest = ValueOf<typeof M.PutRequest>;
+export type DeleteRequest = ValueOf<typeof M.DeleteRangeRequest>;
+
+const OPERATIONS_MAX = 128;
+const EVERYTHING = Uint8Array.of(0);
+
+export type Bounds = Pick<KeyRead, "from" | "to">;
+
+/** One key; or all from `key` up to `end`, which a single zero byte leaves open. */
+export function boundsOf(key: Uint8Array, end: Uint8Array): Bounds {
+  if (end.length === 0) return { from: key, to: Buffer.concat([key, EVERYTHING]) };
+  return isOpen(end) ? { from: key } : { from: key, to: end };
+}
+
+function isOpen(end: Uint8Array): boolean {
+  return end.length === 1 && end[0] === 0;
+}
+
+const ORDERS = ["none", "ascending", "descending"] as const;
+const TARGETS = ["key", "version", "created", "modified", "value"] as const;
+
+/** @throws EtcdError */
+export function toRead(request: RangeRequest): KeyRead {
+  checkPresent(request.key);
+  const [order, by] = [ORDERS[request.sort_order], TARGETS[request.sort_target]];
+  if (order === undefined || by === undefined) throw invalid("invalid sort option");
+  return {
+    ...boundsOf(request.key, request.range_end),
+    limit: Math.max(0, request.limit),
+    order,
+    by,
+    isCount: request.count_only,
+    isNames: request.keys_only,
+    modified: { min: bound(request.min_mod_revision), max: bound(request.max_mod_revision) },
+    created: { min: bound(request.min_create_revision), max: bound(request.max_create_revision) },
+  };
+}
+
+function bound(revision: number): number {
+  return Math.max(0, revision);
+}
+
+/** @throws EtcdError, ApiError */
+export function toPut(request: PutRequest, { limits }: Pick<Context, "limits">): EtcdOperation {
+  const { key, value, lease, prev_kv, ignore_value, ignore_lease } = request;
+  checkPresent(key);
+  if (ignore_value && value.length > 0) throw invalid("value is provided");
+  if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
+  checkWrittenKey(checkKey(key), limits.keyBytesMax);
+  if (value.length > limits.valueBytesMax) throw invalid("request is too large");
+  return {
+    kind: "put",
+    put: {
+      key,
+      ...(ignore_value ? {} : { value }),
+      ...(ignore_lease ? {} : { lease: lease === 0n ? "" : String(lease) }),
+      wantsBefore: prev_kv,
+    },
+  };
+}
+
+/** @throws EtcdError */
+export function toDelete({ key, range_end, prev_kv }: DeleteRequest): EtcdOperation {
+  checkPresent(key);
+  return { kind: "delete", deletion: { ...boundsOf(key, range_end), wantsBefore: prev_kv } };
+}
+
+interface TxnTerms extends Pick<Context, "limits"> {
+  /** The present revision. */
+  readonly revision: LogIndex;
+}
+
+/** @throws EtcdError, ApiError */
+export function toTxn(request: M.TxnRequestValue, terms: TxnTerms): EtcdBranches {
+  const branches = toBranches(request, terms);
+  // The branches within them are looked at as well.
+  for (const branch of [branches.success, branches.failure]) writtenBy(branch);
+  return branches;
+}
+
+function toBranches({ compare, success, failure }: M.TxnRequestValue, terms: TxnTerms): EtcdBranches {
+  if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX)
+    throw invalid("too many operations in txn request");
+  const comparisons = compare.map(toComparison);
+  const toOperations = (all: readonly M.RequestOpValue[]): readonly EtcdOperation[] =>
+    all.map((one) => toOperation(one, terms));
+  return { comparisons, success: toOperations(success), failure: toOperations(failure) };
+}
+
+const COMPARED = ["version", "created", "modified", "value", "lease"] as const;
+const RESULTS = ["equal", "greater", "less", "not-equal"] as const;
+
+function toComparison(request: ValueOf<typeof M.Compare>): EtcdComparison {
+  const { key, range_end, target, result, value } = request;
+  checkPresent(key);
+  const [of, is] = [COMPARED[target], RESULTS[result]];
+  if (of === undefined || is === undefined) throw invalid("a comparison has an unknown target or result");
+  const numbers = {
+    version: request.version,
+    created: request.create_revision,
+    modified: request.mod_revision,
+    value: 0,
+    lease: request.lease,
+  };
+  return { ...boundsOf(key, range_end), of, is, number: BigInt.asUintN(64, BigInt(numbers[of])), value };
+}
+
+function toOperation(request: M.RequestOpValue, terms: TxnTerms): EtcdOperation {
+  const { request_range: range, request_put: put, request_delete_range: deletion, request_txn: txn } = request;
+  if (put !== undefined) return toPut(put, terms);
+  if (deletion !== undefined) return toDelete(deletion);
+  if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, terms) };
+  if (range === undefined) throw invalid("key not found");
+  if (range.revision > terms.revision) throw future();
+  if (range.revision > 0) throw invalid("a transaction reads the present revision only: read older ones with Range");
+  return { kind: "read", read: toRead(range) };
+}
+
+export function future(): EtcdError {
+  return new EtcdError(CODE.outOfRange, "mvcc: required revision is a future revision");
+}
+
+interface Written {
+  readonly puts: readonly Uint8Array[];
+  readonly deletes: readonly Bounds[];
+}
+
+/** What a branch writes. @throws EtcdError if it writes a key twice. Only two branches of one transaction may do that. */
+function writtenBy(operations: readonly EtcdOperation[]): Written {
+  const parts = operations.flatMap((one): Written[] => {
+    if (one.kind === "put") return [{ puts: [one.put.key], deletes: [] }];
+    if (one.kind === "delete") return [{ puts: [], deletes: [one.deletion] }];
+    if (one.kind === "read") return [];
+    const [a, b] = [writtenBy(one.txn.success), writtenBy(one.txn.failure)];
+    return [{ puts: [...a.puts, ...b.puts], deletes: [...a.deletes, ...b.deletes] }];
+  });
+  const [first] = parts;
+  if (first === undefined || parts.length === 1) return first ?? { puts: [], deletes: [] };
+  const sorted = parts.map(({ puts }) =>
+    puts.toSorted(compareBytes).filter((key, at, all) => !isSameAs(all[at - 1], key)),
+  );
+  const all = sorted.flat().toSorted(compareBytes);
+  if (all.some((key, at) => isSameAs(all[at - 1], key))) throw duplicate();
+  for (const [at, { deletes }] of parts.entries())
+    for (const range of deletes) if (countWithin(all, range) > countWithin(sorted[at] ?? [], range)) throw duplicate();
+  return { puts: all, deletes: parts.flatMap(({ deletes }) => deletes) };
+}
+
+function isSameAs(one: Uint8Array | undefined, other: Uint8Array): boolean {
+  return one !== undefined && compareBytes(one, other) === 0;
+}
+
+/** How many of these sorted keys a range holds. A request may have a hundred thousand of both. */
+function countWithin(sorted: readonly Uint8Array[], { from, to }: Bounds): number {
+  const end = to === undefined ? sorted.length : countBelow(sorted, to);
+  return Math.max(0, end - countBelow(sorted, from));
+}
+
+function countBelow(sorted: readonly Uint8Array[], end: Uint8Array): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const key = sorted[middle];
+    if (key !== undefined && compareBytes(key, end) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function duplicate(): EtcdError {
+  return invalid("duplicate key given in txn request");
+}
+
+export function isWithin(key: Uint8Array, { from, to }: Bounds): boolean {
+  return Buffer.compare(key, from) >= 0 && (to === undefined || Buffer.compare(key, to) < 0);
+}
+
+function checkPresent(key: Uint8Array): void {
+  if (key.length === 0) throw invalid("key is not provided");
+}

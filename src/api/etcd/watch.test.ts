@@ -1,0 +1,114 @@
+import { describe, expect, test } from "bun:test";
+import { createPrng, fromUtf8, utf8 } from "../../base/index.ts";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../../fsm/index.ts";
+import { PAGE } from "./event-source.ts";
+import { Event, WatchRequest, WatchResponse } from "./messages.ts";
+import { decode, encode } from "./protobuf.ts";
+import { WatchSession } from "./watch.ts";
+
+/** Lets everything else run. */
+const turn = async () => Bun.sleep(0);
+
+/** A stream of watches, whose client reads when the test lets it. */
+function world() {
+  const fsm = createKonsulFsm();
+  const answers = [];
+  const state = { hasRoom: true, rights: Promise.resolve() };
+  const call = {
+    deps: {
+      clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
+      replica: { fsm },
+      limits: { watchersMax: 9 },
+    },
+    caller: { denial: () => undefined, gate: OutputGate.OPEN },
+    demand: async () => state.rights,
+    header: (revision = fsm.keysChangedAt) => ({ revision }),
+  };
+  const session = new WatchSession(call, {
+    send: (answer) => answers.push(answer),
+    sendParts: (...parts) => answers.push(decode(WatchResponse, Buffer.concat(parts))),
+    fail: (failure) => expect.unreachable(String(failure)),
+    hasRoom: () => state.hasRoom,
+    untilRoom: async () => {
+      while (!state.hasRoom) await turn();
+    },
+  });
+  const take = async (request) => session.take(decode(WatchRequest, encode(WatchRequest, request)));
+  const write = (command) =>
+    fsm.apply({ index: fsm.appliedIndex + 1, kind: "command", time: 0, data: encodeCommand(command) });
+  return { fsm, answers, state, session, take, write };
+}
+
+test("a watch does not begin if its client goes away while its rights are looked up", async () => {
+  const { fsm, answers, state, session, take } = world();
+  const rights = Promise.withResolvers<void>();
+  state.rights = rights.promise;
+  const taken = take({ create_request: { key: utf8("a"), prev_kv: true } });
+  session.stop();
+  rights.resolve();
+  await taken;
+  // Each write would read the row that it replaces, for nobody.
+  expect([answers, fsm.changes.wantsBefore]).toEqual([[], false]);
+});
+
+describe("whatever a client reads when,", () => {
+  test("a watch sends no page before there is room for it", async () => {
+    const { answers, state, take, write } = world();
+    for (let at = 0; at < 3 * PAGE; at += 1) write({ kind: "kv-set", key: utf8("k"), value: utf8("v"), flags: 0n });
+    const sent = () => answers.reduce((sum, { events = [] }) => sum + events.length, 0);
+    state.hasRoom = false;
+    await take({ create_request: { key: utf8("k"), start_revision: 1 } });
+    for (let turns = 0; turns < 100; turns += 1) await turn();
+    write({ kind: "kv-set", key: utf8("k"), value: utf8("v"), flags: 0n });
+    await turn();
+    expect(sent()).toBe(0);
+    state.hasRoom = true;
+    while (sent() < 3 * PAGE + 1) await turn();
+  });
+
+  test.each([1, 2, 3, 4])("each watch gets every event once, and in order (seed %p)", async (seed) => {
+    const prng = createPrng(seed);
+    const { fsm, answers, state, session, take, write } = world();
+    const happened = [];
+    fsm.changes.onChange(({ index, key }) => happened.push(`${index} ${fromUtf8(key)}`));
+    const from = [];
+    const name = () => utf8(`k/${prng.between(0, 9)}`);
+    const put = () => write({ kind: "kv-set", key: name(), value: utf8("v"), flags: 0n });
+    put();
+    for (let step = 0; step < 300; step += 1) {
+      const what = prng.between(0, 100);
+      if (what < 60) put();
+      else if (what < 65) write({ kind: "kv-delete-prefix", prefix: utf8("k/"), limit: 100, whenMore: "slice" });
+      else if (what < 68) for (let many = 0; many < 1100; many += 1) put();
+      else if (what < 80) state.hasRoom = !state.hasRoom;
+      else if (what < 85 && from.length < 5) {
+        const start_revision = prng.between(1, fsm.keysChangedAt + 3);
+        from.push(start_revision);
+        await take({ create_request: { key: utf8("k/"), range_end: utf8("k0"), start_revision } });
+      } else if (what < 90) await take({ progress_request: {} });
+      else await turn();
+    }
+    state.hasRoom = true;
+    await take({ progress_request: {} });
+    const last = fsm.keysChangedAt;
+    const isDone = () => answers.some(({ watch_id, header }) => watch_id === -1 && header.revision === last);
+    while (!isDone()) await turn();
+    session.stop();
+    const got = from.map(() => []);
+    // A progress notice tells each watch that there is that everything before it was sent.
+    const promised = from.map(() => 0);
+    const overtaken = [];
+    for (const { watch_id, header, created, events = [] } of answers) {
+      if (created === true) promised[watch_id] = 0;
+      else if (watch_id === -1) promised.fill(header.revision);
+      for (const event of events) {
+        const { kv } = event instanceof Uint8Array ? decode(Event, event) : event;
+        if (kv.mod_revision <= promised[watch_id]) overtaken.push(kv.mod_revision);
+        got[watch_id].push(`${kv.mod_revision} ${fromUtf8(kv.key)}`);
+      }
+    }
+    expect(overtaken).toEqual([]);
+    const wanted = from.map((start) => happened.filter((event) => Number.parseInt(event, 10) >= start));
+    expect(got).toEqual(wanted);
+  });
+});

@@ -1,0 +1,107 @@
+import type { Context, Failure, RequestUrl } from "../../app/index.ts";
+import { defined } from "../../base/index.ts";
+import type { KvRow } from "../../fsm/index.ts";
+import type { Described } from "./describe-route.ts";
+import type { Endpoint, Method } from "./endpoint.ts";
+import type { Counted } from "./record-response.ts";
+import { requestId } from "./request-id.ts";
+import type { RequestMetrics } from "./request-metrics.ts";
+
+/**
+ * An API of the agent: its routes, and how it speaks. All else is the same for every API: guards, the caller's
+ * identity, the log of denials and of operators' actions, metrics and traces.
+ */
+export interface Api {
+  /** As the OpenAPI document calls it. */
+  readonly name: string;
+  /** All paths below it belong to the API. Ends with a slash. */
+  readonly prefix: `/${string}`;
+  readonly addRoutes: (routes: Routes) => void;
+  /** The token of a request. */
+  readonly secretOf: (request: Request, url: RequestUrl) => string | undefined;
+  /** The answer to a request without success, in the API's own words. */
+  readonly refuse: (failure: Failure, refused: Refused) => Response;
+  /** The address of a member that a request names, for this node to join it; undefined: the request wants something else. */
+  readonly memberNamedBy?: (request: Request, pathname: string, ownAddress: string) => string | undefined;
+  /** The route of single keys, for which nearly all requests ask. */
+  readonly keys?: KeyRoute;
+  /** Takes paths without a name in them with and without a slash at the end. */
+  readonly forgivesSlashes?: true;
+  /** Its requests count for no limit. */
+  readonly isUnlimited?: true;
+}
+
+/** Takes the routes of an API. */
+export interface Routes {
+  /** Without `described`, the OpenAPI document does not show the route. */
+  readonly add: (method: Method, path: string, endpoint: Endpoint, described?: Described) => void;
+  /** All routes so far, for the OpenAPI document. */
+  readonly described: readonly DescribedRoute[];
+}
+
+export interface DescribedRoute {
+  readonly api: Api;
+  readonly method: Method;
+  readonly path: string;
+  readonly described: Described;
+}
+
+/** A path with its endpoints, and how its requests are counted. */
+export interface Target extends Counted {
+  takesLong: boolean;
+  readonly api: Api;
+  readonly endpoints: Partial<Record<Method, Endpoint>>;
+  /** Number of characters before and after the name in the path; undefined: the path has no name in it. */
+  readonly nameAt: { readonly from: number; readonly rest: number } | undefined;
+}
+
+/** The requests for single keys skip the router, as its search would cost more than all their checks. */
+export interface KeyRoute {
+  readonly path: string;
+  readonly matches: (pathname: string) => boolean;
+  /** With ACLs disabled, answers a read of a key by its path alone, as the route would. Undefined: the route must. */
+  readonly show: (name: string, row: KvRow, asked: Shown) => Response | undefined;
+  /** Answers the simplest writes, as the route would. */
+  readonly writes?: (deps: Context, target: Target, requests: RequestMetrics) => Shortcut;
+}
+
+/** Undefined: the route must answer the request. Nothing was done yet. */
+export type Shortcut = (request: Request, url: RequestUrl) => Promise<Response> | undefined;
+
+/** A read of a key. */
+export interface Shown {
+  readonly deps: Context;
+  readonly request: Request;
+  readonly requestId: string;
+}
+
+/** A request that is refused. */
+export interface Refused {
+  readonly request: Request;
+  /** Empty: the host is invalid, and the path ambiguous. */
+  readonly pathname: string;
+  readonly requestId: string;
+  /** Missing: a guard refuses the request, or no node runs yet. */
+  readonly deps?: Pick<Context, "replica" | "access">;
+}
+
+/** The API that a path belongs to: the one with the most specific prefix. */
+export function apiOf(apis: readonly Api[], path: string): Api {
+  const [first, ...others] = apis.filter(({ prefix }) => path.startsWith(prefix) || prefix === "/");
+  const api = others.reduce((best, one) => (one.prefix.length > (best?.prefix.length ?? 0) ? one : best), first);
+  return defined(api, "The API of all other paths");
+}
+
+/** Refuses a request before it reaches a route, in the words of its API. `url` undefined: the host is invalid. */
+export function refuseEarly(
+  apis: readonly Api[],
+  { request, url }: { readonly request: Request; readonly url: Pick<RequestUrl, "pathname"> | undefined },
+  failure: Failure,
+): Response {
+  const pathname = url?.pathname ?? "";
+  return apiOf(apis, pathname).refuse(failure, { request, pathname, requestId: requestId(request) });
+}
+
+export function bearerOf(headers: Headers): string | undefined {
+  return /^Bearer +(\S+) *$/i.exec(headers.get("authorization") ?? "")?.[1];
+}

@@ -1,0 +1,62 @@
+import { ApiError, type Failure } from "../../app/index.ts";
+import { countNested, encodingProblem, fromUtf8, messageOf, parseExact, readStream } from "../../base/index.ts";
+
+/** Several times the nesting of the largest transaction or policy. */
+const NESTED_MAX = 4096;
+
+function tooLarge(sizeMax: number): ApiError {
+  return new ApiError("too_large", `The body has more than the ${sizeMax} bytes that are allowed`);
+}
+
+/** A body can be read only once, and the leader may need it again. */
+const read = new WeakMap<Request, Promise<Uint8Array>>();
+
+/** The body of a request, also after `readBytes`; undefined: it was read as a stream. */
+export async function bodyOf(request: Request): Promise<Uint8Array | undefined> {
+  return read.get(request) ?? (request.bodyUsed ? undefined : request.bytes());
+}
+
+/**
+ * Never holds more than `sizeMax` in memory. Not asynchronous itself: another promise around that of the bytes would
+ * take three turns of the queue. `refuse` makes the failure of a larger body. @throws Failure (or rejects with one)
+ */
+export function readBytes(
+  request: Request,
+  sizeMax: number,
+  refuse: (size: number) => Failure = () => tooLarge(sizeMax),
+): Promise<Uint8Array> {
+  const { headers } = request;
+  const declared = headers.get("content-length");
+  const isDeclared = declared !== null && !headers.has("transfer-encoding");
+  if (isDeclared && Number(declared) > sizeMax) throw refuse(Number(declared));
+  // The server itself holds a body to its declared length.
+  const bytes = isDeclared ? request.bytes() : readStream(request, sizeMax, refuse);
+  read.set(request, bytes);
+  return bytes;
+}
+
+/** @throws ApiError unsupported_media_type */
+export function refuseEncoded({ headers }: Request): void {
+  const problem = encodingProblem(headers);
+  if (problem !== undefined)
+    throw new ApiError("unsupported_media_type", problem, { headers: { "Accept-Encoding": "identity" } });
+}
+
+export function isJson(request: Request): boolean {
+  const type = request.headers.get("content-type");
+  return type !== null && /^application\/([\w.+-]*\+)?json\b/i.test(type);
+}
+
+/** @throws ApiError invalid_json, too_large */
+export function parseJson(bytes: Uint8Array): unknown {
+  try {
+    // Some editors put a byte order mark before JSON.
+    const text = fromUtf8(bytes).replace(/^\ufeff/, "");
+    if (countNested(text) > NESTED_MAX)
+      throw new ApiError("too_large", `The body has more than the ${NESTED_MAX} lists and objects that are allowed`);
+    return parseExact(text);
+  } catch (cause) {
+    if (cause instanceof ApiError) throw cause;
+    throw new ApiError("invalid_json", `The body is not JSON: ${messageOf(cause)}`);
+  }
+}

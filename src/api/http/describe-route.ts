@@ -1,0 +1,90 @@
+import type { Method } from "./endpoint.ts";
+
+interface Parameter extends Omit<QueryParameter, "in"> {
+  readonly in: "query" | "path" | "header";
+}
+
+const IDEMPOTENCY_KEY: Parameter = {
+  name: "Idempotency-Key",
+  in: "header",
+  description:
+    "1 to 128 printable characters. Within an hour a repetition gets the first answer again and does nothing",
+  schema: { type: "string" },
+};
+
+/** A route of any API, as the document shows it. */
+export interface Described {
+  readonly summary: string;
+  /** Describes the parameter in the path. */
+  readonly name?: string;
+  /** Any other parameter is rejected, unless the route takes `any`. */
+  readonly query?: readonly QueryParameter[] | "any";
+  readonly body?: RequestBody;
+  /**
+   * `taken`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
+   * not keep that promise.
+   */
+  readonly idempotencyKey?: "taken" | "ignored";
+  /** The meaning of each status. */
+  readonly answers: Readonly<Record<number, string>>;
+}
+
+/** An operation of OpenAPI. `tag`: the name of the API. */
+export function describeOperation(tag: string, method: Method, path: string, described: Described): object {
+  const { summary, query = [], name, body, answers, idempotencyKey } = described;
+  const inPath = /:(\w+)/.exec(path)?.[1];
+  const parameters: readonly Parameter[] = [
+    ...(inPath === undefined
+      ? []
+      : [
+          {
+            name: inPath,
+            in: "path",
+            required: true,
+            description: name ?? inPath,
+            schema: { type: "string" },
+          } as const,
+        ]),
+    ...(query === "any" ? [] : query),
+    ...(idempotencyKey === "taken" ? [IDEMPOTENCY_KEY] : []),
+  ];
+  const responses = Object.fromEntries(
+    Object.entries(answers).map(([status, description]) => [status, { description }]),
+  );
+  return {
+    summary,
+    tags: [tag],
+    parameters,
+    responses,
+    ...(body === undefined ? {} : { requestBody: body }),
+    operationId: operationId(method, path),
+  };
+}
+
+/** `getKvByKey`, or `getAllKv` for the path that ends in a slash: no two operations may share a name. */
+function operationId(method: Method, path: string): string {
+  const words = path.split("/").map((part) => (part.startsWith(":") ? `by-${part.slice(1)}` : part));
+  const all = path.endsWith("/") ? ["all"] : [];
+  const [first = "", ...rest] = [method.toLowerCase(), ...all, ...words.flatMap((word) => word.split("-"))].filter(
+    Boolean,
+  );
+  return first + rest.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join("");
+}
+
+/** A query parameter. The name makes a route accept it, the other fields are for the OpenAPI document. */
+export interface QueryParameter {
+  readonly name: string;
+  readonly in: "query";
+  readonly required?: boolean;
+  readonly description: string;
+  readonly schema: { readonly type: "string" | "boolean" | "integer" };
+}
+
+export function parameter(name: string, type: QueryParameter["schema"]["type"], description: string): QueryParameter {
+  return { name, in: "query", description, schema: { type } };
+}
+
+export interface RequestBody {
+  readonly required: boolean;
+  readonly content: Readonly<Record<string, { readonly schema: object }>>;
+}

@@ -1,0 +1,43 @@
+import { ApiError } from "../../../app/index.ts";
+import { refuseEarly, type Api } from "../api.ts";
+import type { App } from "../app.ts";
+
+/**
+ * Protects an agent that listens on loopback only and wants no tokens against DNS rebinding. A web page can make its
+ * own name point at 127.0.0.1. The browser then takes the agent for the page's server, and lets the page read the
+ * answers. But the `Host` of these requests is the page's name, which has a dot like every public name. So such hosts
+ * are refused, except addresses and the given `names`.
+ */
+export function refuseForeignHosts(
+  app: App,
+  { apis, names }: { readonly apis: readonly Api[]; readonly names: readonly string[] },
+): App {
+  const known = new Set(names.map((name) => name.toLowerCase()));
+  /** With the slash at its end. Most requests have the same host as the last one. */
+  let allowed = "";
+  return {
+    fetch: (request, clients) => {
+      const { url } = request;
+      if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, clients);
+      const { origin, hostname, pathname } = URL.canParse(url) ? new URL(url) : NO_URL;
+      if (isForeign(hostname, known)) return refuseEarly(apis, { request, url: { pathname } }, foreign(hostname));
+      allowed = origin === "" ? "" : `${origin}/`;
+      return app.fetch(request, clients);
+    },
+  };
+}
+
+function isForeign(hostname: string, known: ReadonlySet<string>): boolean {
+  const name = hostname.toLowerCase().replace(/\.$/, "");
+  const isAddress = name.startsWith("[") || /^[\d.]+$/.test(name);
+  return name.includes(".") && !isAddress && !name.endsWith(".localhost") && !known.has(name);
+}
+
+const NO_URL = { origin: "", hostname: "", pathname: "" };
+
+function foreign(hostname: string): ApiError {
+  return new ApiError(
+    "permission_denied",
+    `This agent does not answer to the name ${hostname}: use 127.0.0.1 or localhost, or name it in http_advertise_addr or http.cors_origins`,
+  );
+}

@@ -1,0 +1,96 @@
+import { Elysia } from "elysia";
+import { assert, defined } from "../../base/index.ts";
+import { apiOf, type Api, type DescribedRoute, type Routes, type Target } from "./api.ts";
+import type { Described } from "./describe-route.ts";
+import type { Endpoint, Method } from "./endpoint.ts";
+import type { RequestMetrics } from "./request-metrics.ts";
+
+/** Any answer: the router only finds the target. */
+const FOUND = new Response(null);
+
+/**
+ * The routes of all APIs, in Elysia's router. A path may have one name in it: `:name` is one segment, and `{name}` at
+ * the end all that is left of the path, slashes included, or nothing.
+ */
+export class RouteTable implements Routes {
+  readonly apis: readonly Api[];
+  readonly described: DescribedRoute[] = [];
+  readonly #elysia = new Elysia({ strictPath: true });
+  readonly #requests: RequestMetrics;
+  readonly #targets = new Map<string, Target>();
+  #found: Target | undefined;
+
+  constructor(apis: readonly Api[], requests: RequestMetrics) {
+    this.apis = apis;
+    this.#requests = requests;
+    for (const api of apis) {
+      api.addRoutes(this);
+      this.target(`${api.prefix}*`);
+    }
+    for (const [path, target] of this.#targets) {
+      const twin = twinOf(path, target);
+      const isFree = twin !== undefined && !this.#targets.has(twin) && apiOf(apis, twin) === target.api;
+      if (isFree) this.#route(twin, target);
+    }
+  }
+
+  /** The target of a request. Every path has one: that of an unknown path has no endpoints. */
+  find(request: Request): Target {
+    // Elysia calls the function of the path before this returns.
+    void this.#elysia.fetch(withLongHost(request));
+    const found = this.#found;
+    this.#found = undefined;
+    return defined(found, "The target of a path");
+  }
+
+  add(method: Method, path: string, endpoint: Endpoint, described?: Described): void {
+    const target = this.target(path);
+    assert(target.endpoints[method] === undefined, () => `${method} ${path} must not have two routes`);
+    target.endpoints[method] = endpoint;
+    target.takesLong ||= endpoint.takesLong === true;
+    if (described !== undefined) this.described.push({ api: target.api, method, path, described });
+  }
+
+  /** The endpoints of a path, created at the first call. */
+  target(path: string): Target {
+    const known = this.#targets.get(path);
+    if (known !== undefined) return known;
+    const [name] = /:\w+|\{\w+\}/.exec(path) ?? [];
+    const from = name === undefined ? -1 : path.indexOf(name);
+    const nameAt = name === undefined ? undefined : { from, rest: path.length - from - name.length };
+    // Dashboards and alerts know these names: a segment at the end of a path is a star in them.
+    const label = path.replace(/:\w+$/, "*");
+    const metrics = this.#requests.ofRoute(label);
+    const target = { path: label, metrics, api: apiOf(this.apis, path), takesLong: false, endpoints: {}, nameAt };
+    this.#targets.set(path, target);
+    this.#route(path.replace(/\{\w+\}$/, "*").replace(/\{(\w+)\}/, ":$1"), target);
+    return target;
+  }
+
+  /**
+   * Elysia gets bound functions only. It reads the text of a function to find out whether it is asynchronous, and takes
+   * nearly every unbound one for asynchronous.
+   */
+  #route(path: string, target: Target): void {
+    this.#elysia.all(path, this.#note.bind(this, target));
+  }
+
+  #note(target: Target): Response {
+    this.#found = target;
+    return FOUND;
+  }
+}
+
+/** Another path that means the same, unless it has routes of its own. */
+function twinOf(path: string, { api, nameAt }: Target): string | undefined {
+  if (path.endsWith("}")) return path.slice(0, path.lastIndexOf("/"));
+  if (api.forgivesSlashes !== true || nameAt !== undefined || path.includes("*") || path === "/") return undefined;
+  return path.endsWith("/") ? path.slice(0, -1) : `${path}/`;
+}
+
+/** Elysia looks for the path from the 11th character of the URL on: a host of one or two letters would hide it. */
+function withLongHost(request: Request): Request {
+  const { url } = request;
+  const slash = url.indexOf("/", 8);
+  return slash === -1 || slash >= 11 ? request : new Request(`http://localhost${url.slice(slash)}`, request);
+}

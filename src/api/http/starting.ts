@@ -1,0 +1,68 @@
+import { ApiError, type RequestUrl } from "../../app/index.ts";
+import { apiOf, refuseEarly, type Api } from "./api.ts";
+import { probeOf } from "./probe.ts";
+import { requestId } from "./request-id.ts";
+import { badHost, RequestUrls } from "./request-url.ts";
+
+/** Why this node serves nothing yet. */
+export interface Waiting {
+  /** The code of the error envelope. */
+  readonly code: "no_leader" | "untrusted_node";
+  readonly reason: string;
+  /** Missing: this node joins no other at a client's wish. */
+  readonly joining?: Joining;
+}
+
+/** How a client tells a node that waits where a member is. */
+export interface Joining {
+  /** The peer address of this node. */
+  readonly ownAddress: string;
+  /** From now on, this node asks there as well. Returns why nobody answers; undefined: a node does. */
+  readonly askAt: (address: string) => Promise<string | undefined>;
+}
+
+export const WAITING_FOR_CLUSTER: Waiting = {
+  code: "no_leader",
+  reason: "this node waits to become part of a cluster",
+};
+
+/** A member serves again once it has read its data. */
+export const STARTING: Waiting = { code: "no_leader", reason: "this node starts and does not serve yet" };
+
+/** Answers while the node is not part of a cluster: it is alive, and refuses everything else. */
+export function createStartingApp(
+  waiting: () => Waiting,
+  apis: readonly Api[],
+): { readonly fetch: (request: Request) => Response | Promise<Response> } {
+  const urls = new RequestUrls();
+  return {
+    fetch: (request) => {
+      const url = urls.of(request.url);
+      if (url === undefined) return refuseEarly(apis, { request, url }, badHost());
+      const probe = probeOf(url.pathname);
+      if (probe === "live") return probed(request, 200, { status: "live" });
+      const { code, reason, joining } = waiting();
+      if (probe === "ready") return probed(request, 503, { status: "not ready", reason });
+      const member = joining && apiOf(apis, url.pathname).memberNamedBy?.(request, url.pathname, joining.ownAddress);
+      if (joining !== undefined && member !== undefined) return join(joining, member, { apis, request, url });
+      const headers = { "Retry-After": "1" };
+      const failure = new ApiError(code, `Nothing was done, because ${reason}: use another one`, { headers });
+      return refuseEarly(apis, { request, url }, failure);
+    },
+  };
+}
+
+async function join(
+  { askAt }: Joining,
+  address: string,
+  { apis, request, url }: { readonly apis: readonly Api[]; readonly request: Request; readonly url: RequestUrl },
+): Promise<Response> {
+  const problem = await askAt(address);
+  if (problem === undefined) return new Response("", { headers: { "X-Request-Id": requestId(request) } });
+  return refuseEarly(apis, { request, url }, new ApiError("conflict", `No node answers at ${address}: ${problem}`));
+}
+
+function probed(request: Request, status: number, body: Readonly<Record<string, string>>): Response {
+  const headers = { "X-Request-Id": requestId(request), "Cache-Control": "no-store" };
+  return Response.json(body, { status, headers: { ...headers, ...(status === 503 ? { "Retry-After": "1" } : {}) } });
+}

@@ -1,0 +1,60 @@
+import {
+  ApiError,
+  editAcl,
+  unexpected,
+  withoutIdempotency,
+  write,
+  type ComputeAcl,
+  type Context,
+  type WriteCall,
+} from "../../app/index.ts";
+import { unreachable, type LogIndex } from "../../base/index.ts";
+import type { AclCommand, AclResult } from "../../fsm/index.ts";
+
+/** @throws ApiError while access control is off */
+export function requireEnabled({ access }: Context): void {
+  if (!access.isEnabled)
+    throw new ApiError("conflict", "Access control is off on this node: set acl.enabled on all nodes");
+}
+
+/** Changes tokens or policies, and returns the index of the change. @throws ApiError for every other outcome */
+export async function changeAcl(deps: Context, call: WriteCall, command: AclCommand): Promise<LogIndex> {
+  return indexOf(await write(deps, call, command));
+}
+
+/** The same for changes that follow from the present state: see `editAcl`. @throws ApiError */
+export async function changeFrom(deps: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
+  // No `Idempotency-Key`: a repetition computes other changes, and does no harm.
+  const terms = withoutIdempotency(deps, call);
+  return indexOf(await editAcl(deps, compute, async (command) => write(deps, call, command, terms)));
+}
+
+function indexOf(result: AclResult): LogIndex {
+  if (result.kind === "acl-changed") return result.modifyIndex;
+  throw failureOf(result);
+}
+
+/** The answer to a write that changed nothing. */
+export function failureOf(result: AclResult): ApiError {
+  switch (result.kind) {
+    case "acl-not-found":
+      return new ApiError("not_found", "There is no such token or policy");
+    case "acl-built-in":
+      return new ApiError("conflict", "This one is built in: it cannot be changed or deleted");
+    case "acl-unknown-policy":
+      return new ApiError("bad_request", `There is no policy ${result.name}: make it first`, {
+        fields: { field: "policies" },
+      });
+    case "acl-policy-in-use":
+      return new ApiError("conflict", `The token ${result.accessor} has this policy: take it from there first`, {
+        fields: { accessor_id: result.accessor },
+      });
+    case "acl-changed":
+    case "acl-exists":
+    case "acl-bootstrapped":
+    case "acl-moved":
+      return unexpected(result);
+    default:
+      return unreachable(result);
+  }
+}

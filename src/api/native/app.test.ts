@@ -1,0 +1,126 @@
+import { describe, expect, test } from "bun:test";
+import { until } from "../../../test/until.ts";
+import { ApiError } from "../../app/index.ts";
+import { createLogger, Metrics } from "../../telemetry/index.ts";
+import { createApp, RequestMetrics, RouteTable, startHttpServer, type Api, type Endpoint } from "../http/index.ts";
+import { nativeApi } from "./native-api.ts";
+
+/** An API that says little, beside the native one. */
+function apiWith(routes: Readonly<Record<string, Endpoint["answer"]>>): Api {
+  return {
+    name: "Small",
+    prefix: "/v3/",
+    addRoutes: (table) => {
+      for (const [path, answer] of Object.entries(routes))
+        table.add("PUT", `/v3/${path}`, { answer, ...(path === "slow" ? { takesLong: true } : {}) });
+    },
+    secretOf: () => undefined,
+    refuse: ({ status, message }, { requestId }) =>
+      new Response(`no: ${message}`, { status, headers: { "X-Request-Id": requestId } }),
+  };
+}
+
+function open(routes: Readonly<Record<string, Endpoint["answer"]>>, clock = { now: () => performance.now() }) {
+  const lines: string[] = [];
+  const metrics = new Metrics();
+  const logger = createLogger({ level: "info", format: "text", now: Date.now, write: (line) => lines.push(line) });
+  const requests = new RequestMetrics(metrics);
+  const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
+  const table = new RouteTable([native, apiWith(routes)], requests);
+  const freshness = () => ({ stateIndex: 1, lineage: "", hasLeader: true, lastContactMs: 0 });
+  const deps = { clock, logger, metrics, replica: { freshness }, access: { isEnabled: false } };
+  return { app: createApp(deps, table, requests), lines, metrics };
+}
+
+const named: Endpoint["answer"] = (_, { rawName, requestId, caller }) => {
+  caller.open();
+  return Response.json([rawName, requestId]);
+};
+
+async function put(app: ReturnType<typeof createApp>, path: string, origin = "http://localhost") {
+  const answer = await app.fetch(
+    new Request(`${origin}${path}`, { method: "PUT", headers: { "X-Request-Id": "mine" } }),
+  );
+  return [answer.status, await answer.text()];
+}
+
+describe("a request", () => {
+  test("goes to the API of its prefix, with the name in its path as it came, whatever the host", async () => {
+    const { app } = open({ "item/{name}": named, "item/{name}/copy": named, "item/own": named });
+    for (const origin of ["https://127.0.0.1:8888", "https://a", "http://a"]) {
+      for (const [path, name] of [
+        ["a/b//c/", "a/b//c/"],
+        ["a%2Fb", "a%2Fb"],
+        ["%zz", "%zz"],
+        ["", ""],
+        ["x/copy", "x"],
+        ["x/y", "x/y"],
+        ["own", ""],
+      ])
+        expect([path, ...(await put(app, `/v3/item/${path}`, origin))]).toEqual([path, 200, `["${name}","mine"]`]);
+    }
+    expect(await put(app, "/v3/item")).toEqual([200, '["","mine"]']);
+    for (const path of ["/v3/", "/v3/items", "/v3/ite"])
+      expect(await put(app, path)).toEqual([404, expect.stringMatching(/^no: /)]);
+    for (const path of ["/v3", "/v30/item/a", "/x/v3/item/a"])
+      expect(await put(app, path)).toEqual([404, expect.stringContaining('"not_found"')]);
+  });
+
+  test("is counted by its route", async () => {
+    const { app, metrics } = open({ "item/{name}": named });
+    for (const path of ["item/a", "item/b", "other"]) await put(app, `/v3/${path}`);
+    const text = await metrics.scrape();
+    expect(text).toContain('konsul_http_requests_total{method="PUT",route="/v3/item/{name}",status="200"} 2');
+    expect(text).toContain('konsul_http_requests_total{method="PUT",route="/v3/*",status="404"} 1');
+    expect(text).toContain("konsul_http_requests_in_flight 0");
+  });
+
+  test("whose route asks for no right gets no answer but a fault, at once or later", async () => {
+    const { app, lines } = open({ now: () => new Response("secret"), late: async () => new Response("secret") });
+    for (const path of ["/v3/now", "/v3/late"]) {
+      expect(await put(app, path)).toEqual([500, expect.not.stringContaining("secret")]);
+      expect(lines.pop()).toContain(`Nothing asked whether PUT ${path} is allowed`);
+    }
+  });
+
+  test("that meets a fault is answered in the API's words, and the log has the fault under its id", async () => {
+    const fail = () => {
+      throw new Error("out of order");
+    };
+    const refuse = async () => Promise.reject(new ApiError("conflict", "taken"));
+    const { app, lines } = open({ fail, refuse });
+    expect(await put(app, "/v3/refuse")).toEqual([409, "no: taken"]);
+    expect(lines).toEqual([]);
+    expect(await put(app, "/v3/fail")).toEqual([500, expect.not.stringContaining("out of order")]);
+    expect(lines.join("\n")).toMatch(/request_id=mine.*out of order/s);
+  });
+
+  test("that takes long is logged, unless that is the nature of its route or the client asked to wait", async () => {
+    let now = 0;
+    const answer: Endpoint["answer"] = (deps, asked) => {
+      now += 2000;
+      return named(deps, asked);
+    };
+    const { app, lines } = open({ slow: answer, quick: answer }, { now: () => now });
+    for (const path of ["slow", "quick", "quick?index=7", "quick?hash=1"]) await put(app, `/v3/${path}`);
+    expect(lines).toEqual([expect.stringMatching(/A slow request.*\/v3\/quick/)]);
+  });
+});
+
+test("a client that goes away in the middle of its body is no fault", async () => {
+  const read: Endpoint["answer"] = async (_, { request }) => new Response(await request.bytes());
+  const { app, metrics, lines } = open({ read });
+  const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });
+  const socket = await Bun.connect({ hostname: "127.0.0.1", port: server.port, socket: { data: () => undefined } });
+  socket.write("PUT /v3/read HTTP/1.1\r\nHost: konsul\r\nContent-Length: 10\r\n\r\nhalf");
+  await until("the request is in flight", async () =>
+    (await metrics.scrape()).includes("konsul_http_requests_in_flight 1"),
+  );
+  socket.terminate();
+  await until("the request has ended", async () =>
+    (await metrics.scrape()).includes("konsul_http_requests_in_flight 0"),
+  );
+  expect(await metrics.scrape()).toContain('{method="PUT",route="/v3/read",status="400"} 1');
+  expect(lines).toEqual([]);
+  await server.stop(true);
+});

@@ -1,0 +1,132 @@
+import { badRequest, durationOf, unknownField, type ObjectSchema } from "../../../app/index.ts";
+import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
+import {
+  ACL_CAPABILITIES,
+  ACL_LIMITS,
+  type AclCapability,
+  type AclResource,
+  type AclRule,
+} from "../../../fsm/index.ts";
+import { readBytes } from "../../http/index.ts";
+import { BOOTSTRAP_BODY, POLICY_BODY, RULE_BODY, TOKEN_BODY, TOKEN_CHANGE_BODY } from "./bodies.ts";
+import { fieldsOf } from "./body.ts";
+
+const BODY_BYTES_MAX = 512 * 1024;
+const NAME = /^[\w.-]+$/;
+
+export interface PolicyBody {
+  readonly description: string;
+  readonly rules: readonly AclRule[];
+}
+
+export interface TokenBody {
+  readonly description: string;
+  readonly policies: readonly string[];
+  /** Undefined: never expires. */
+  readonly ttlMs: number | undefined;
+}
+
+/** A body in which no name stands twice. @throws ApiError that names the field */
+async function readOnce(request: Request, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
+  const bytes = await readBytes(request, BODY_BYTES_MAX);
+  const fields = fieldsOf(bytes, schema);
+  const problem = repetitionIn(fromUtf8(bytes));
+  if (problem !== undefined) throw badRequest("body", `must name each field once: ${problem}`);
+  return fields;
+}
+
+/** @throws ApiError that names the field */
+export async function readPolicy(request: Request): Promise<PolicyBody> {
+  const body = await readOnce(request, POLICY_BODY);
+  const { rules } = body;
+  if (!Array.isArray(rules) || rules.length > ACL_LIMITS.rulesMax) {
+    throw badRequest("rules", `must be a list of at most ${ACL_LIMITS.rulesMax} rules`);
+  }
+  return { description: descriptionOf(body), rules: rules.map(ruleOf) };
+}
+
+/** @throws ApiError that names the field */
+export async function readToken(request: Request): Promise<TokenBody> {
+  const body = await readOnce(request, TOKEN_BODY);
+  const ttlMs = durationOf("ttl", body["ttl"]);
+  if (ttlMs === 0) throw badRequest("ttl", "must be more than 0; without it the token never expires");
+  return { description: descriptionOf(body), policies: policiesOf(body), ttlMs };
+}
+
+/** `policies` undefined: the token keeps its own. @throws ApiError that names the field */
+export async function readTokenChange(
+  request: Request,
+): Promise<Pick<TokenBody, "description"> & { readonly policies: readonly string[] | undefined }> {
+  const body = await readOnce(request, TOKEN_CHANGE_BODY);
+  const keepsPolicies = body["policies"] === undefined && body["description"] !== undefined;
+  return { description: descriptionOf(body), policies: keepsPolicies ? undefined : policiesOf(body) };
+}
+
+function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly string[] {
+  if (!Array.isArray(policies) || policies.length > ACL_LIMITS.policiesMax) {
+    throw badRequest("policies", `must be a list of at most ${ACL_LIMITS.policiesMax} names`);
+  }
+  return [...new Set(policies.map((name: unknown) => checkAclName("policies", name)))];
+}
+
+/**
+ * The secret that a client chooses for the first token, so that it has it also if the answer is lost. Undefined: it
+ * leaves the choice to the server. @throws ApiError that names the field
+ */
+export async function readFirstSecret(request: Request): Promise<string | undefined> {
+  // A body is optional here, and its size need not be announced.
+  const bytes = await readBytes(request, BODY_BYTES_MAX);
+  if (bytes.length === 0) return undefined;
+  const { secret } = fieldsOf(bytes, BOOTSTRAP_BODY);
+  if (secret === undefined) return undefined;
+  if (typeof secret === "string" && /^[\x21-\x7e]{32,255}$/.test(secret)) return secret;
+  throw badRequest("secret", "must be 32 to 255 visible ASCII characters");
+}
+
+/** Names of policies and accessors of tokens. @throws ApiError */
+export function checkAclName(field: string, name: unknown): string {
+  if (typeof name === "string" && NAME.test(name) && name.length <= ACL_LIMITS.nameBytesMax) return name;
+  throw badRequest(field, `must be 1 to ${ACL_LIMITS.nameBytesMax} letters, digits, dots and dashes`);
+}
+
+function descriptionOf({ description = "" }: Readonly<Record<string, unknown>>): string {
+  const isText = typeof description === "string" && description.isWellFormed();
+  if (isText && Buffer.byteLength(description) <= ACL_LIMITS.descriptionBytesMax) return description;
+  throw badRequest("description", `must be text of at most ${ACL_LIMITS.descriptionBytesMax} bytes`);
+}
+
+function ruleOf(rule: unknown, at: number): AclRule {
+  const where = `rules[${at}]`;
+  if (!isObject(rule)) {
+    throw badRequest(where, 'must be an object such as {"resource": "kv", "prefix": "web/", "capabilities": ["read"]}');
+  }
+  const { resource, capabilities } = rule;
+  const unknown = unknownField(rule, RULE_BODY);
+  if (unknown !== undefined) {
+    throw badRequest(where, `takes resource, prefix or exact or glob, and capabilities: ${unknown} is none of these`);
+  }
+  if (!isResource(resource)) {
+    throw badRequest(where, `must have a resource, which is one of ${Object.keys(ACL_CAPABILITIES).join(", ")}`);
+  }
+  const matches = (["prefix", "exact", "glob"] as const).filter((kind) => rule[kind] !== undefined);
+  if (matches.length > 1) throw badRequest(where, "must have only one of prefix, exact and glob");
+  const kind = matches[0] ?? "prefix";
+  const pattern = rule[kind] ?? "";
+  const isText = typeof pattern === "string" && pattern.isWellFormed();
+  if (!isText || Buffer.byteLength(pattern) > ACL_LIMITS.patternBytesMax) {
+    throw badRequest(where, `must have text of at most ${ACL_LIMITS.patternBytesMax} bytes as ${kind}`);
+  }
+  return { resource, match: { kind, pattern }, capabilities: capabilitiesOf(where, resource, capabilities) };
+}
+
+function isResource(value: unknown): value is AclResource {
+  return typeof value === "string" && Object.hasOwn(ACL_CAPABILITIES, value);
+}
+
+function capabilitiesOf(where: string, resource: AclResource, value: unknown): readonly AclCapability[] {
+  const known: readonly AclCapability[] = ACL_CAPABILITIES[resource];
+  const given: readonly unknown[] = Array.isArray(value) ? value : [];
+  const found = known.filter((one) => given.includes(one));
+  if (found.length > 0 && given.every((one) => known.some((name) => name === one))) return found;
+  throw badRequest(where, `must have capabilities for ${resource} out of ${known.join(", ")}`);
+}

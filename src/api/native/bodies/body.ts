@@ -1,0 +1,81 @@
+import { ApiError, badRequest, namesOf, refuseUnknown, type ObjectSchema } from "../../../app/index.ts";
+import { isBase64, isObject, utf8, type LogIndex } from "../../../base/index.ts";
+import { isJson, parseJson, readBytes } from "../../http/index.ts";
+import { parseFlags } from "../keys/flags.ts";
+import { KEY_BODY } from "./bodies.ts";
+
+/** JSON text of a value may be this much longer than the value: escapes and base64. */
+export const JSON_GROWTH = 6;
+export interface WrittenValue {
+  readonly value: Uint8Array;
+  readonly flags: bigint;
+  readonly cas: LogIndex | undefined;
+}
+
+/** A body that is an object with no other fields than these. @throws ApiError that names the field */
+export async function readFields(
+  request: Request,
+  schema: ObjectSchema,
+  sizeMax: number,
+): Promise<Readonly<Record<string, unknown>>> {
+  return fieldsOf(await readBytes(request, sizeMax), schema);
+}
+
+/** @throws ApiError that names the field */
+export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Record<string, unknown>> {
+  const body = parseJson(bytes);
+  if (!isObject(body)) throw badRequest("body", `must be a JSON object with fields out of ${namesOf(schema)}`);
+  refuseUnknown(body, schema);
+  return body;
+}
+
+/** Reads the value for a key: an object with fields if the body is JSON, else the raw bytes. */
+export async function readValue(request: Request, valueBytesMax: number): Promise<WrittenValue | Uint8Array> {
+  if (!isJson(request)) {
+    return checkSize(await readBytes(request, valueBytesMax), valueBytesMax);
+  }
+  const body = parseJson(await readBytes(request, valueBytesMax * JSON_GROWTH + 4096));
+  if (!isObject(body)) throw badRequest("body", 'must be an object such as {"value": "text"}');
+  refuseUnknown(body, KEY_BODY);
+  return {
+    value: checkSize(valueOf(body), valueBytesMax),
+    flags: parseFlags(body["flags"]),
+    cas: parseCas(body["cas"]),
+  };
+}
+
+const BRACE = 0x7b;
+
+/** For a client that most likely meant JSON: curl sends a body as a form unless it is told its type. */
+export function hintOf({ headers }: Request, value: Uint8Array): string | undefined {
+  if (value[0] !== BRACE || headers.get("content-type") !== "application/x-www-form-urlencoded") return undefined;
+  return "The whole body was stored. To send its fields, add Content-Type: application/json";
+}
+
+export function valueOf(body: Readonly<Record<string, unknown>>): Uint8Array {
+  const { value, value_base64: base64 } = body;
+  if ((value === undefined) === (base64 === undefined))
+    throw badRequest("value", "must be there, or value_base64, and not both");
+  if (value !== undefined) {
+    if (typeof value !== "string")
+      throw badRequest("value", "must be text; bytes go into value_base64, structures are sent as text");
+    if (!value.isWellFormed()) throw badRequest("value", "holds half a surrogate pair: it is no Unicode text");
+    return utf8(value);
+  }
+  if (typeof base64 !== "string" || !isBase64(base64)) {
+    throw badRequest("value_base64", "must be base64 with padding");
+  }
+  return new Uint8Array(Buffer.from(base64, "base64"));
+}
+
+export function checkSize(value: Uint8Array, sizeMax: number): Uint8Array {
+  if (value.length > sizeMax)
+    throw new ApiError("too_large", `The value has ${value.length} bytes, where at most ${sizeMax} are allowed`);
+  return value;
+}
+
+function parseCas(value: unknown): LogIndex | undefined {
+  if (value === undefined || value === null) return undefined;
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
+  throw badRequest("cas", `must be a whole number from 0: it is ${JSON.stringify(value)}`);
+}

@@ -1,0 +1,35 @@
+import { badRequest, durationOf, formatDuration } from "../../../app/index.ts";
+import { SESSION_LIMITS, type SessionTerms } from "../../../fsm/index.ts";
+import { SESSION_BODY } from "./bodies.ts";
+import { readFields } from "./body.ts";
+
+const BODY_BYTES_MAX = 16 * 1024;
+/** Below this, a slow network ends sessions of clients that live. */
+const TTL_MS_MIN = 1000;
+const TTL_MS_MAX = 86_400_000;
+const LOCK_DELAY_MS = 15_000;
+const LOCK_DELAY_MS_MAX = 60_000;
+
+/** The body of `POST /sessions`. @throws ApiError that names the field */
+export async function readSessionTerms(request: Request): Promise<SessionTerms> {
+  const body = await readFields(request, SESSION_BODY, BODY_BYTES_MAX);
+  const { name = "", behavior = "release" } = body;
+  if (typeof name !== "string" || !name.isWellFormed() || Buffer.byteLength(name) > SESSION_LIMITS.nameBytesMax) {
+    throw badRequest("name", `must be text of at most ${SESSION_LIMITS.nameBytesMax} bytes`);
+  }
+  if (behavior !== "release" && behavior !== "delete") throw badRequest("behavior", 'must be "release" or "delete"');
+  return { name, behavior, ttlMs: ttlOf(body["ttl"]), lockDelayMs: lockDelayOf(body["lock_delay"]) };
+}
+
+function ttlOf(value: unknown): number {
+  const ms = durationOf("ttl", value);
+  if (ms === undefined) throw badRequest("ttl", "must be there, as a duration such as 15s, or 0");
+  if (ms === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
+  throw badRequest("ttl", `must be 1s to 24h, or 0 (it never ends by itself): it is ${formatDuration(ms)}`);
+}
+
+function lockDelayOf(value: unknown): number {
+  const ms = durationOf("lock_delay", value) ?? LOCK_DELAY_MS;
+  if (ms <= LOCK_DELAY_MS_MAX) return ms;
+  throw badRequest("lock_delay", `must be 0 to ${formatDuration(LOCK_DELAY_MS_MAX)}: it is ${formatDuration(ms)}`);
+}

@@ -1,0 +1,2 @@
+export { readRegistration } from "./bodies/service-body.ts";
+export { nativeApi } from "./native-api.ts";

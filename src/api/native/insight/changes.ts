@@ -1,0 +1,121 @@
+import {
+  afterOf,
+  entriesBack,
+  eventsIn,
+  goBack,
+  HealthBack,
+  historyOf,
+  knownSince,
+  rowOf,
+  shortText,
+  type Context,
+  type Day,
+  type InstanceEvent,
+} from "../../../app/index.ts";
+import { fromUtf8 } from "../../../base/index.ts";
+import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
+import type { DatedEntry } from "../../../history/index.ts";
+import { kindOf } from "../past/versions.ts";
+
+/** The place of a change in the order of all changes. */
+export interface Place {
+  readonly index: number;
+  readonly sub: number;
+}
+
+export interface ChangeQuery {
+  /** Only changes after this one; undefined: the latest. */
+  readonly after: Place | undefined;
+  readonly limit: number;
+  readonly mayRead: (resource: "kv" | "service", name: string) => boolean;
+  readonly gate: OutputGate;
+  /** Whether a name is asked for. */
+  readonly isWanted: (name: string) => boolean;
+}
+
+export interface FoundChange extends Place, Pick<DatedEntry, "time" | "dating"> {
+  readonly kind: string;
+  readonly name: string;
+  readonly text: string | null;
+}
+
+type Found = Promise<{ readonly changes: readonly FoundChange[]; readonly isComplete: boolean }>;
+
+/** Within one log entry, changes of services come after those of keys. */
+const SERVICE_SUB = 100_000_000;
+const LOOKED_AT_MAX = 50_000;
+
+/**
+ * The last changes of keys, locks and services, newest first. `isComplete`: there are no others after the place. @throws
+ * ApiError if this server remembers none
+ */
+export async function lastChanges(deps: Context, query: ChangeQuery): Found {
+  const { after, limit } = query;
+  const day = await deps.insight.day.get();
+  // Both up to this moment: a client goes on behind the newest change, and would never hear of an older one.
+  const [keys, services] = await Promise.all([lastOfKeys(deps, query), lastOfServices(deps, query, day)]);
+  const all = [...keys.changes, ...services.changes].toSorted((a, b) => b.index - a.index || b.sub - a.sub);
+  const isComplete = after === undefined || (keys.isComplete && services.isComplete && all.length <= limit);
+  return { changes: all.slice(0, limit), isComplete };
+}
+
+async function lastOfKeys(deps: Context, { after, limit, mayRead, gate, isWanted }: ChangeQuery): Found {
+  const history = historyOf(deps);
+  const { index, sub } = after ?? { index: 0, sub: 0 };
+  const changes: FoundChange[] = [];
+  let count = 0;
+  const way = { table: KEYS_TABLE, behind: Math.max(0, index - 1), until: deps.replica.fsm.stateIndex };
+  for await (const entry of entriesBack(history, way)) {
+    for (const change of entry) {
+      const name = fromUtf8(change.key);
+      if (!isAfter(change, { index, sub }) || !isWanted(name) || !mayRead("kv", name)) continue;
+      const row = await afterOf(deps, change);
+      const [kind, text] = [kindOf(rowOf(change.before), row), typeof row === "object" ? shortText(row.value) : null];
+      changes.push({
+        index: change.index,
+        sub: change.sub,
+        time: change.time,
+        dating: change.dating,
+        kind,
+        name: gate.key(name),
+        text,
+      });
+      // One more than is asked for shows that there are more.
+      if (changes.length > limit) return { changes, isComplete: false };
+    }
+    count += entry.length;
+    if (count > LOOKED_AT_MAX) return { changes, isComplete: false };
+  }
+  return { changes, isComplete: knownSince(await history.state()) <= index };
+}
+
+/** What came after the day is read in addition. */
+async function lastOfServices(deps: Context, query: ChangeQuery, day: Day): Found {
+  const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
+  const newer = new HealthBack(deps.replica);
+  const way = { behind: day.until, until: deps.replica.fsm.stateIndex };
+  await Array.fromAsync(goBack(historyOf(deps), newer, way));
+  const changes = [...eventsIn(newer), ...eventsIn(day)]
+    .filter(({ service }) => mayRead("service", service))
+    .map((event) => changeOf(event, gate))
+    .filter((change) => isAfter(change, after) && isWanted(change.name));
+  return { changes, isComplete: after.index >= day.behind };
+}
+
+function changeOf(event: InstanceEvent & { readonly service: string }, gate: OutputGate): FoundChange {
+  const { index, sub, time, service, instance, from, to, text } = event;
+  gate.service(service);
+  return {
+    index,
+    sub: SERVICE_SUB + sub,
+    time,
+    dating: "exact",
+    kind: to === undefined ? "deregister" : from === undefined ? "register" : to,
+    name: service === instance ? service : `${service}/${instance}`,
+    text: text === "" ? null : text,
+  };
+}
+
+function isAfter(place: Place, after: Place): boolean {
+  return place.index > after.index || (place.index === after.index && place.sub > after.sub);
+}

@@ -1,0 +1,100 @@
+import {
+  conditionSince,
+  dayOfService,
+  healthOfEntry,
+  sinceIn,
+  worse,
+  type Context,
+  type Day,
+  type Health,
+} from "../../../app/index.ts";
+import type { ServiceEntry } from "../../../fsm/index.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const EVENTS_MAX = 50;
+
+function iso(ms: number | undefined): string | null {
+  return ms === undefined ? null : new Date(ms).toISOString();
+}
+
+/** Collects the worst of the instances of each service. */
+export class ServiceDetails {
+  readonly #deps: Context;
+  readonly #day: Day;
+  readonly #worst = new Map<string, Health & { readonly since: number | undefined }>();
+  /** Services of which clients still get an instance. */
+  readonly #served = new Set<string>();
+
+  constructor(deps: Context, day: Day) {
+    this.#deps = deps;
+    this.#day = day;
+  }
+
+  add(entry: ServiceEntry): void {
+    const health = healthOfEntry(this.#deps.replica.fsm, entry);
+    const { condition } = health;
+    if (condition === "passing" || condition === "warning") this.#served.add(entry.name);
+    const before = this.#worst.get(entry.name);
+    const isWorse = before === undefined || worse(before.condition, condition) !== before.condition;
+    if (!isWorse && before.condition !== condition) return;
+    const since = condition === "passing" ? undefined : sinceOf(this.#deps, entry);
+    const first = isWorse || since === undefined ? since : Math.min(since, before.since ?? since);
+    this.#worst.set(entry.name, { ...(isWorse ? health : before), since: first });
+  }
+
+  /** A day is told only of a service that does not pass. */
+  fieldsOf(name: string): Fields {
+    const { condition, line, since } = this.#worst.get(name) ?? { condition: "passing", line: "", since: undefined };
+    const past = this.#day.services.get(name);
+    const day = past === undefined ? [] : dayOfService(this.#day, past);
+    // A service that has always passed does so since its registration, which is no news.
+    const hasChanged = condition !== "passing" || day.length > 1;
+    return {
+      status: condition,
+      state: condition === "critical" ? (this.#served.has(name) ? "hurt" : "down") : condition,
+      since: iso((hasChanged ? sinceIn(this.#day, day) : undefined) ?? since),
+      output: line,
+      ...(condition === "passing" ? {} : { day: day.length > 0 ? day : [[condition, this.#day.from, null]] }),
+    };
+  }
+}
+
+/** Since when an instance is as it is, as the registry has it. Undefined: the state has no dates yet. */
+function sinceOf({ replica: { fsm } }: Pick<Context, "replica">, { name, id }: ServiceEntry): number | undefined {
+  const placed = fsm.registry.instance(name, id);
+  const since = placed && conditionSince(placed);
+  return since === undefined ? undefined : fsm.dateOf(since);
+}
+
+/** An instance now and in the last 24 hours, for people. */
+export function instanceDetail(deps: Context, day: Day, entry: ServiceEntry): Fields {
+  const { condition: status } = healthOfEntry(deps.replica.fsm, entry);
+  const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
+  return {
+    status,
+    // In the first moments of a cluster its state has no dates yet.
+    since: iso(sinceIn(day, line ?? []) ?? sinceOf(deps, entry) ?? line?.at(-1)?.[1] ?? undefined),
+    day: line ?? [[status, day.from, null]],
+    machine: deps.replica.fsm.registry.instance(entry.name, entry.id)?.node.name ?? "",
+  };
+}
+
+interface ServiceEvent extends Fields {
+  readonly time: string;
+  readonly instance: string;
+}
+
+/** The last changes of status of a service's instances, newest first. */
+export function serviceEvents({ services }: Day, name: string): readonly ServiceEvent[] {
+  return (services.get(name)?.events ?? [])
+    .filter(({ from, to }) => from !== undefined && to !== undefined)
+    .slice(0, EVENTS_MAX)
+    .map(({ time, instance, from, to, text }) => ({
+      time: new Date(time).toISOString(),
+      instance,
+      from,
+      to,
+      output: text,
+    }));
+}

@@ -1,0 +1,13 @@
+import { ApiError, unexpected } from "../../../app/index.ts";
+import type { KvResult } from "../../../fsm/index.ts";
+
+/** The outcomes that any write to a key can have. */
+export function failureOf(result: KvResult): ApiError {
+  if (result.kind === "not-found") return new ApiError("not_found", "There is no such key");
+  if (result.kind === "cas-conflict") {
+    const { modifyIndex } = result;
+    const now = modifyIndex === 0 ? "the key does not exist" : `its modify_index is ${modifyIndex}`;
+    return new ApiError("cas_conflict", `The key was not changed: ${now}`, { fields: { modify_index: modifyIndex } });
+  }
+  return unexpected(result);
+}

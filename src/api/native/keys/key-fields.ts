@@ -1,0 +1,52 @@
+import { formatDuration, type PastRow } from "../../../app/index.ts";
+import { exactNumber, fromUtf8 } from "../../../base/index.ts";
+import type { KonsulFsm, KvRow, OutputGate } from "../../../fsm/index.ts";
+
+/**
+ * The fields of a key in answers and events. The value is text if it is UTF-8, else base64. Each case is one object
+ * literal, because building the object step by step would cost more than the read.
+ */
+export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
+  gate.key(key);
+  const { value: bytes, modifyIndex: modify_index, createIndex: create_index, lock } = row;
+  const value = textOf(bytes);
+  const flags = exactNumber(row.flags);
+  const fields =
+    value === undefined
+      ? { key, value_base64: Buffer.from(bytes).toString("base64"), modify_index, create_index, flags }
+      : { key, value, modify_index, create_index, flags };
+  return lock === undefined ? fields : { ...fields, ...lockFields(lock) };
+}
+
+/**
+ * When a key with a lease is deleted at the earliest, unless somebody renews it. `ttl`: the lease is the
+ * key's own. `leased`: an etcd client holds it.
+ */
+export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease }: KvRow): KeyFields {
+  const row = lease === undefined ? undefined : fsm.leases.get(lease);
+  if (row === undefined) return {};
+  const date = fsm.dateOf(row.endsAt);
+  const expires = date === undefined ? null : new Date(date).toISOString();
+  return row.isOfKey ? { expires, ttl: formatDuration(row.ttlMs) } : { expires, leased: true };
+}
+
+export type KeyFields = Readonly<Record<string, unknown>>;
+
+function textOf(value: Uint8Array): string | undefined {
+  try {
+    return fromUtf8(value);
+  } catch {
+    return undefined;
+  }
+}
+
+/** `lock_index` is the fencing token; `session` is there only while a session holds the lock. */
+function lockFields({ index, session }: NonNullable<KvRow["lock"]>): KeyFields {
+  return { lock_index: index, ...(session === "" ? {} : { session }) };
+}
+
+/** The fields of a past version in responses; null: the key did not exist. */
+export function pastFields(key: string, row: PastRow, gate: OutputGate): KeyFields | null {
+  if (row === undefined) return null;
+  return row === "erased" ? { key: gate.key(key), erased: true } : keyFields(key, row, gate);
+}

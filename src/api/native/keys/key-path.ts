@@ -1,0 +1,67 @@
+import { ApiError, badRequest, checkKey, plainKey, type RequestUrl } from "../../../app/index.ts";
+import { fromUtf8, utf8 } from "../../../base/index.ts";
+
+const KEYS = "/kv/";
+
+/**
+ * Whether the route of single keys answers this path: all below `/kv/` but `/kv/txn`, which takes transactions, too.
+ */
+export function isKeyPath(path: string): boolean {
+  return path.startsWith(KEYS) && path.length > KEYS.length && path !== "/kv/txn";
+}
+
+/** The key in the path, still percent-encoded. */
+export function rawKeyOf(path: string): string {
+  return path.slice(KEYS.length);
+}
+
+/** Undoes percent-encoding byte by byte; `+` stays a plus. */
+export function percentDecode(raw: string): Uint8Array {
+  if (!raw.includes("%")) return utf8(raw);
+  const bytes: number[] = [];
+  for (let at = 0; at < raw.length; at += 1) {
+    const hex = raw.slice(at + 1, at + 3);
+    if (raw[at] !== "%") bytes.push(...utf8(raw[at] ?? ""));
+    else if (/^[0-9A-Fa-f]{2}$/.test(hex)) {
+      bytes.push(Number.parseInt(hex, 16));
+      at += 2;
+    } else throw new ApiError("invalid_key", `The key has a "%" that no two hexadecimal digits follow, at ${at}`);
+  }
+  return new Uint8Array(bytes);
+}
+
+/**
+ * Decodes a name from the path. It is strict, because a tolerant reading could give the name of something else. @throws
+ * ApiError bad_request
+ */
+export function decodeName(raw: string): string {
+  try {
+    return fromUtf8(percentDecode(raw));
+  } catch {
+    throw badRequest("name", "must be percent-encoded UTF-8");
+  }
+}
+
+/** The text behind `name=`, still percent-encoded, because `URLSearchParams` would replace bytes that are not UTF-8. */
+export function rawParameter(url: RequestUrl, name: string): string {
+  for (const pair of url.search.slice(1).split("&")) {
+    if (pair.startsWith(`${name}=`)) return pair.slice(name.length + 1).replaceAll("+", "%20");
+  }
+  throw new ApiError("bad_request", "The parameter key is missing: it takes any key at all", {
+    fields: { field: "key" },
+  });
+}
+
+/** A key, and the same as text. */
+export interface NamedKey {
+  readonly key: Uint8Array;
+  readonly keyText: string;
+}
+
+/** The very key that a percent-encoded text means. @throws ApiError invalid_key */
+export function parseKey(raw: string): NamedKey {
+  const plain = plainKey(raw);
+  if (plain !== undefined) return { key: plain, keyText: raw };
+  const key = checkKey(percentDecode(raw));
+  return { key, keyText: fromUtf8(key) };
+}

@@ -1,0 +1,139 @@
+import { BEFORE_HIT, shortText, textOf } from "../../../app/index.ts";
+import { compareBytes, fromUtf8, type Clock } from "../../../base/index.ts";
+import type { KonsulFsm, KvPair, OutputGate } from "../../../fsm/index.ts";
+import type { FieldsInSteps } from "../lists.ts";
+import { expiryFields } from "./key-fields.ts";
+import type { SeenKeys } from "./seen-keys.ts";
+
+/** Keys that one step looks at: they are quick to read. */
+const KEYS_IN_STEP = 10;
+const SLASH = 0x2f;
+const NAMES_MAX = 200;
+const SEARCH_MS = 1000;
+
+/** The next level below a prefix: folders with the number of keys in them at any depth, and the names beside them. */
+export function* folders(moment: SeenKeys, prefix: Uint8Array, gate: OutputGate): FieldsInSteps {
+  const [first, end] = moment.placesUnder(prefix);
+  const found: { readonly prefix: string; readonly keys: number }[] = [];
+  const names: string[] = [];
+  for (let [place, steps] = [first, 1]; place < end; steps += 1) {
+    const key = moment.keyAt(place) ?? prefix;
+    const name = gate.keyName(key);
+    const slash = key.indexOf(SLASH, prefix.length);
+    if (slash === -1) {
+      if (names.length < NAMES_MAX) names.push(name);
+      place += 1;
+    } else {
+      const folder = key.subarray(0, slash + 1);
+      const [, behind] = moment.placesUnder(folder);
+      found.push({ prefix: fromUtf8(folder), keys: behind - place });
+      place = behind;
+    }
+    if (steps % KEYS_IN_STEP === 0) yield undefined;
+  }
+  yield ["keys", end - first];
+  yield ["folders", found];
+  yield ["names", names];
+}
+
+/** Rows from a place in the list on, and how long the list is. */
+export function* rows(
+  moment: SeenKeys,
+  prefix: Uint8Array,
+  { offset, limit, gate }: { readonly offset: number; readonly limit: number; readonly gate: OutputGate },
+): FieldsInSteps {
+  const [first, end] = moment.placesUnder(prefix);
+  const total = end - first;
+  yield ["total", total];
+  yield ["offset", offset];
+  const after = offset === 0 ? undefined : moment.keyAt(first + offset - 1);
+  const range = { prefix, limit, ...(after === undefined ? {} : { after }) };
+  yield ["rows", offset > total ? [] : moment.pairs(range).map((pair) => rowFields(pair, gate))];
+}
+
+interface EndingTerms {
+  readonly prefix: Uint8Array;
+  readonly limit: number;
+  readonly gate: OutputGate;
+  readonly isSeen: (name: string) => boolean;
+}
+
+/** Keys that end by themselves, the next one first. */
+export function* ending(
+  fsm: Pick<KonsulFsm, "kv" | "leases" | "dateOf">,
+  { prefix, limit, gate, isSeen }: EndingTerms,
+): FieldsInSteps {
+  const found: { readonly key: Uint8Array; readonly endsAt: number }[] = [];
+  for (const { id, row } of fsm.leases.moment()) {
+    for (const key of fsm.leases.keysOf(id))
+      if (hasPrefix(key, prefix) && isSeen(fromUtf8(key))) found.push({ key, endsAt: row.endsAt });
+    yield undefined;
+  }
+  found.sort((a, b) => a.endsAt - b.endsAt);
+  yield ["total", found.length];
+  const rowOf = ({ key }: { readonly key: Uint8Array }): readonly object[] => {
+    const row = fsm.kv.get(key);
+    // It may have ended since the first step.
+    return row === undefined ? [] : [{ ...rowFields({ key, row }, gate), ...expiryFields(fsm, row) }];
+  };
+  yield ["rows", found.slice(0, limit).values().flatMap(rowOf)];
+}
+
+function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  return key.length >= prefix.length && compareBytes(key.subarray(0, prefix.length), prefix) === 0;
+}
+
+interface Search {
+  readonly wanted: string;
+  readonly limit: number;
+  /** Undefined: from the first key on. */
+  readonly after: Uint8Array | undefined;
+  readonly clock: Pick<Clock, "now">;
+  readonly gate: OutputGate;
+}
+
+/**
+ * Finds keys whose name or value contains the text. Letter case does not matter. It ends after a second; `next` is then
+ * the key to go on after.
+ */
+export function* search(
+  moment: SeenKeys,
+  prefix: Uint8Array,
+  { wanted, limit, after, clock, gate }: Search,
+): FieldsInSteps {
+  const low = wanted.toLowerCase();
+  const until = clock.now() + SEARCH_MS;
+  const [first, end] = moment.placesUnder(prefix);
+  const [byName, byValue]: [object[], object[]] = [[], []];
+  let [names, values] = [0, 0];
+  let last: Uint8Array | undefined;
+  for (const pair of moment.pairs({ prefix, ...(after === undefined ? {} : { after }) })) {
+    const inName = fromUtf8(pair.key).toLowerCase().includes(low, fromUtf8(prefix).length);
+    const at = inName ? 0 : (textOf(pair.row.value)?.toLowerCase().indexOf(low) ?? -1);
+    if (inName && (names += 1) <= limit) byName.push({ ...rowFields(pair, gate), found_in: "name" });
+    if (!inName && at !== -1 && (values += 1) <= limit)
+      byValue.push({ ...rowFields(pair, gate, at), found_in: "value" });
+    last = pair.key;
+    if (clock.now() >= until) break;
+    yield undefined;
+  }
+  const searched = last === undefined ? end - first : moment.placesUnder(last)[0] + 1 - first;
+  yield ["rows", [...byName, ...byValue].slice(0, limit)];
+  yield ["by_name", names];
+  yield ["by_value", values];
+  yield ["searched", searched];
+  yield ["total", end - first];
+  yield ["truncated", names + values > limit];
+  if (last !== undefined && searched < end - first) yield ["next", gate.keyName(last)];
+}
+
+function rowFields(pair: KvPair, gate: OutputGate, hit = 0): object {
+  const { key, row } = pair;
+  return {
+    key: gate.key(fromUtf8(key)),
+    size: row.value.length,
+    text: shortText(row.value, Math.max(0, hit - BEFORE_HIT)),
+    modify_index: row.modifyIndex,
+    ...(row.lock === undefined || row.lock.session === "" ? {} : { session: row.lock.session }),
+  };
+}

@@ -1,0 +1,70 @@
+import { AuditTrail, forwardsWrites, plainKey, resultOf, type Context, type RequestUrl } from "../../../app/index.ts";
+import { isJson, recordResponse, refusal, requestId, type RequestMetrics, type Target } from "../../http/index.ts";
+import { hintOf } from "../bodies/body.ts";
+import { Responder } from "../respond.ts";
+import { stored } from "../routes/kv.ts";
+import { rawKeyOf } from "./key-path.ts";
+
+/**
+ * Takes the most frequent write: the bytes of a value for a key by its path alone, on the leader. As with plain reads,
+ * every other write takes the route of the same path, which gives the same answers.
+ */
+export class PlainWrites {
+  readonly #deps: Context;
+  readonly #requests: RequestMetrics;
+  readonly #target: Target;
+  /** Access control and tracing are off. */
+  readonly #isOn: boolean;
+
+  /** `target`: the route of these paths. */
+  constructor(deps: Context, requests: RequestMetrics, target: Target) {
+    this.#deps = deps;
+    this.#requests = requests;
+    this.#target = target;
+    this.#isOn = !deps.access.isEnabled && deps.tracing === undefined;
+  }
+
+  /** Undefined: the route must answer the request. Nothing was done yet. */
+  answer(request: Request, url: RequestUrl): Promise<Response> | undefined {
+    if (!this.#isOn || url.search !== "" || request.method !== "PUT") return undefined;
+    const { replica, clock, limits } = this.#deps;
+    const keyText = rawKeyOf(url.pathname);
+    const key = plainKey(keyText);
+    if (key === undefined || key.length > limits.keyBytesMax) return undefined;
+    if (!isPlainValue(request, limits.valueBytesMax) || replica.leadingTerm() === undefined) return undefined;
+    const asked = { startedAt: clock.now(), request, method: "PUT", url, requestId: requestId(request) };
+    const respond = new Responder(replica, asked.requestId);
+    this.#requests.inFlight += 1;
+    const finish = (response: Response): Response => {
+      this.#requests.inFlight -= 1;
+      recordResponse(this.#deps, this.#target, asked, response.status);
+      return response;
+    };
+    let hint: string | undefined;
+    return request
+      .bytes()
+      .then((value) => {
+        hint = hintOf(request, value);
+        // The lead may have moved while the body came.
+        return replica.write(
+          { kind: "kv-set", key, value, flags: 0n },
+          {
+            handsOver: () => forwardsWrites(this.#deps, request),
+            onWrite: AuditTrail.of(request)?.noteFor(replica.fsm),
+          },
+        );
+      })
+      .then((outcome) => stored(this.#deps, { respond, keyText, hint }, resultOf(outcome)))
+      .then(finish, (cause: unknown) => finish(refusal(this.#deps, this.#target.api, asked, cause)));
+  }
+}
+
+/** Whether the body is nothing but the value, with a known and allowed size. */
+function isPlainValue(request: Request, bytesMax: number): boolean {
+  const { headers } = request;
+  const size = headers.get("content-length");
+  // Each look at a header costs a write a fraction of a percent. The server refuses a length beside `Transfer-Encoding`.
+  if (size === null || Number(size) > bytesMax) return false;
+  if (headers.has("content-encoding") || headers.has("content-range")) return false;
+  return !headers.has("idempotency-key") && !isJson(request);
+}

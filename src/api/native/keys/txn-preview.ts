@@ -1,0 +1,40 @@
+import { badRequest, type Caller } from "../../../app/index.ts";
+import { compareBytes, fromUtf8 } from "../../../base/index.ts";
+import type { KonsulFsm, KvOperation, KvRow } from "../../../fsm/index.ts";
+import type { KeyFields } from "./key-fields.ts";
+
+type Content = Pick<KvRow, "value" | "flags" | "lock" | "lease">;
+
+/**
+ * What each operation of a transaction would do to the current state. A token that may not read a key learns only
+ * whether it exists, as it does with `cas`. @throws ApiError
+ */
+export function previewOf(
+  fsm: Pick<KonsulFsm, "kv" | "leases">,
+  caller: Caller,
+  operations: readonly KvOperation[],
+): readonly KeyFields[] {
+  const written = new Map<string, Content | undefined>();
+  return operations.map((one, at) => {
+    if (one.op !== "set" && one.op !== "delete")
+      throw badRequest(`operations[${at}].op`, "must be set or delete in a dry run");
+    const key = fromUtf8(one.key);
+    const old = written.has(key) ? written.get(key) : fsm.kv.get(one.key);
+    written.set(key, one.op === "set" ? one : undefined);
+    if (old === undefined) return { op: one.op, key, effect: one.op === "set" ? "created" : "unchanged" };
+    const effect = one.op === "set" ? "changed" : "deleted";
+    if (!caller.may({ resource: "kv", capability: "read", scope: { exact: key } })) return { op: one.op, key, effect };
+    const isSame =
+      one.op === "set" &&
+      old.lease === undefined &&
+      old.flags === one.flags &&
+      compareBytes(old.value, one.value) === 0;
+    return {
+      op: one.op,
+      key,
+      effect: isSame ? "unchanged" : effect,
+      ...((old.lock?.session ?? "") === "" ? {} : { locked: true }),
+      ...(old.lease !== undefined && fsm.leases.get(old.lease)?.isOfKey === false ? { leased: true } : {}),
+    };
+  });
+}

@@ -1,0 +1,49 @@
+import { expect, test } from "bun:test";
+import { Caller, hashSecret } from "../../app/index.ts";
+import { utf8 } from "../../base/index.ts";
+import { beginningsIn, createKonsulFsm, encodeCommand, isAllowed, type Command } from "../../fsm/index.ts";
+import { SharedLists } from "../../replica/index.ts";
+import { keyList } from "./keys/key-list.ts";
+import { answerList } from "./lists.ts";
+import { Query } from "./query.ts";
+
+test("a token that gets more rights while its list is made shows them to no other token", async () => {
+  const fsm = createKonsulFsm();
+  const apply = (command: Command) =>
+    fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });
+  for (let at = 0; at < 1000; at += 1) apply({ kind: "kv-set", key: utf8(`a/${at}`), value: utf8("x"), flags: 0n });
+  for (const [name, pattern] of [
+    ["some", "a/*7"],
+    ["all", "a/*"],
+  ] as const) {
+    const rule = { resource: "kv", match: { kind: "glob", pattern }, capabilities: ["read", "list"] } as const;
+    apply({ kind: "acl-policy-set", name, description: "", rules: [rule] });
+  }
+  const token = { description: "", policies: ["some"] };
+  for (const accessor of ["one", "two"])
+    apply({ kind: "acl-token-create", accessor, ...token, secretHash: hashSecret(accessor), expiresAt: 0 });
+
+  const clock = { now: () => 0, defer: setImmediate };
+  const replica = { fsm, lists: new SharedLists(fsm, clock) };
+  const rulesOf = ({ policies }) => fsm.acl.rulesOf(policies);
+  const access = {
+    isEnabled: true,
+    hasRight: (identity, need) => isAllowed(rulesOf(identity), need),
+    reachOf: (identity, resource) => {
+      const rules = rulesOf(identity);
+      const may = (need) => isAllowed(rules, need);
+      return { rules: JSON.stringify(rules), beginnings: [...beginningsIn(rules, resource)], may };
+    },
+  };
+  const url = "http://localhost/kv/?readable&rows";
+  const respond = { bytes: (body) => new Response(body) };
+  const countFor = async (secret: string) => {
+    const caller = new Caller({ replica, access, clock }, secret);
+    const list = keyList({ replica, clock, limits: { page: 9 } }, new Query(new URL(url)), { at: undefined, caller });
+    return (await (await answerList({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
+  };
+  const answers = [countFor("one"), countFor("two")];
+  apply({ kind: "acl-token-update", accessor: "one", ...token, policies: ["all"] });
+  expect(await Promise.all(answers)).toEqual([1000, 100]);
+  expect(await countFor("two")).toBe(100);
+});

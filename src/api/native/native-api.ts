@@ -1,0 +1,76 @@
+import { ApiError, NotLeading, type Failure } from "../../app/index.ts";
+import { OutputGate } from "../../fsm/index.ts";
+import { bearerOf, EVENTS, type Api, type Refused } from "../http/index.ts";
+import { addRoutes } from "./all-routes.ts";
+import { endInsteadOf, EVENT_HEADERS } from "./event-stream.ts";
+import { keyFields } from "./keys/key-fields.ts";
+import { isKeyPath } from "./keys/key-path.ts";
+import { PlainWrites } from "./keys/plain-writes.ts";
+import { Responder } from "./respond.ts";
+import { Router } from "./router.ts";
+import { homeRoutes } from "./routes/home.ts";
+import { KEY_PATH } from "./routes/kv.ts";
+import { swaggerRoutes } from "./routes/swagger.ts";
+
+export interface NativeApiTerms {
+  readonly isMetricsPublic: boolean;
+  readonly hasSwagger: boolean;
+  /** Another API serves the page for people below `/ui/`. */
+  readonly hasUi: boolean;
+}
+
+/** Konsul's own API: all paths that belong to no other. */
+export function nativeApi(terms: NativeApiTerms): Api {
+  return {
+    name: "Konsul",
+    prefix: "/",
+    forgivesSlashes: true,
+    addRoutes: (routes) => {
+      const router = new Router(routes);
+      addRoutes(router, terms);
+      if (terms.hasSwagger) swaggerRoutes(router, routes);
+      homeRoutes(router, terms);
+    },
+    secretOf,
+    refuse,
+    keys: {
+      path: KEY_PATH,
+      matches: isKeyPath,
+      show: (name, row, { deps, requestId }) =>
+        new Responder(deps.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
+      writes: (deps, target, requests) => {
+        const writes = new PlainWrites(deps, requests, target);
+        return (request, url) => writes.answer(request, url);
+      },
+    },
+  };
+}
+
+/** The token of a request to the native API. */
+function secretOf({ headers }: Request): string | undefined {
+  const own = headers.get("x-konsul-token");
+  return own !== null && own !== "" ? own : bearerOf(headers);
+}
+
+/** JSON with the code of the error. */
+function refuse(failure: Failure, { request, pathname, requestId, deps }: Refused): Response {
+  const { message, status, headers } = failure;
+  const error =
+    failure instanceof NotLeading
+      ? failure.redirecting(request.url)
+      : failure instanceof ApiError
+        ? failure
+        : new ApiError("internal", message, { status, headers });
+  const end = endInsteadOf(error, request, pathname);
+  if (deps !== undefined) {
+    const respond = new Responder(deps.replica, requestId);
+    return end === undefined ? respond.error(error) : respond.bytes(end, { type: EVENTS, headers: EVENT_HEADERS });
+  }
+  const own = { "X-Request-Id": requestId, "Cache-Control": "no-store" };
+  if (end !== undefined) return new Response(end, { headers: { ...own, "Content-Type": EVENTS, ...EVENT_HEADERS } });
+  const { code, fields } = error;
+  // As on a member that knows no leader.
+  const isNone = code === "no_leader" && pathname === "/cluster/leader";
+  const body = { error: code, message, request_id: requestId, ...fields };
+  return Response.json(body, { status: isNone ? 404 : status, headers: { ...own, ...headers } });
+}

@@ -1,0 +1,37 @@
+import { historyOf, type Caller, type Context } from "../../../app/index.ts";
+import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
+import type { KeyFields } from "../keys/key-fields.ts";
+
+const KIND_OF: ReadonlyMap<number, string> = new Map([
+  [KEYS_TABLE, "keys"],
+  [RECORDED_TABLES.instances, "services"],
+  [RECORDED_TABLES.checks, "services"],
+  [RECORDED_TABLES.nodes, "machines"],
+  [RECORDED_TABLES.policies, "access"],
+  [RECORDED_TABLES.tokens, "access"],
+  [RECORDED_TABLES.settings, "cluster"],
+]);
+
+/**
+ * How many changes of each kind there were in ten minutes each, since a time in ms. A client that may not see all keys
+ * and services gets no numbers.
+ */
+export async function countFields(deps: Context, caller: Caller, since: number): Promise<KeyFields> {
+  await caller.demand([]);
+  const { begun } = await historyOf(deps).state();
+  const mayCount = (["kv", "service"] as const).every((resource) =>
+    caller.may({ resource, capability: "read", scope: { prefix: "" } }),
+  );
+  const counts = new Map<string, number>();
+  for (const { at, table, count } of mayCount ? await historyOf(deps).tallies(since) : []) {
+    const key = `${at} ${KIND_OF.get(table) ?? ""}`;
+    counts.set(key, (counts.get(key) ?? 0) + count);
+  }
+  return {
+    counts: [...counts].map(([key, count]) => {
+      const [at, kind] = key.split(" ");
+      return [Number(at), kind, count];
+    }),
+    begun: begun === undefined ? null : new Date(begun).toISOString(),
+  };
+}

@@ -1,0 +1,150 @@
+import {
+  badRequest,
+  changeText,
+  checkKnown,
+  checkPrefix,
+  differences,
+  historyOf,
+  knownSince,
+  needOf,
+  otherDifferences,
+  pastOutages,
+  type Between,
+  type Caller,
+  type Context,
+} from "../../../app/index.ts";
+import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
+import { pastFields, type KeyFields } from "../keys/key-fields.ts";
+import type { Query } from "../query.ts";
+import type { Call } from "../route.ts";
+import { countFields } from "./count-changes.ts";
+import { everyChange, KINDS } from "./every-change.ts";
+import { momentOf, pointOf } from "./time-parameter.ts";
+import { authorOf } from "./versions.ts";
+
+const LIMIT = { usual: 200, max: 10_000 };
+
+/** Changes between two moments, newest first, or what differs between them. @throws ApiError */
+export async function pastChanges(deps: Context, { caller }: Call, query: Query): Promise<KeyFields> {
+  if (query.has("after")) throw badRequest("after", "does not go with two moments: use until");
+  const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
+  if (query.flag("counts")) return countFields(deps, caller, countedSince(deps, query));
+  const now = deps.replica.fsm.stateIndex;
+  const use = query.flag("differences") ? "difference" : "list";
+  const since = await momentOf(deps, query, "since", use);
+  const until = Math.min((await momentOf(deps, query, "until", use)) ?? now, now);
+  const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
+  const kind = query.raw("kind") ?? "keys";
+  if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
+  if (query.flag("outages")) {
+    if (since === undefined) throw badRequest("since", "must name the first of the two moments");
+    for (const name of ["by", "kind", "prefix", "differences", "from"])
+      if (query.has(name)) throw badRequest(name, "does not go with outages");
+    const known = await listStart(deps, query, since);
+    const text = query.raw("filter")?.toLowerCase() ?? "";
+    const fields = await outageFields(deps, caller, { since: known, until, limit, text });
+    return known === since ? fields : { ...fields, is_complete: false };
+  }
+  if (query.flag("differences")) {
+    if (since === undefined) throw badRequest("since", "must name the first of the two moments");
+    for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
+    if (kind !== "keys") return otherFields(deps, caller, { since, until });
+    await demandKeys(caller, prefix);
+    return differenceFields(
+      deps,
+      { since, until, prefix, from: query.text("from") ?? prefix, limit },
+      query.flag("brief"),
+      caller.gate,
+    );
+  }
+  // With the right to all of them, a client may hear of keys that are no more as well.
+  if (kind === "keys") await demandKeys(caller, prefix);
+  const isKnown = since !== undefined && (await listStart(deps, query, since)) === since;
+  const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
+  const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
+  const found = await everyChange(deps, caller, { ...filter, behind: since ?? 0, until, kind, text, limit });
+  return { ...found, is_complete: found.next === undefined && isKnown };
+}
+
+/** Where a list has no gaps from. A time before that gives an incomplete list, an index an error. @throws ApiError */
+async function listStart(deps: Context, query: Query, since: LogIndex): Promise<LogIndex> {
+  if (pointOf(deps, query, "since")?.kind === "index") await checkKnown(deps, since);
+  return Math.max(since, knownSince(await historyOf(deps).state()));
+}
+
+function countedSince(deps: Context, query: Query): number {
+  const since = pointOf(deps, query, "since");
+  if (since?.kind === "index") throw badRequest("since", "must be a time with counts, not an index");
+  return since?.timeMs ?? deps.clock.wall() - 86_400_000;
+}
+
+async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
+  const scope = { prefix: fromUtf8(prefix) };
+  await caller.demand(
+    (["list", "read"] as const).map((capability): AclNeed => ({ resource: "kv", capability, scope })),
+  );
+}
+
+async function differenceFields(
+  deps: Context,
+  between: Between,
+  isBrief: boolean,
+  gate: OutputGate,
+): Promise<KeyFields> {
+  const { found, next } = await differences(deps, between);
+  const shown = found.map(({ key, before, after, ...change }) =>
+    isBrief
+      ? { key: gate.key(fromUtf8(key)), ...changeText(before, after), index: change.index, ...authorOf(deps, change) }
+      : {
+          key: gate.key(fromUtf8(key)),
+          before: pastFields(fromUtf8(key), before, gate),
+          after: pastFields(fromUtf8(key), after, gate),
+        },
+  );
+  const { since, until } = between;
+  return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
+}
+
+interface OutageQuery {
+  readonly since: LogIndex;
+  readonly until: LogIndex;
+  /** In small letters: a part of the service's name. */
+  readonly text: string;
+  readonly limit: number;
+}
+
+/** Outages of services that the client may read. */
+async function outageFields(
+  deps: Context,
+  caller: Caller,
+  { since, until, text, limit }: OutageQuery,
+): Promise<KeyFields> {
+  const mayHear = (name: string): boolean =>
+    name.toLowerCase().includes(text) && caller.may(needOf({ of: "services", name, kind: "" }));
+  const { outages, isWhole } = await pastOutages(deps, { since, until }, mayHear);
+  const { gate } = caller;
+  return {
+    outages: outages.slice(0, limit).map(({ from, to, ...outage }) => ({
+      ...outage,
+      service: gate.service(outage.service),
+      from: from === 0 ? null : new Date(from).toISOString(),
+      to: to === null ? null : new Date(to).toISOString(),
+    })),
+    is_complete: isWhole && outages.length <= limit,
+  };
+}
+
+/** Services and machines that the client may know of. */
+async function otherFields(
+  deps: Context,
+  caller: Caller,
+  span: { readonly since: LogIndex; readonly until: LogIndex },
+): Promise<KeyFields> {
+  await caller.demand([]);
+  const found = await otherDifferences(deps, span);
+  const { gate } = caller;
+  const shown = found.filter((one) => caller.may(needOf({ ...one, kind: "" })));
+  for (const { of, name } of shown) if (of === "services") gate.service(name);
+  return { differences: shown, ...span };
+}

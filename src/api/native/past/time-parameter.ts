@@ -1,0 +1,42 @@
+import { badRequest, indexOf, isoOf, type Context, type Use } from "../../../app/index.ts";
+import { parsePointInTime, type LogIndex, type PointInTime } from "../../../base/index.ts";
+import type { Query } from "../query.ts";
+
+/** What a parameter that names a point in time takes. */
+export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or a time ago such as 2h";
+
+/** The clocks of clients may be ahead of this server's by so much. */
+const AHEAD_MS_MAX = 60_000;
+
+/**
+ * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's. Only the
+ * end of a range, `until`, may be in the future. @throws ApiError
+ */
+export function pointOf({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
+  const text = query.raw(name);
+  if (text === undefined) return undefined;
+  const now = clock.wall();
+  const point = parsePointInTime(text, {
+    now,
+    lastIndex: replica.fsm.stateIndex,
+    // Loading the zone is slow, and an index needs none.
+    get timeZone(): string {
+      return new Intl.DateTimeFormat().resolvedOptions().timeZone;
+    },
+  });
+  if (!point.ok) throw badRequest(name, `is not a point in time: ${point.error}`);
+  if (point.value.kind === "time" && name !== "until" && point.value.timeMs > now + AHEAD_MS_MAX)
+    throw badRequest(name, `is still to come: ${isoOf(point.value.timeMs)}`);
+  return point.value;
+}
+
+/** The index of the point in time that a parameter names; undefined: it is missing. @throws ApiError */
+export async function momentOf(
+  deps: Context,
+  query: Query,
+  name: string,
+  use: Use = "state",
+): Promise<LogIndex | undefined> {
+  const point = pointOf(deps, query, name);
+  return point && indexOf(deps, point, use);
+}

@@ -1,0 +1,79 @@
+import { changeText, historyOf, knownSince, rowOf, type Context, type PastRow } from "../../../app/index.ts";
+import { fromUtf8 } from "../../../base/index.ts";
+import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
+import type { DatedEntry } from "../../../history/index.ts";
+import { pastFields, type KeyFields } from "../keys/key-fields.ts";
+
+export interface Versions {
+  /** Newest first. */
+  readonly versions: readonly KeyFields[];
+  /** The limit left out older ones. */
+  readonly more: boolean;
+  /** False: the key may have had older versions, before the history begins or in a gap. */
+  readonly complete: boolean;
+}
+
+interface VersionQuery {
+  readonly limit: number;
+  /** With the first line that changed in place of the value. */
+  readonly isBrief: boolean;
+  readonly gate: OutputGate;
+}
+
+/**
+ * The versions of a key, with who wrote them and when. A change keeps the value that it replaced, so the list cannot
+ * continue across a gap, and its last version may be older than the history.
+ */
+export async function versionsOf(
+  deps: Context,
+  key: Uint8Array,
+  { limit, isBrief, gate }: VersionQuery,
+): Promise<Versions> {
+  const { fsm } = deps.replica;
+  const history = historyOf(deps);
+  const name = fromUtf8(gate.key(key));
+  const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
+  const state = await history.state();
+  const behind = knownSince(state);
+  const found = await history.changes({ table: KEYS_TABLE, key, behind, until, isNewestFirst: true, limit });
+  const versions: KeyFields[] = [];
+  let after: PastRow = now;
+  for (const change of found.changes) {
+    const before = rowOf(change.before);
+    const value = isBrief ? changeText(before, after) : pastFields(name, after, gate);
+    versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(deps, change) });
+    after = before;
+  }
+  const oldest = found.hasMore || after === "erased" ? undefined : after;
+  const more = found.hasMore || (oldest !== undefined && versions.length === limit);
+  if (oldest !== undefined && !more) {
+    const value = isBrief ? changeText(undefined, oldest) : pastFields(name, oldest, gate);
+    const next = found.changes.at(-1);
+    const latest = state.gaps.length === 0 ? state.begun : next?.dating === "after" ? undefined : next?.time;
+    const before = latest === undefined ? null : new Date(latest).toISOString();
+    versions.push({ modify_index: oldest.modifyIndex, ...value, kind: "set", time: null, before, by: null });
+  }
+  return { versions, more, complete: behind === 0 && (await history.state()).floor === 0 };
+}
+
+/** When and by whom something was changed. */
+export function authorOf({ replica }: Context, change: Omit<DatedEntry, "index">): KeyFields {
+  const { by } = change;
+  if (by === "") return { ...timeFields(change), by: null };
+  const name = replica.fsm.acl.token(by)?.description ?? "";
+  return { ...timeFields(change), by, ...(name === "" ? {} : { by_name: name }) };
+}
+
+/** A time that is not known is null. `before` is then its upper bound, if there is one. */
+export function timeFields({ time, dating }: Pick<DatedEntry, "time" | "dating">): KeyFields {
+  const iso = new Date(time).toISOString();
+  return dating === "exact" ? { time: iso } : { time: null, before: dating === "before" ? iso : null };
+}
+
+export function kindOf(before: PastRow, after: PastRow): string {
+  if (after === undefined) return "delete";
+  if (before === "erased" || after === "erased") return "set";
+  const [held, holds] = [before?.lock?.session ?? "", after.lock?.session ?? ""];
+  if (holds !== "" && holds !== held) return "lock";
+  return held !== "" && holds === "" ? "unlock" : "set";
+}

@@ -1,0 +1,90 @@
+import { badRequest, durationOf, type RequestUrl } from "../../app/index.ts";
+import { utf8, type LogIndex } from "../../base/index.ts";
+import type { StateScope } from "../../fsm/index.ts";
+import type { ReadTerms } from "../../replica/index.ts";
+
+const DEFAULT_WAIT_MS = 300_000;
+
+const AT_ONCE: ReadTerms = { isConsistent: false };
+
+/** The query of a request: every parameter is known, checked and named when it is wrong. */
+export class Query {
+  /** Undefined: there is no query, as with most requests, and nothing to call the runtime for. */
+  readonly #parameters: URLSearchParams | undefined;
+
+  /** `known`: every other parameter is refused. Undefined: none is. @throws ApiError */
+  constructor(url: RequestUrl, known?: readonly string[]) {
+    if (url.search === "") return;
+    this.#parameters = url.searchParams;
+    if (known === undefined) return;
+    for (const name of this.#parameters.keys()) {
+      if (!known.includes(name)) {
+        throw badRequest(name, `is no parameter of this route; it takes ${known.join(", ") || "none"}`);
+      }
+    }
+  }
+
+  has(name: string): boolean {
+    return this.#parameters?.has(name) ?? false;
+  }
+
+  /** The value as it was written. */
+  raw(name: string): string | undefined {
+    return this.#parameters?.get(name) ?? undefined;
+  }
+
+  /** All values of a parameter that may be repeated. */
+  all(name: string): readonly string[] {
+    return this.#parameters?.getAll(name) ?? [];
+  }
+
+  /** Present without a value, or with `true`. */
+  flag(name: string): boolean {
+    const value = this.raw(name);
+    if (value === undefined || value === "false") return false;
+    if (value === "" || value === "true") return true;
+    throw badRequest(name, `takes no value, "true" or "false": it is "${value}"`);
+  }
+
+  text(name: string): Uint8Array | undefined {
+    const value = this.raw(name);
+    return value === undefined ? undefined : utf8(value);
+  }
+
+  integer(name: string, range: { readonly min: number; readonly max: number }): number | undefined {
+    const value = this.raw(name);
+    if (value === undefined) return undefined;
+    const number = /^\d{1,16}$/.test(value) ? Number(value) : NaN;
+    if (!(number >= range.min && number <= range.max)) {
+      throw badRequest(name, `must be a whole number from ${range.min} to ${range.max}: it is "${value}"`);
+    }
+    return number;
+  }
+
+  index(name: string): LogIndex | undefined {
+    return this.integer(name, { min: 0, max: Number.MAX_SAFE_INTEGER });
+  }
+
+  durationMs(name: string): number | undefined {
+    return durationOf(name, this.raw(name));
+  }
+
+  /** The parameters that every read has. */
+  readTerms(scope: StateScope, request: { readonly signal: AbortSignal }): ReadTerms {
+    if (this.#parameters === undefined) return AT_ONCE;
+    const index = this.index("index");
+    const waitMs = this.durationMs("wait") ?? DEFAULT_WAIT_MS;
+    const minIndex = this.index("min_index");
+    const staleMsMax = this.durationMs("max_stale");
+    const isConsistent = this.flag("consistent");
+    const mayWait = isConsistent || index !== undefined || minIndex !== undefined;
+    return {
+      isConsistent,
+      // The runtime creates the signal at the first access, so access it only if the read may wait.
+      ...(mayWait ? { signal: request.signal } : {}),
+      ...(minIndex === undefined ? {} : { minIndex }),
+      ...(staleMsMax === undefined ? {} : { staleMsMax }),
+      ...(index === undefined ? {} : { blocking: { scope, index, waitMs } }),
+    };
+  }
+}

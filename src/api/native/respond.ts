@@ -1,0 +1,51 @@
+import type { ApiError } from "../../app/index.ts";
+import type { Replica } from "../../replica/index.ts";
+import { CommonHeaders } from "../http/index.ts";
+
+const NO_MORE: Readonly<Record<string, string>> = {};
+
+const HEADERS_OF_TYPE = new Map<string, CommonHeaders>();
+
+function headersOf(type: string): CommonHeaders {
+  const known = HEADERS_OF_TYPE.get(type);
+  if (known !== undefined) return known;
+  const headers = new CommonHeaders({ "Content-Type": type });
+  HEADERS_OF_TYPE.set(type, headers);
+  return headers;
+}
+
+/** Makes the answer to one request. Each answer carries the request id and the freshness of this node's state. */
+export class Responder {
+  readonly requestId: string;
+  readonly #replica: Pick<Replica, "freshness">;
+
+  constructor(replica: Pick<Replica, "freshness">, requestId: string) {
+    this.#replica = replica;
+    this.requestId = requestId;
+  }
+
+  json(body: unknown, status = 200, headers: Readonly<Record<string, string>> = NO_MORE): Response {
+    return this.bytes(JSON.stringify(body), { status, type: "application/json", headers });
+  }
+
+  bytes(
+    body: Uint8Array | string | ReadableStream<Uint8Array>,
+    more: { readonly status?: number; readonly type: string; readonly headers?: Readonly<Record<string, string>> },
+  ): Response {
+    const { stateIndex, lineage, hasLeader, lastContactMs } = this.#replica.freshness();
+    const common = headersOf(more.type);
+    common.headers.set("X-Request-Id", this.requestId);
+    common.write("X-Konsul-Index", stateIndex);
+    common.write("X-Konsul-Cluster", lineage);
+    common.write("X-Konsul-Known-Leader", hasLeader);
+    common.write("X-Konsul-Last-Contact", Math.round(Math.min(lastContactMs, 2 ** 31)));
+    const response = new Response(body, { status: more.status ?? 200, headers: common.headers });
+    for (const name in more.headers) response.headers.set(name, more.headers[name] ?? "");
+    return response;
+  }
+
+  error(error: ApiError): Response {
+    const { code, message, fields, headers, status } = error;
+    return this.json({ error: code, message, request_id: this.requestId, ...fields }, status, headers);
+  }
+}

@@ -1,0 +1,89 @@
+import { anywhere, CLUSTER_ADMIN, type Capability } from "../../acl/index.ts";
+import { checkKey, checkPrefix, type RequestUrl } from "../../app/index.ts";
+import { fromUtf8, utf8 } from "../../base/index.ts";
+import type { AclNeed } from "../../fsm/index.ts";
+import { isOfNames } from "./keys/key-list.ts";
+import { decodeName } from "./keys/key-path.ts";
+import { Query } from "./query.ts";
+import type { Call, Needs } from "./route.ts";
+import { splitCheckId } from "./services/check-id.ts";
+
+export const CLUSTER_READ = anywhere("cluster", "read");
+/** To take a backup; `cluster:admin` includes it. */
+export const BACKUP = anywhere("cluster", "backup");
+export const ACL_ADMIN = anywhere("acl", "admin");
+/** A backup contains tokens and policies, so the right to restore one gives every other right. */
+export const RESTORE = (): readonly AclNeed[] => [...CLUSTER_ADMIN(), ...ACL_ADMIN()];
+export const SESSION_READ = anywhere("session", "read");
+export const SESSION_WRITE = anywhere("session", "write");
+/** Any token that is known, or none. */
+export const ANY_TOKEN = (): readonly AclNeed[] => [];
+
+/** On the service that the path names. */
+export function onNamed(resource: "service" | "health", capability: Capability): (call: Call) => readonly AclNeed[] {
+  return ({ rawName }) => [{ resource, capability, scope: { exact: decodeName(rawName) } }];
+}
+
+/** To list all services. With `?readable` the handler asks for each of them. */
+export function toListServices({ url }: Call): readonly AclNeed[] {
+  return new Query(url).flag("readable") ? [] : onEveryService("service")();
+}
+
+export function onEveryService(resource: "service" | "health"): () => readonly AclNeed[] {
+  return () => [{ resource, capability: "read", scope: { prefix: "" } }];
+}
+
+/** On the service of the check `service:NAME:INSTANCE`. */
+export function onCheck({ rawName }: Call): readonly AclNeed[] {
+  const [, name = ""] = splitCheckId(decodeName(rawName));
+  return [{ resource: "health", capability: "write", scope: { exact: name } }];
+}
+
+/** To delete a key, or with `?recurse` all keys that start with it; with `?history`, their past values. */
+export function toDelete(url: RequestUrl, key: string): readonly AclNeed[] {
+  const query = new Query(url);
+  const scope = query.flag("recurse") ? { prefix: key } : { exact: key };
+  // Otherwise whoever may delete a key could also prevent its undo.
+  return [{ resource: "kv", capability: "delete", scope }, ...(query.flag("history") ? CLUSTER_ADMIN() : [])];
+}
+
+/** To list the keys under `?prefix=`. With `?readable` the handler asks for each of them. */
+export function toList({ url }: Call): readonly AclNeed[] {
+  const query = new Query(url);
+  return query.flag("readable") ? [] : toListAll(query);
+}
+
+/** To list all keys under `?prefix=`, and to read their values unless only names are wanted. */
+export function toListAll(query: Query): readonly AclNeed[] {
+  const [list, read] = underPrefix(query);
+  return isOfNames(query) ? [list] : [list, read];
+}
+
+/** To write and to delete all keys under `?prefix=`, whose old values come back. */
+export function toRevert({ url }: Call): readonly AclNeed[] {
+  const needs = underPrefix(new Query(url));
+  const [{ scope }] = needs;
+  const others = (["write", "delete"] as const).map((capability) => ({ resource: "kv", capability, scope }) as const);
+  return [...others, ...needs];
+}
+
+/** To watch the keys under `?prefix=`, or the one of `?key=`. */
+export function toWatch({ url }: Call): readonly AclNeed[] {
+  const query = new Query(url);
+  if (!query.has("key")) return underPrefix(query);
+  const key = checkKey(query.text("key") ?? utf8(""));
+  return [{ resource: "kv", capability: "read", scope: { exact: fromUtf8(key) } }];
+}
+
+function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
+  const scope = { prefix: fromUtf8(checkPrefix(query.text("prefix") ?? utf8(""))) };
+  return [
+    { resource: "kv", capability: "list", scope },
+    { resource: "kv", capability: "read", scope },
+  ];
+}
+
+/** The actions of operators: they are logged with their actor and outcome. */
+export function isOperatorAction(needs: Needs): boolean {
+  return needs === CLUSTER_ADMIN || needs === BACKUP || needs === ACL_ADMIN || needs === RESTORE;
+}

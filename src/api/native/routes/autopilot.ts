@@ -1,0 +1,100 @@
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import { ApiError, AUTOPILOT_BODY, changeAutopilot, showAutopilot, type Context } from "../../../app/index.ts";
+import { parameter } from "../../http/index.ts";
+import { jsonBody } from "../bodies/bodies.ts";
+import { readFields } from "../bodies/body.ts";
+import { asLeaderSees } from "../leader-view.ts";
+import type { Query } from "../query.ts";
+import { CLUSTER_READ } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function autopilotRoutes(router: Router): void {
+  router
+    .get("/cluster/health", asLeaderSees(clusterHealth), {
+      needs: CLUSTER_READ,
+      summary: "The health of every server, as the leader sees it",
+      query: "any",
+      answers: { 200: "the health" },
+    })
+    .get("/cluster/autopilot", getAutopilot, {
+      needs: CLUSTER_READ,
+      summary: "Autopilot's settings",
+      query: "any",
+      answers: { 200: "the settings" },
+    })
+    .put("/cluster/autopilot", putAutopilot, {
+      needs: CLUSTER_ADMIN,
+      summary: "Changes some of autopilot's settings",
+      query: [parameter("cas", "integer", "only if they were last changed at this modify_index; 0: only if never")],
+      body: jsonBody(AUTOPILOT_BODY),
+      answers: { 200: "stored", 400: "a field is wrong", 409: "cas_conflict", ...WRITE_FAILURES },
+    })
+    .get("/cluster/autopilot/state", asLeaderSees(autopilotState), {
+      needs: CLUSTER_READ,
+      summary: "What autopilot makes of the servers",
+      query: "any",
+      answers: { 200: "its view" },
+    });
+}
+
+function clusterHealth(deps: Context): Readonly<Record<string, unknown>> {
+  const health = deps.autopilot.health();
+  const isLeading = deps.replica.status().core.role === "leader";
+  const state = health.leader === "" ? "unavailable" : health.isHealthy ? "healthy" : "degraded";
+  return {
+    state: isLeading || health.leader === "" ? state : "degraded",
+    failure_tolerance: isLeading ? health.failureTolerance : null,
+    servers: isLeading ? serversOf(health) : [],
+  };
+}
+
+/** How autopilot judges the servers, and which conditions it waits for. */
+function autopilotState(deps: Context): Readonly<Record<string, unknown>> {
+  const { health, servers, waiting, lastAction } = deps.autopilot.view();
+  const isLeading = deps.replica.status().core.role === "leader";
+  const placed = new Map(servers.map(({ id, zone, version }) => [id, { zone: zone === "" ? null : zone, version }]));
+  const reasons = new Map(waiting.map(({ id, reason }) => [id, reason]));
+  return {
+    healthy: isLeading ? health.isHealthy : null,
+    failure_tolerance: isLeading ? health.failureTolerance : null,
+    leader: health.leader === "" ? null : health.leader,
+    voters: health.voters,
+    servers: isLeading
+      ? serversOf(health).map((server) => ({
+          ...server,
+          ...placed.get(String(server["id"])),
+          waits_for: reasons.get(String(server["id"])) ?? null,
+        }))
+      : [],
+    last_action: lastAction === "" ? null : lastAction,
+  };
+}
+
+function getAutopilot(deps: Context, { respond }: Call): Response {
+  return respond.json(showAutopilot(deps.autopilot.settings()));
+}
+
+async function putAutopilot(deps: Context, call: Call, query: Query): Promise<Response> {
+  const body = await readFields(call.request, AUTOPILOT_BODY, 8192);
+  const result = await changeAutopilot(deps, call, { body, index: query.index("cas") });
+  if (result.kind === "settings-stale") {
+    const fields = { modify_index: result.modifyIndex };
+    throw new ApiError("cas_conflict", "The settings were changed meanwhile: nothing was done", { fields });
+  }
+  return call.respond.json({ message: "Stored", modify_index: result.modifyIndex });
+}
+
+export function serversOf({
+  servers,
+}: ReturnType<Context["autopilot"]["health"]>): readonly Readonly<Record<string, unknown>>[] {
+  return [...servers.values()].map(({ id, state, isHealthy, stableSince, reasons, stats }) => ({
+    id,
+    state,
+    healthy: isHealthy,
+    reasons,
+    stable_since: new Date(stableSince).toISOString(),
+    last_contact_ms: stats.lastContactMs < 0 ? null : Math.round(stats.lastContactMs),
+    last_index: stats.lastIndex,
+  }));
+}

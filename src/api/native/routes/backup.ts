@@ -1,0 +1,94 @@
+import {
+  ApiError,
+  compareBackup,
+  damaged,
+  forwardsWrites,
+  inWords,
+  readFailure,
+  restore,
+  takeBackup,
+  writeFailure,
+  type Context,
+} from "../../../app/index.ts";
+import { commandSince } from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import { BACKUP_REQUEST } from "../bodies/bodies.ts";
+import type { Query } from "../query.ts";
+import { BACKUP, RESTORE } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function backupRoutes(router: Router): void {
+  router
+    .get("/snapshot", saveBackup, {
+      needs: BACKUP,
+      takesLong: true,
+      query: [parameter("stale", "boolean", "this node's own state, also while the cluster has no leader")],
+      summary: "A backup of the whole state, as a stream",
+      answers: { 200: "the backup" },
+    })
+    .put("/snapshot", restoreBackup, {
+      needs: RESTORE,
+      takesLong: true,
+      query: [
+        parameter("check", "boolean", "reads the backup, changes nothing, and tells what a restore would change"),
+      ],
+      summary: "Replaces the whole state by a backup",
+      body: BACKUP_REQUEST,
+      answers: { 200: "restored, or checked", 400: "the backup is damaged: nothing was changed", ...WRITE_FAILURES },
+    });
+}
+
+/** The whole state of one moment. Unless it may be stale, every write is in it that was acknowledged before. */
+async function saveBackup(deps: Context, { caller, respond }: Call, query: Query): Promise<Response> {
+  const failure = await deps.replica.prepareRead({ isConsistent: !query.flag("stale") });
+  if (failure?.kind === "no-leader")
+    throw new ApiError(
+      "no_leader",
+      "No node leads at the moment, so a backup may lack the newest writes: with --stale (?stale) it is taken all the same",
+    );
+  if (failure !== undefined) throw readFailure(failure);
+  const { stream } = takeBackup(deps, caller);
+  return respond.bytes(stream, { type: "application/vnd.konsul.backup" });
+}
+
+async function restoreBackup(deps: Context, call: Call, query: Query): Promise<Response> {
+  if (query.flag("check")) return checkBackup(deps, call);
+  const { request, caller, respond } = call;
+  const { replica } = deps;
+  const handsOver = forwardsWrites(deps, request) && replica.clusterVersion() >= commandSince("restore-stage");
+  if (replica.status().core.role !== "leader" && !handsOver) {
+    throw writeFailure({ kind: "refused", refusal: replica.whereToWrite() });
+  }
+  const { modifyIndex, keys, services, leftOut } = await restore(deps, call, request.body);
+  const { acl } = replica.fsm;
+  return respond.json({
+    message: "Restored",
+    modify_index: modifyIndex,
+    keys,
+    services,
+    left_out: leftOut,
+    tokens: acl.tokenCount,
+    policies: acl.policies().length,
+    token_stays: caller.isOff || caller.identity !== undefined,
+  });
+}
+
+/** Any node can tell: it compares the backup with its own state. */
+async function checkBackup({ replica, clock }: Context, { caller, request, respond }: Call): Promise<Response> {
+  if (request.body === null) throw damaged("there is no body");
+  try {
+    const { header, tokens, leftOut, ...compared } = await compareBackup({ replica, clock }, request.body);
+    caller.confirm();
+    const { takenAt, stateIndex, clusterId, version } = header;
+    const moment = { taken_at: takenAt, index: stateIndex, cluster_id: clusterId, version };
+    return respond.json({
+      ...moment,
+      ...compared,
+      left_out: leftOut,
+      token_stays: caller.isOff || tokens.has(caller.actor),
+    });
+  } catch (cause) {
+    throw inWords(cause);
+  }
+}

@@ -1,0 +1,99 @@
+import { badRequest, isHeard, noInstance, write, type Context } from "../../../app/index.ts";
+import type { ServiceEntry } from "../../../fsm/index.ts";
+import { CHECK_REPORT_BODY, jsonBody } from "../bodies/bodies.ts";
+import { checkName, readCheckReport } from "../bodies/service-body.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { FILTERS, PASSING, READ } from "../parameters.ts";
+import type { Query } from "../query.ts";
+import { onCheck, onEveryService, onNamed } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+import { splitCheckId } from "../services/check-id.ts";
+import { checksOf, instanceFields } from "../services/instance-fields.ts";
+import { answerInstances } from "../services/matching-instances.ts";
+
+/** Checks of instances. */
+export function checkRoutes(router: Router): void {
+  router
+    .get("/health/service/:name", serviceHealth, {
+      needs: onNamed("health", "read"),
+      summary: "The instances of a service and their checks",
+      name: "name of the service",
+      query: [PASSING, ...FILTERS, ...READ],
+      answers: { 200: "instances and checks", 404: "none is registered" },
+    })
+    .get("/health/checks", listChecks, {
+      needs: onEveryService("health"),
+      summary: "All checks",
+      query: [...FILTERS, ...READ],
+      answers: { 200: "the checks" },
+    })
+    .put("/health/check/:id", updateCheck, {
+      needs: onCheck,
+      summary: "Reports the status of a check",
+      name: "service:NAME:INSTANCE",
+      body: jsonBody(CHECK_REPORT_BODY),
+      idempotencyKey: "taken",
+      answers: { 200: "updated", 404: "no such check", ...WRITE_FAILURES },
+    });
+}
+
+async function serviceHealth(deps: Context, call: Call, query: Query): Promise<Response> {
+  const name = nameOf(call);
+  return answerInstances(deps, call, query, {
+    name,
+    *fields(instances) {
+      const checks: object[] = [];
+      const show = (entry: ServiceEntry): object => {
+        checks.push(...checksOf(entry));
+        return instanceFields(entry);
+      };
+      yield ["instances", instances.map((entry) => entry && show(entry))];
+      yield ["name", name];
+      yield ["checks", checks.values()];
+    },
+  });
+}
+
+async function listChecks(deps: Context, call: Call, query: Query): Promise<Response> {
+  return answerInstances(deps, call, query, {
+    fields: (instances) => [
+      ["checks", instances.flatMap((entry) => (entry === undefined ? [entry] : checksOf(entry)))],
+    ],
+  });
+}
+
+/** The id of a check is `service:NAME:INSTANCE`. */
+async function updateCheck(deps: Context, call: Call): Promise<Response> {
+  const { request, respond, caller } = call;
+  const check = nameOf(call);
+  const [kind, name = "", ...rest] = splitCheckId(check);
+  if (kind !== "service" || name === "") throw badRequest("id", 'must be "service:NAME" or "service:NAME:INSTANCE"');
+  const id = rest.length === 0 ? name : rest.join(":");
+  if (isRunByCluster(deps, name, rest)) {
+    throw badRequest(
+      "id",
+      `names a check that the cluster runs by itself; its owner reports to service:${name}:INSTANCE`,
+    );
+  }
+  const report = await readCheckReport(request);
+  caller.confirm();
+  if (report.status === "passing") {
+    if (!isHeard(await deps.registry.heartbeat(name, id))) throw noInstance(name, id);
+  }
+  if (report.status === "warning") deps.registry.onWarning(name, id);
+  const result = await write(deps, call, { kind: "service-status", updates: [{ name, id, ...report }] });
+  if (result.kind !== "service-status-set" || result.missing > 0) throw noInstance(name, id);
+  return respond.json({ message: "Updated", id: check, status: report.status });
+}
+
+function isRunByCluster(deps: Context, name: string, rest: readonly string[]): boolean {
+  const { services } = deps.replica.fsm;
+  if (services.get(name, rest.join(":")) !== undefined) return false;
+  const row = services.get(name, rest.slice(0, -1).join(":"));
+  return row?.checks.some((check) => check.name === rest.at(-1)) === true;
+}
+
+function nameOf({ rawName }: Call): string {
+  return checkName("name", decodeName(rawName));
+}

@@ -1,0 +1,186 @@
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import { ApiError, isUnreachable, isWorking, notLeading, refuseIfUntrusted, type Context } from "../../../app/index.ts";
+import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
+import { failureTolerance } from "../../../cluster/index.ts";
+import type { Replica } from "../../../replica/index.ts";
+import { parameter } from "../../http/index.ts";
+import { asLeaderSees, leaderView } from "../leader-view.ts";
+import type { Query } from "../query.ts";
+import { CLUSTER_READ } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+import { serversOf } from "./autopilot.ts";
+
+export function clusterRoutes(router: Router): void {
+  router
+    .get("/cluster/status", clusterStatus, {
+      needs: CLUSTER_READ,
+      summary: "The cluster as its leader sees it; partial: no leader could be asked, and this is what this node knows",
+      query: "any",
+    })
+    .get("/cluster/leader", clusterLeader, {
+      needs: CLUSTER_READ,
+      summary: "The leader",
+      query: "any",
+      answers: { 200: "the leader", 404: "no_leader: no node leads at the moment" },
+    })
+    .get("/cluster/peers", asLeaderSees(clusterPeers), { needs: CLUSTER_READ, summary: "The members", query: "any" })
+    .get("/cluster/config", clusterConfig, { needs: CLUSTER_READ, summary: "The membership in force", query: "any" })
+    .post("/cluster/snapshot", takeSnapshot, {
+      needs: CLUSTER_ADMIN,
+      summary: "The leader takes a snapshot now",
+      query: [parameter("local", "boolean", "this node takes it, whether it leads or not")],
+      answers: { 200: "taken", 307: WRITE_FAILURES[307], 409: "another one takes too long" },
+    });
+}
+
+type Status = ReturnType<Replica["status"]>;
+type Member = NonNullable<ReturnType<Replica["leader"]>>;
+
+function nameFields(member: Member): Readonly<Record<string, unknown>> {
+  const { id, name, address, httpAddress } = member;
+  return { id, name, address, http_address: httpAddress };
+}
+
+function stateOf(deps: Context, status: Status, key: MemberKey): string {
+  const { core, self } = status;
+  if (key === core.leader) return "leader";
+  if (key === self) return core.role === "pre-candidate" ? "candidate" : core.role;
+  if (isUnreachable(deps, status, key)) return "unreachable";
+  return core.membership.voters.includes(key) ? "follower" : "learner";
+}
+
+function nodeFields(deps: Context): Readonly<Record<string, unknown>>[] {
+  const status = deps.replica.status();
+  const { core, now, self } = status;
+  return [...core.membership.members].map(([key, member]) => {
+    const peer = core.peers.find((one) => one.key === key);
+    const match = key === self ? core.durableIndex : peer?.match;
+    return {
+      ...nameFields(member),
+      state: stateOf(deps, status, key),
+      voter: core.membership.voters.includes(key),
+      zone: member.zone === "" ? null : member.zone,
+      version: member.version,
+      last_contact_ms:
+        peer === undefined || peer.lastContact === -Infinity ? null : Math.max(0, Math.round(now - peer.lastContact)),
+      match_index: match ?? null,
+      lag_entries: match === undefined ? null : Math.max(0, core.lastIndex - match),
+      disk_full: deps.hasFullDisk(key),
+    };
+  });
+}
+
+/** The cluster as its leader sees it, and this node's own log. */
+export async function clusterStatus(deps: Context, call: Call): Promise<Response> {
+  const seen = await leaderView(deps, call);
+  const own = ownStatus(deps);
+  return call.respond.json(seen === undefined ? own : { ...seen, stats: own["stats"] });
+}
+
+/** Only the leader reports `healthy`: another node answers by itself only if it could not ask the leader. */
+function ownStatus(deps: Context): Readonly<Record<string, unknown>> {
+  const status = deps.replica.status();
+  const { core } = status;
+  const voters = core.membership.voters.length;
+  const quorum = Math.floor(voters / 2) + 1;
+  const isLeader = core.role === "leader";
+  const isHealthy = (key: MemberKey): boolean => isWorking(deps, status, key);
+  const healthy = core.membership.voters.filter(isHealthy).length;
+  const leader = deps.replica.leader();
+  const isTimeDisputed = deps.clocks?.isDisputed === true;
+  const isSound = isLeader && healthy === voters && !isTimeDisputed;
+  return {
+    cluster_id: deps.clusterId,
+    state: leader === undefined ? "unavailable" : isSound ? "healthy" : "degraded",
+    leader: leader === undefined ? null : nameFields(leader),
+    nodes: nodeFields(deps),
+    quorum,
+    voters,
+    healthy_voters: isLeader ? healthy : null,
+    failure_tolerance: isLeader ? failureTolerance(core, isHealthy) : null,
+    clocks_disagree: isTimeDisputed,
+    autopilot: isLeader ? autopilotOf(deps) : null,
+    ...(isLeader ? {} : { partial: true }),
+    stats: {
+      term: core.term,
+      commit_index: core.commit,
+      applied_index: core.applied,
+      last_log_index: core.lastIndex,
+      first_log_index: core.firstIndex,
+      last_snapshot_index: core.snapshotIndex,
+      log_size_bytes: deps.replica.logSizeBytes(),
+    },
+  };
+}
+
+function autopilotOf(deps: Context): Readonly<Record<string, unknown>> {
+  const health = deps.autopilot.health();
+  return { healthy: health.isHealthy, servers: serversOf(health) };
+}
+
+function clusterLeader(deps: Context, { respond }: Call): Response {
+  refuseIfUntrusted(deps.replica);
+  const leader = deps.replica.leader();
+  if (leader === undefined) throw new ApiError("no_leader", "No node leads at the moment", { status: 404 });
+  return respond.json({ ...nameFields(leader), term: deps.replica.status().core.term });
+}
+
+function clusterPeers(deps: Context): Readonly<Record<string, unknown>> {
+  const peers = nodeFields(deps).map(({ id, name, address, http_address, voter, state, zone, version }) => ({
+    id,
+    name,
+    address,
+    http_address,
+    voter,
+    state,
+    zone,
+    version,
+  }));
+  return { peers };
+}
+
+function ids(keys: readonly string[]): string[] {
+  return keys.map((key) => parseMemberKey(key).id);
+}
+
+function clusterConfig(deps: Context, { respond }: Call): Response {
+  const { core } = deps.replica.status();
+  const { voters, outgoing, learners, clusterVersion } = core.membership;
+  return respond.json({
+    index: core.membershipIndex,
+    voters: ids(voters),
+    outgoing: ids(outgoing),
+    learners: ids(learners),
+    cluster_version: clusterVersion,
+    epoch: deps.epoch,
+  });
+}
+
+const BUSY_MS = 50;
+
+/** Takes a snapshot on the leader, or with `local` on this node, for example to free space on its disk. */
+export async function takeSnapshot(deps: Context, { respond }: Call, query: Query): Promise<Response> {
+  const isLocal = query.flag("local");
+  if (!isLocal && deps.replica.status().core.role !== "leader") throw notLeading(deps);
+  const { clock, limits, replica } = deps;
+  const deadline = clock.now() + limits.requestTimeoutMs;
+  let outcome = await replica.takeSnapshot();
+  // The node takes some by itself, for example after a restore. The latest writes may not be in that one.
+  while (outcome.kind === "busy" && clock.now() < deadline) {
+    await pause(clock, BUSY_MS);
+    outcome = await replica.takeSnapshot();
+  }
+  if (outcome.kind === "busy") throw new ApiError("conflict", "A snapshot is being taken already");
+  if (outcome.kind === "failed") throw new ApiError("internal", `The snapshot failed: ${outcome.reason}`);
+  const { meta } = outcome;
+  if (meta === undefined) throw new ApiError("conflict", "There is nothing to take a snapshot of yet");
+  const duration = outcome.kind === "taken" ? Math.round(outcome.durationMs) : 0;
+  return respond.json({
+    index: meta.index,
+    term: meta.term,
+    size_bytes: meta.sizeBytes,
+    duration_ms: duration,
+    id: meta.id,
+  });
+}

@@ -1,0 +1,64 @@
+import { heapStats } from "bun:jsc";
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import { ApiError, type Context } from "../../../app/index.ts";
+import { COMMIT } from "../../../base/index.ts";
+import { profileProcessor } from "../../../telemetry/index.ts";
+import { parameter } from "../../http/index.ts";
+import type { Query } from "../query.ts";
+import type { Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function debugRoute(router: Router): void {
+  router.get("/debug", debug, {
+    needs: CLUSTER_ADMIN,
+    takesLong: true,
+    summary: "This node's part of a support bundle: redacted settings, the last log lines, a processor profile",
+    query: [
+      parameter("profile", "integer", "seconds of a processor profile, 0 to 60; none"),
+      parameter("collect", "boolean", "collects garbage first, so that all memory that is left is in use"),
+    ],
+    answers: { 200: "settings, log lines, versions, profile" },
+  });
+}
+
+const PROFILE_SECONDS_MAX = 60;
+/** Types of objects that are told. */
+const HEAP_TYPES = 40;
+
+/** The part of a support bundle that only the node itself knows. Settings and log lines come without secrets. */
+async function debug(deps: Context, { respond }: Call, query: Query): Promise<Response> {
+  const seconds = query.integer("profile", { min: 0, max: PROFILE_SECONDS_MAX }) ?? 0;
+  const profile = seconds === 0 ? null : await takeProfile(seconds);
+  // All memory that is left then is in use: without this, a leak and uncollected garbage look the same.
+  const isCollected = query.flag("collect");
+  if (isCollected) await deps.debug.collect();
+  const { settings, recentLines } = deps.debug;
+  return respond.json({
+    version: deps.version,
+    commit: COMMIT,
+    runtime: { bun: Bun.version, platform: process.platform, arch: process.arch, pid: process.pid },
+    uptime_seconds: Math.round(performance.now() / 1000),
+    memory: process.memoryUsage(),
+    heap: isCollected ? heapByType() : null,
+    settings,
+    log: recentLines(),
+    profile,
+  });
+}
+
+/** How many objects of each type the main thread's heap has, the most frequent first: by this a leak is told. */
+function heapByType(): unknown {
+  const { objectTypeCounts, heapSize, extraMemorySize } = heapStats();
+  const counts = Object.entries(objectTypeCounts).toSorted(([, a], [, b]) => b - a);
+  return {
+    bytes: heapSize,
+    outside_bytes: extraMemorySize,
+    objects: Object.fromEntries(counts.slice(0, HEAP_TYPES)),
+  };
+}
+
+async function takeProfile(seconds: number): Promise<unknown> {
+  const profile = await profileProcessor(seconds * 1000);
+  if (profile !== undefined) return profile;
+  throw new ApiError("conflict", "A profile of this node is being taken already: try again when it is done");
+}

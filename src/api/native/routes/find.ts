@@ -1,0 +1,54 @@
+import { badRequest, type Context } from "../../../app/index.ts";
+import { overallStatus, type OutputGate, type ServiceEntry } from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import { answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
+import type { Query } from "../query.ts";
+import { READABLE } from "../readable.ts";
+import { toListServices } from "../rights.ts";
+import type { Call } from "../route.ts";
+import type { Router } from "../router.ts";
+import { readableServices, shownServices } from "../services/readable-services.ts";
+
+const FOUND_MAX = 50;
+
+export function findRoute(router: Router): void {
+  router.get("/find", find, {
+    needs: toListServices,
+    summary: "Instances of services by a part of their id or address, such as 10.0.4.13 or 10.0.4.13:8080",
+    query: [{ ...parameter("text", "string", "letter case does not count"), required: true }, READABLE],
+    answers: { 200: `the first ${FOUND_MAX}, and how many there are` },
+  });
+}
+
+async function find(deps: Context, call: Call, query: Query): Promise<Response> {
+  const text = query.raw("text")?.toLowerCase() ?? "";
+  if (text === "") throw badRequest("text", "must name a part of an id or address");
+  const readable = await readableServices(call, query);
+  const fields: List["fields"] = (gate, reach) =>
+    matching(deps.replica.fsm.services.list(), text, shownServices(reach), gate);
+  return answerList(deps, call, { ...readable, scopes: REGISTRY, fields });
+}
+
+/** What has exactly this id or address stands first. */
+function* matching(
+  all: Iterable<ServiceEntry>,
+  text: string,
+  isSeen: (service: string) => boolean,
+  gate: OutputGate,
+): FieldsInSteps {
+  const [exact, others]: [object[], object[]] = [[], []];
+  let count = 0;
+  for (const { name, id, row } of all) {
+    const address = row.port === 0 ? row.address : `${row.address}:${row.port}`;
+    const isFound = id.toLowerCase().includes(text) || address.toLowerCase().includes(text);
+    if (isFound && isSeen(name)) {
+      count += 1;
+      const found = [id, address, row.address].some((one) => one.toLowerCase() === text) ? exact : others;
+      if (found.length < FOUND_MAX)
+        found.push({ service: gate.service(name), id, address, status: overallStatus(row) });
+    }
+    yield undefined;
+  }
+  yield ["instances", [...exact, ...others].slice(0, FOUND_MAX)];
+  yield ["count", count];
+}

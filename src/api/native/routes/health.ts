@@ -1,0 +1,153 @@
+import { freeSpaceAdvice, isUnreachable, notReady, type Context } from "../../../app/index.ts";
+import { COMMIT } from "../../../base/index.ts";
+import { overallStatus } from "../../../fsm/index.ts";
+import { REMOVED } from "../../../replica/index.ts";
+import { PROBES } from "../../http/index.ts";
+import { clockItems } from "../insight/clock-problems.ts";
+import { lookOnce } from "../lists.ts";
+import { CLUSTER_READ } from "../rights.ts";
+import type { Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
+  router
+    .get("/health", health, {
+      needs: CLUSTER_READ,
+      isPolled: true,
+      summary: "Health with its checks",
+      query: "any",
+      answers: { 200: "done", 503: "unhealthy: the checks say why" },
+    })
+    .get(PROBES.live, live, {
+      needs: "open",
+      isPolled: true,
+      takesOptions: true,
+      summary: "200 while the process runs",
+      query: "any",
+    })
+    .get(PROBES.ready, ready, {
+      needs: "open",
+      isPolled: true,
+      takesOptions: true,
+      summary: "200 when this node is up to date",
+      query: "any",
+      answers: { 200: "done", 503: "not ready, with the reason" },
+    })
+    .get("/metrics", metrics, {
+      needs: isMetricsPublic ? "open" : CLUSTER_READ,
+      isPolled: true,
+      summary: "Metrics for Prometheus",
+      query: "any",
+    });
+}
+
+async function metrics(deps: Context, { respond }: Call): Promise<Response> {
+  return respond.bytes(await deps.metrics.scrape(), { type: "text/plain; version=0.0.4; charset=utf-8" });
+}
+
+type Check = { readonly status: "pass" | "warn" | "fail"; readonly message: string };
+
+/** With the time that the servers agree on: the clock of a client may be wrong. */
+function live({ clock }: Context, { respond }: Call): Response {
+  return respond.json({ status: "live", time: new Date(clock.wall()).toISOString() });
+}
+
+export function ready(deps: Context, { respond }: Pick<Call, "respond">): Response {
+  const reason = notReady(deps);
+  return reason === undefined ? respond.json({ status: "ready" }) : respond.json({ status: "not ready", reason }, 503);
+}
+
+function storageCheck({ replica, insight, limits, fullDisks }: Context): Check {
+  const { condition, self } = replica.status();
+  if (condition.kind === "untrusted" || condition.kind === "halted")
+    return { status: "fail", message: condition.reason };
+  const toFree = fullDisks?.bytesToFree(self) ?? 0;
+  if (toFree > 0)
+    return {
+      status: "fail",
+      message: `the disk is full, and even deletes are rejected: free ${freeSpaceAdvice(toFree)}`,
+    };
+  if (replica.isDiskFull())
+    return { status: "fail", message: "the disk is full: only deletes are taken until there is space" };
+  const free = insight.freeBytes() ?? Infinity;
+  return free >= limits.diskReserveBytes
+    ? { status: "pass", message: "the disk kept its promises" }
+    : { status: "warn", message: `${free} bytes are free, less than limits.disk_reserve_bytes: make room` };
+}
+
+function clocksCheck(deps: Context): Check {
+  const problems = clockItems(deps).map(({ title, text }) => `${title}. ${text}`);
+  return problems.length === 0
+    ? { status: "pass", message: "no server's clock is known to differ" }
+    : { status: "warn", message: problems.join(" ") };
+}
+
+function leaderCheck({ core }: ReturnType<Context["replica"]["status"]>): Check {
+  if (core.role === "removed") return { status: "fail", message: REMOVED };
+  return core.leader === undefined
+    ? { status: "fail", message: "no node leads" }
+    : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} leads` };
+}
+
+function* countInstances({ replica }: Context): Generator<undefined, object> {
+  let [instances, passing] = [0, 0];
+  for (const { row } of replica.fsm.services.list()) {
+    instances += 1;
+    if (overallStatus(row) === "passing") passing += 1;
+    yield undefined;
+  }
+  return { instances, passing };
+}
+
+async function health(deps: Context, { respond }: Call): Promise<Response> {
+  const services = await lookOnce(deps, { key: "number of instances", look: () => countInstances(deps) });
+  const node = deps.replica.status();
+  const { core, leaderCommit } = node;
+  const lag = Math.max(0, leaderCommit - core.applied);
+  const away = [...core.membership.members].filter(([key]) => isUnreachable(deps, node, key)).map(([, { id }]) => id);
+  const leaders = deps.replica.recentLeaders();
+  const unrun = deps.unrunChecks();
+  const checks: Readonly<Record<string, Check>> = {
+    storage: storageCheck(deps),
+    leader: leaderCheck(node),
+    quorum:
+      core.leader === undefined
+        ? { status: "fail", message: "no quorum of the voters agrees on a leader" }
+        : { status: "pass", message: "a quorum agrees" },
+    replication_lag:
+      lag > deps.health.lagEntriesMax
+        ? { status: "fail", message: `${lag} entries behind the leader` }
+        : { status: "pass", message: `${lag} entries behind the leader` },
+    recent_elections:
+      leaders > deps.health.recentElectionsMax
+        ? { status: "warn", message: `leaders in five minutes: ${leaders}` }
+        : { status: "pass", message: `leaders in five minutes: ${leaders}` },
+    peers_reachable:
+      away.length === 0
+        ? { status: "pass", message: "this node reaches all others" }
+        : { status: "warn", message: `this node does not reach ${away.join(", ")}` },
+    clocks: clocksCheck(deps),
+    service_checks:
+      unrun.count === 0
+        ? { status: "pass", message: "this node can run the checks that are registered" }
+        : { status: "warn", message: `this node cannot run ${unrun.count} registered checks: ${unrun.reason}` },
+  };
+  const all = Object.values(checks);
+  const isFailing = all.some(({ status }) => status === "fail");
+  const isWarning = all.some(({ status }) => status === "warn");
+  return respond.json(
+    {
+      status: isFailing ? "unhealthy" : isWarning ? "degraded" : "healthy",
+      version: deps.version,
+      commit: COMMIT,
+      // Two processes never have the same: it tells whether a node was started again.
+      started_at: new Date(deps.startedAtMs).toISOString(),
+      uptime_seconds: Math.floor(process.uptime()),
+      checks,
+      services,
+      kv_store: { keys: deps.replica.fsm.keyCount(), state_bytes: deps.replica.fsm.stateBytes() },
+      raft: { role: core.role, term: core.term, commit_index: core.commit, applied_index: core.applied },
+    },
+    isFailing ? 503 : 200,
+  );
+}

@@ -1,0 +1,141 @@
+import {
+  ApiError,
+  badRequest,
+  checkKey,
+  checkPrefix,
+  formatDuration,
+  indexOf,
+  keyAt,
+  keysAt,
+  planRevert,
+  revertKeys,
+  RevertReport,
+  ttlOf,
+  untilReadable,
+  write,
+  writeStep,
+  type Context,
+  type SkipReason,
+  type WriteCall,
+} from "../../../app/index.ts";
+import { compareBytes, EMPTY_BYTES, messageOf, type LogIndex } from "../../../base/index.ts";
+import type { OutputGate } from "../../../fsm/index.ts";
+import { failureOf } from "../keys/key-failure.ts";
+import { pastFields, type KeyFields } from "../keys/key-fields.ts";
+import type { NamedKey } from "../keys/key-path.ts";
+import { momentOf, pointOf } from "../past/time-parameter.ts";
+import type { Query } from "../query.ts";
+import type { Call } from "../route.ts";
+
+// The handlers of `kv.ts` that list, revert or erase past values.
+
+type KeyCall = WriteCall & NamedKey & Pick<Call, "respond">;
+
+const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
+  locked: "that version was a lock, and its holder no longer has it",
+  leased: "that version had a lease or TTL that has ended and is not known. Write the value with a TTL instead",
+  changed: "it was changed meanwhile",
+  erased: "that version was erased",
+};
+
+export async function pastPage(deps: Context, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
+  const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
+  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? deps.limits.page;
+  const after = query.text("after");
+  const { pairs, next } = await keysAt(deps, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
+  const items = query.flag("keys")
+    ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
+    : { entries: pairs.map(({ key, row }) => pastFields(gate.keyName(key), row, gate)) };
+  return { ...items, ...(next === undefined ? {} : { next: gate.keyName(next) }), at };
+}
+
+export async function revertKey(deps: Context, call: KeyCall, query: Query): Promise<Response> {
+  for (const name of ["flags", "ttl", "acquire", "release"])
+    if (query.has(name)) throw badRequest(name, "does not go with revert");
+  const { keyText, caller, respond } = call;
+  const [key, cas, isDryRun] = [checkKey(call.key), query.index("cas"), query.flag("dry_run")];
+  const target = await targetOf(deps, call, query);
+  const old = await keyAt(deps, key, target.to);
+  const current = deps.replica.fsm.kv.get(key);
+  const step = planRevert(deps, { key, old, current, ttlMs: await ttlOf(deps, old, target.to) });
+  if (typeof step === "string")
+    throw new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[step]}`, { fields: { reason: step } });
+  if (step.kind === "delete")
+    await caller.demand([{ resource: "kv", capability: "delete", scope: { exact: keyText } }]);
+  const report = new RevertReport();
+  const about = {
+    key: keyText,
+    ...target,
+    ...(step.kind === "set-with-ttl" ? { ttl: formatDuration(step.ttlMs) } : {}),
+  };
+  if (isDryRun) {
+    const modifyIndex = current?.modifyIndex ?? 0;
+    if (cas !== undefined && cas !== modifyIndex) throw failureOf({ kind: "cas-conflict", modifyIndex });
+    if (step.kind === "delete" && current === undefined) throw failureOf({ kind: "not-found" });
+    report.add({ step }, current !== undefined, undefined);
+    return respond.json({ message: "Dry run", ...about, ...report.fields });
+  }
+  const result = await writeStep(deps, call, { key, step, cas });
+  if (result.kind !== "kv-set" && result.kind !== "kv-delete") throw failureOf(result);
+  const { modifyIndex } = result;
+  deps.kvCounters[result.kind === "kv-set" ? "put" : "delete"].increase();
+  report.add({ step }, result.kind === "kv-delete" || result.createIndex !== modifyIndex, modifyIndex);
+  const message = result.kind === "kv-set" ? "Stored" : "Deleted";
+  return respond.json({ message, ...about, modify_index: modifyIndex, ...report.fields });
+}
+
+export async function revertPrefix(deps: Context, call: Call, query: Query): Promise<Response> {
+  const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
+  const from = query.text("from") ?? prefix;
+  const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
+  const isDryRun = query.flag("dry_run");
+  const target = await targetOf(deps, call, query);
+  const until = await momentOf(deps, query, "until");
+  const wanted = {
+    prefix,
+    from: compareBytes(from, prefix) < 0 ? prefix : from,
+    limit,
+    to: target.to,
+    until,
+    isDryRun,
+  };
+  const { report, next } = await revertKeys(deps, call, wanted);
+  const { gate } = call.caller;
+  const skipped = report.skipped.map(({ key, reason }) => ({ key: gate.keyName(key), reason }));
+  return call.respond.json({
+    message: isDryRun ? "Dry run" : "Reverted",
+    ...report.fields,
+    left: skipped.map(({ key }) => key),
+    skipped,
+    ...target,
+    next: next && gate.keyName(next),
+  });
+}
+
+/** The point in time of a revert, as it was understood. What differs from it is judged by an up-to-date state. */
+async function targetOf(
+  deps: Context,
+  { request }: WriteCall,
+  query: Query,
+): Promise<KeyFields & { readonly to: LogIndex }> {
+  const point = pointOf(deps, query, "revert");
+  if (point === undefined) throw badRequest("revert", "must name the point in time to revert to");
+  await untilReadable(deps.replica, { isConsistent: true, signal: request.signal });
+  const to = await indexOf(deps, point);
+  return point.kind === "time" ? { to, to_time: new Date(point.timeMs).toISOString() } : { to };
+}
+
+/** Erases the past values of a key, or with `recurse` of all keys that start with it, on all servers. */
+export async function eraseHistory(deps: Context, call: KeyCall, query: Query): Promise<Response> {
+  for (const name of ["cas", "limit"]) if (query.has(name)) throw badRequest(name, "does not go with history");
+  const isPrefix = query.flag("recurse");
+  const key = isPrefix ? checkPrefix(call.key) : checkKey(call.key);
+  const { modifyIndex } = await write(deps, call, { kind: "history-erase", key, isPrefix });
+  await deps.history?.finishErasures().catch((cause: unknown) => {
+    const why = `The erasure is in the log, but this server could not rewrite its history yet and will retry: ${messageOf(cause)}`;
+    throw new ApiError("internal", why);
+  });
+  const { kv } = deps.replica.fsm;
+  const current = isPrefix ? kv.count(key, 1) > 0 : kv.get(key) !== undefined;
+  return call.respond.json({ message: "Erased", key: call.keyText, modify_index: modifyIndex, current });
+}

@@ -1,0 +1,358 @@
+import {
+  ApiError,
+  badRequest,
+  checkKey,
+  checkPrefix,
+  checkWrittenKey,
+  keyAt,
+  putWithTtl,
+  resultOf,
+  unerased,
+  write,
+  writeOptionsOf,
+  type Context,
+  type WriteCall,
+} from "../../../app/index.ts";
+import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../../fsm/index.ts";
+import { parameter, type QueryParameter } from "../../http/index.ts";
+import { KEY_REQUEST } from "../bodies/bodies.ts";
+import { hintOf, readValue } from "../bodies/body.ts";
+import { parseFlags } from "../keys/flags.ts";
+import { failureOf } from "../keys/key-failure.ts";
+import { expiryFields, keyFields } from "../keys/key-fields.ts";
+import { keyList } from "../keys/key-list.ts";
+import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
+import { pageElsewhere } from "../keys/page-elsewhere.ts";
+import { answerList, MAX_AGE } from "../lists.ts";
+import { CAS, READ } from "../parameters.ts";
+import { MOMENT, momentOf } from "../past/time-parameter.ts";
+import { versionsOf } from "../past/versions.ts";
+import { prepareRead } from "../prepare-read.ts";
+import { Query } from "../query.ts";
+import { demandSome, READABLE } from "../readable.ts";
+import type { Responder } from "../respond.ts";
+import { toDelete, toList, toListAll, toRevert } from "../rights.ts";
+import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
+import type { Router } from "../router.ts";
+import { eraseHistory, pastPage, revertKey, revertPrefix } from "./kv-history.ts";
+import { putLocked } from "./locks.ts";
+
+/** The most that the command format allows. */
+const KEYS_DELETED_MAX = 100_000;
+const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
+const VERSIONS = { usual: 20, max: 1000 };
+
+type KeyOf = (call: Call) => NamedKey;
+type HandleKey = (deps: Context, call: KvCall, query: Query) => Response | Promise<Response>;
+
+/** The route of single keys. Its requests do not pass the router: `app.ts` knows them by their path. */
+export const KEY_PATH = "/kv/:key";
+
+/** Single keys, and all that start alike. */
+export function keyRoutes(router: Router): void {
+  addKey(router, KEY_PATH, ({ rawName }) => parseKey(rawName));
+  // `/kv/txn` is the path of transactions, and also of the key `txn`.
+  addKey(router, "/kv/txn", () => parseKey("txn"));
+  addKey(router, "/kv", keyOrAll, [
+    { ...parameter("key", "string", "any key at all, also one with dot segments"), required: true },
+  ]);
+  router
+    .get("/kv/", listKeys, {
+      needs: toList,
+      summary: "Lists keys in byte order",
+      query: [
+        parameter("prefix", "string", "only keys that start with it"),
+        parameter("keys", "boolean", "without values"),
+        parameter("limit", "integer", "1 to 10000"),
+        parameter("after", "string", "the next of the page before"),
+        parameter(
+          "at",
+          "string",
+          `as they were then: ${MOMENT}. 0: all pages show this moment; their at is the one that the first page gives`,
+        ),
+        parameter("folders", "boolean", "only the next level: folders with their number of keys, and names"),
+        parameter("rows", "boolean", "keys with the beginning of their values, from offset on, and how many there are"),
+        parameter("ending", "boolean", "as rows, those keys alone that have a TTL, the next one to end first"),
+        parameter("offset", "integer", "with rows: the place of the first one"),
+        parameter(
+          "search",
+          "string",
+          "keys whose name or value has this text; after a second it ends with the next to go on after",
+        ),
+        READABLE,
+        MAX_AGE,
+        ...READ,
+      ],
+      answers: { 200: "a page", 410: "that is forgotten" },
+    })
+    .put("/kv/", revertPrefix, {
+      needs: toRevert,
+      summary: "Reverts all keys under a prefix to a point in time",
+      query: [
+        parameter("prefix", "string", "only keys that start with it"),
+        { ...parameter("revert", "string", `the point in time to revert to: ${MOMENT}`), required: true },
+        parameter("until", "string", `keys that changed after this point in time are skipped: ${MOMENT}`),
+        DRY_RUN,
+        parameter("limit", "integer", "at most this many keys; the response then has the next one"),
+        parameter("from", "string", "the next of the previous response"),
+      ],
+      answers: {
+        200: "the numbers of created, changed and deleted keys; `skipped` names the others, and why",
+        410: "that is forgotten",
+        ...WRITE_FAILURES,
+      },
+    })
+    .delete("/kv/", async (deps, call, query) => deleteKey(deps, { ...call, key: utf8(""), keyText: "" }, query), {
+      needs: ({ url }) => toDelete(url, ""),
+      summary: "Deletes all keys, with recurse",
+      query: DELETED,
+      idempotencyKey: "taken",
+      answers: { 200: "deleted", 400: "recurse is missing", 413: "too many keys", ...WRITE_FAILURES },
+    });
+}
+
+const DRY_RUN = parameter("dry_run", "boolean", "with revert: only report what it would do");
+
+const DELETED = [
+  CAS,
+  parameter("recurse", "boolean", "all keys that start with it"),
+  parameter("limit", "integer", "with recurse: at most this many"),
+  parameter("history", "boolean", "erase the past values on all servers instead; needs cluster:admin, too"),
+];
+
+/** The key of `?key=`. It is empty where all keys are to be deleted. */
+function keyOrAll({ method, url }: Call): NamedKey {
+  const raw = rawParameter(url, "key");
+  const meansAll = raw === "" && method === "DELETE" && new Query(url).flag("recurse");
+  return meansAll ? { key: utf8(""), keyText: "" } : parseKey(raw);
+}
+
+/** Access is decided on the very key that is read or written: both come from the same function. */
+function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryParameter[] = []): void {
+  const exact =
+    (capability: AclNeed["capability"]) =>
+    (call: Call): readonly AclNeed[] => [{ resource: "kv", capability, scope: { exact: keyOf(call).keyText } }];
+  const withKey =
+    (handle: HandleKey): Handle =>
+    (deps, call, query) => {
+      const { request, respond, caller } = call;
+      const { key, keyText } = keyOf(call);
+      return handle(deps, { request, respond, caller, key, keyText }, query);
+    };
+  const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes may stand as they are";
+  router
+    .get(path, withKey(getKey), {
+      needs: exact("read"),
+      summary: "Reads a key",
+      name,
+      query: [
+        ...own,
+        ...READ,
+        parameter("raw", "boolean", "only the bytes"),
+        parameter("at", "string", `as it was then: ${MOMENT}`),
+        parameter("versions", "boolean", "who changed it, when, and what it was, newest first"),
+        parameter("brief", "boolean", "with versions: the first line that changed, without the values"),
+        parameter("limit", "integer", `with versions: 1 to ${VERSIONS.max}, ${VERSIONS.usual} by default`),
+      ],
+      answers: { 200: "the value", 404: "no such key", 410: "that is forgotten" },
+    })
+    .put(path, withKey(putKey), {
+      needs: exact("write"),
+      summary: "Writes a key",
+      name,
+      query: [
+        ...own,
+        CAS,
+        parameter("flags", "string", "0 to 2^64-1"),
+        parameter("ttl", "string", "the key is deleted after this time, such as 60s, unless it is written again"),
+        parameter("revert", "string", `instead of a value: back to what it was then; ${MOMENT}`),
+        DRY_RUN,
+        ...LOCK,
+      ],
+      body: KEY_REQUEST,
+      idempotencyKey: "taken",
+      answers: { 200: "stored", 409: "cas_conflict or lock_held", 413: "too_large", ...WRITE_FAILURES },
+    })
+    .delete(path, withKey(deleteKey), {
+      needs: (call) => toDelete(call.url, keyOf(call).keyText),
+      summary: "Deletes a key, or all that start with it",
+      name,
+      query: [...own, ...DELETED],
+      idempotencyKey: "taken",
+      answers: { 200: "deleted", 404: "no such key", 413: "too many keys", ...WRITE_FAILURES },
+    });
+}
+
+const LOCK = [
+  parameter("acquire", "string", "id of the session that takes the lock; the answer has the fencing token lock_index"),
+  parameter("release", "string", "id of the session that gives the lock back"),
+];
+
+/**
+ * One request to the key-value routes; the key is checked already, and empty only where keys are deleted by their
+ * prefix.
+ */
+export interface KvCall extends WriteCall, NamedKey {
+  readonly respond: Responder;
+}
+
+async function putKey(deps: Context, call: KvCall, query: Query): Promise<Response> {
+  if (query.has("revert")) return revertKey(deps, call, query);
+  if (query.has("dry_run")) throw badRequest("dry_run", "goes with revert");
+  const key = checkWrittenKey(call.key, deps.limits.keyBytesMax);
+  const body = await readValue(call.request, deps.limits.valueBytesMax);
+  const written =
+    body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
+  const cas = query.index("cas") ?? written.cas;
+  const { value, flags } = written;
+  const lock = lockTerms(query, cas);
+  if (lock !== undefined) return putLocked(deps, call, { ...lock, key, value, flags });
+  const { respond, keyText, request } = call;
+  const stores = { respond, keyText, hint: hintOf(request, value) };
+  const ttlMs = query.durationMs("ttl");
+  if (ttlMs !== undefined) {
+    if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be 1s to a year");
+    const put = { ttlMs, key, value, flags };
+    return stored(deps, stores, await putWithTtl(deps, call, cas === undefined ? put : { ...put, cas }));
+  }
+  const command: KvCommand = { kind: "kv-set", key, value, flags };
+  return stored(deps, stores, await write(deps, call, cas === undefined ? command : { ...command, cas }));
+}
+
+/** The answer to a write of a value. @throws ApiError if it did not happen */
+export function stored(
+  deps: Context,
+  { respond, keyText, hint }: Pick<KvCall, "respond" | "keyText"> & { readonly hint: string | undefined },
+  result: KvResult,
+): Response {
+  deps.kvCounters.put.increase();
+  if (result.kind !== "kv-set") throw failureOf(result);
+  return respond.json({ message: "Stored", key: keyText, modify_index: result.modifyIndex, hint });
+}
+
+/** `?acquire=` or `?release=`, with the session behind it. @throws ApiError */
+function lockTerms(
+  query: Query,
+  cas: LogIndex | undefined,
+): { readonly kind: "lock-acquire" | "lock-release"; readonly session: string } | undefined {
+  const [acquire, release] = [query.text("acquire"), query.text("release")];
+  const given = acquire ?? release;
+  if (given === undefined) return undefined;
+  const name = acquire === undefined ? "release" : "acquire";
+  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has a TTL of its own`);
+  if (acquire !== undefined && release !== undefined) throw badRequest("release", "does not go with acquire");
+  if (cas !== undefined) throw badRequest("cas", `does not go with ${name}`);
+  const session = fromUtf8(given);
+  if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be the id of a session, as POST /sessions gave it");
+  return { kind: `lock-${name}`, session };
+}
+
+function getKey(deps: Context, call: KvCall, query: Query): Response | Promise<Response> {
+  const late = prepareRead(deps, call, query, { key: call.key });
+  return late === undefined ? answerKey(deps, call, query) : late.then(() => answerKey(deps, call, query));
+}
+
+function answerKey(deps: Context, call: KvCall, query: Query): Response | Promise<Response> {
+  deps.kvCounters.get.increase();
+  if (query.has("versions") || query.has("at")) return answerPast(deps, call, query);
+  return answerRow(deps, call, deps.replica.fsm.kv.get(call.key), query);
+}
+
+async function answerPast(deps: Context, call: KvCall, query: Query): Promise<Response> {
+  if (!query.flag("versions")) {
+    const at = (await momentOf(deps, query, "at")) ?? 0;
+    return answerRow(deps, call, unerased(await keyAt(deps, call.key, at)), query);
+  }
+  const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
+  const found = await versionsOf(deps, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
+  return call.respond.json({ key: call.keyText, ...found });
+}
+
+function answerRow({ replica }: Context, call: KvCall, row: KvRow | undefined, query: Query): Response {
+  const { keyText, respond } = call;
+  if (row === undefined) throw new ApiError("not_found", "There is no such key", { fields: { key: keyText } });
+  const { gate } = call.caller;
+  if (query.flag("raw")) {
+    gate.key(keyText);
+    const headers = { "X-Konsul-Modify-Index": String(row.modifyIndex), "X-Konsul-Flags": String(row.flags) };
+    return respond.bytes(row.value, { type: "application/octet-stream", headers });
+  }
+  return respond.json({ ...keyFields(keyText, row, gate), ...expiryFields(replica.fsm, row) });
+}
+
+export async function deleteKey(deps: Context, call: KvCall, query: Query): Promise<Response> {
+  if (query.flag("history")) return eraseHistory(deps, call, query);
+  if (query.flag("recurse")) return deleteTree(deps, call, query);
+  if (query.has("limit")) throw badRequest("limit", "goes with recurse");
+  const key = checkKey(call.key);
+  const cas = query.index("cas");
+  const result = await write(deps, call, { kind: "kv-delete", key, ...(cas === undefined ? {} : { cas }) });
+  deps.kvCounters.delete.increase();
+  if (result.kind !== "kv-delete") throw failureOf(result);
+  return call.respond.json({ message: "Deleted", key: call.keyText, modify_index: result.modifyIndex });
+}
+
+async function deleteTree(deps: Context, call: KvCall, query: Query): Promise<Response> {
+  if (query.has("cas")) throw badRequest("cas", "does not go with recurse");
+  const prefix = checkPrefix(call.key);
+  const slice = query.integer("limit", { min: 1, max: KEYS_DELETED_MAX });
+  const limit = slice ?? Math.min(deps.limits.recursiveDeleteMax, KEYS_DELETED_MAX);
+  const result =
+    slice === undefined
+      ? await write(deps, call, { kind: "kv-delete-prefix", prefix, limit, whenMore: "refuse" })
+      : await deleteSlice(deps, call, { prefix, limit });
+  deps.kvCounters["delete-tree"].increase();
+  if (result.kind === "too-many") {
+    const count = deps.replica.fsm.kv.count(prefix, Number.MAX_SAFE_INTEGER);
+    throw new ApiError(
+      "too_large",
+      `${count} keys start with this prefix, where at most ${limit} are deleted at once: delete them in slices with ?limit=`,
+      { fields: { count } },
+    );
+  }
+  if (result.kind !== "kv-delete-prefix") throw failureOf(result);
+  const { deleted, more, modifyIndex } = result;
+  return call.respond.json({ message: "Deleted", deleted, more, modify_index: modifyIndex });
+}
+
+/**
+ * Deletes the first keys in steps that hold up no node. A refusal behind the first step ends it early, with more to
+ * delete.
+ */
+async function deleteSlice(
+  deps: Context,
+  call: KvCall,
+  { prefix, limit }: { readonly prefix: Uint8Array; readonly limit: number },
+): Promise<KvResult> {
+  // The key of a repetition stands for one entry.
+  const step = call.request.headers.has("idempotency-key") ? limit : KEYS_DELETED_IN_STEP;
+  let [deleted, last]: [number, KvResult | undefined] = [0, undefined];
+  for (;;) {
+    const keys = Math.min(step, limit - deleted);
+    const command = { kind: "kv-delete-prefix", prefix, limit: keys, whenMore: "slice" } as const;
+    const outcome = await deps.replica.write(command, writeOptionsOf(deps, call));
+    if (outcome.kind === "refused" && last !== undefined) return last;
+    const result = resultOf(outcome);
+    if (result.kind !== "kv-delete-prefix") throw failureOf(result);
+    deleted += result.deleted;
+    last = { ...result, deleted };
+    if (!result.more || deleted === limit) return last;
+  }
+}
+
+async function listKeys(deps: Context, call: Call, query: Query): Promise<Response> {
+  const at = await momentOf(deps, query, "at");
+  for (const name of ["folders", "rows", "ending", "search"])
+    if (at !== undefined && query.has(name)) throw badRequest(name, "shows the present: it does not go with at");
+  const { caller } = call;
+  const list = keyList(deps, query, { at, caller });
+  if (query.flag("readable"))
+    await demandSome(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
+  await prepareRead(deps, call, query, { prefix: list.prefix });
+  deps.kvCounters.list.increase();
+  if (at === undefined || at === 0 || deps.kvMoments.has(at)) return answerList(deps, call, list);
+  const page = await pageElsewhere(deps, call);
+  if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
+  return call.respond.json(await pastPage(deps, query, at, caller.gate));
+}

@@ -1,0 +1,65 @@
+import {
+  ApiError,
+  fullSession,
+  unexpected,
+  withoutIdempotency,
+  write,
+  writeOptionsOf,
+  type Context,
+  type WriteCall,
+} from "../../../app/index.ts";
+import type { SessionCommand, SessionResult } from "../../../fsm/index.ts";
+import type { Responder } from "../respond.ts";
+
+export interface LockCall extends WriteCall {
+  readonly respond: Responder;
+  readonly keyText: string;
+}
+
+/** Sets a key and takes or gives back its lock in one entry. */
+export async function putLocked(
+  deps: Context,
+  call: LockCall,
+  command: SessionCommand<"lock-acquire" | "lock-release">,
+): Promise<Response> {
+  const isAcquire = command.kind === "lock-acquire";
+  const refused = isAcquire ? fullSession(deps.replica.fsm.sessions, command) : undefined;
+  if (refused !== undefined) throw new ApiError("conflict", refused);
+  const terms = writeOptionsOf(deps, call);
+  // No remembered answer for an acquisition: the lock may have changed hands since. Its holder simply gets it again.
+  const result = await write(deps, call, command, isAcquire ? withoutIdempotency(deps, call) : terms);
+  deps.kvCounters[isAcquire ? "acquire" : "release"].increase();
+  if (result.kind !== "lock-acquired" && result.kind !== "lock-released") throw refusal(command, result);
+  const message = isAcquire ? "Acquired" : "Released";
+  const { modifyIndex, lockIndex } = result;
+  return call.respond.json({ message, key: call.keyText, modify_index: modifyIndex, lock_index: lockIndex });
+}
+
+function refusal({ kind, session }: SessionCommand<"lock-acquire" | "lock-release">, result: SessionResult): ApiError {
+  if (result.kind === "session-not-found") return noSession(session);
+  if (result.kind === "lock-delayed") {
+    const retryAfter = Math.max(1, Math.ceil(result.remainingMs / 1000));
+    return new ApiError(
+      "lock_held",
+      `The last holder of this lock ended without giving it back: no session can acquire it for another ${result.remainingMs} ms`,
+      { fields: { session: null, retry_after_ms: result.remainingMs }, headers: { "Retry-After": String(retryAfter) } },
+    );
+  }
+  if (result.kind !== "lock-held") return unexpected(result);
+  const holder = result.session === "" ? null : result.session;
+  const message =
+    kind === "lock-release" && holder === null
+      ? "Nobody holds this lock, so it cannot be released"
+      : `Session ${result.session} holds this lock: the key was not changed`;
+  return new ApiError("lock_held", message, { fields: { session: holder } });
+}
+
+export function noSession(id: string): ApiError {
+  return new ApiError(
+    "not_found",
+    `There is no session ${id}: it ended, or was never made. Make one by POST /sessions`,
+    {
+      fields: { id },
+    },
+  );
+}

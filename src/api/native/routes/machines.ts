@@ -1,0 +1,117 @@
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import { ApiError, withoutIdempotency, write, type Context } from "../../../app/index.ts";
+import { isObject } from "../../../base/index.ts";
+import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
+import { emptyLargeNode } from "../../../replica/index.ts";
+import { runsOn } from "../insight/runs-on.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { asLeaderSees } from "../leader-view.ts";
+import { lookOnce } from "../lists.ts";
+import { ReadableNames } from "../readable.ts";
+import { CLUSTER_READ } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export function machineRoutes(router: Router): void {
+  router
+    .get("/machines", asLeaderSees(machines), {
+      needs: CLUSTER_READ,
+      summary: "The machines with an agent that is no server, and whether they are there",
+      query: "any",
+    })
+    .get("/machines/:name", asLeaderSees(oneMachine), {
+      needs: CLUSTER_READ,
+      summary: "A machine with all that runs there, also one without an agent",
+      name: "name of the machine, or its address",
+      query: "any",
+      answers: { 200: "the machine", 404: "no such machine" },
+    })
+    .delete("/machines/:name", remove, {
+      needs: CLUSTER_ADMIN,
+      summary: "Removes a machine with its services, and disconnects its agent. With a valid join token it comes back",
+      name: "name of the machine",
+      answers: { 200: "removed", 404: "no such machine", ...WRITE_FAILURES },
+    });
+}
+
+async function machines(deps: Context, { caller }: Call): Promise<Fields> {
+  const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
+  const look = (): ReturnType<typeof rows> => rows(deps, new ReadableNames(reach, "service"), gate);
+  return { machines: await lookOnce(deps, { key: `machines ${reach.rules}`, isOfNow: true, look }) };
+}
+
+/** All instances are counted, but only the services that the client may read are named. */
+function* rows(deps: Context, names: ReadableNames, gate: OutputGate): Generator<undefined, readonly object[]> {
+  const moment = deps.replica.fsm.registry.moment();
+  const fieldsOf = machineFields(deps);
+  const found: object[] = [];
+  for (const node of moment.nodes()) {
+    yield undefined;
+    if (node.kind !== "machine") continue;
+    const own = [...moment.instancesOn(node.name)];
+    const services = [...new Set(own.map(({ instance }) => instance.service))]
+      .filter((name) => names.allows(name))
+      .map((name) => gate.service(name));
+    found.push({ ...fieldsOf(node), instances: own.length, services });
+  }
+  return found;
+}
+
+function machineFields({ replica, clock, machines: held }: Context): (node: NodeRow) => Fields {
+  const stateOf = held.states();
+  const { members } = replica.status().core.membership;
+  return ({ name, id, address, meta }) => {
+    const isCritical = replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status === "critical";
+    const { state = isCritical ? "critical" : "unknown", server = "", forMs } = stateOf(name) ?? {};
+    return {
+      name,
+      id,
+      address,
+      state,
+      server: members.get(server)?.id ?? null,
+      version: new Map(meta).get("konsul_version") ?? null,
+      since: forMs === undefined ? null : new Date(clock.wall() - forMs).toISOString(),
+      zone: new Map(meta).get("zone") ?? null,
+      maintenance: replica.fsm.registry.checkOn(name, "_node_maintenance")?.notes ?? null,
+    };
+  };
+}
+
+/** @throws ApiError */
+async function oneMachine(deps: Context, { rawName, caller }: Call): Promise<Fields> {
+  const { registry } = deps.replica.fsm;
+  const asked = decodeName(rawName);
+  const node = registry.node(asked) ?? registry.nodesAt(asked)[0];
+  if (node === undefined) throw new ApiError("not_found", `There is no machine ${asked}`);
+  const { name, kind } = node;
+  const own = registry.checksOn(name).filter(({ service }) => service === "");
+  const day = await deps.insight.day.get();
+  const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
+  const runs = await lookOnce(deps, {
+    key: `machine ${name} ${reach.rules}`,
+    isOfNow: true,
+    look: () => runsOn(deps, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
+  });
+  return {
+    ...machineFields(deps)(node),
+    has_agent: kind === "machine",
+    checks: own
+      .filter((check) => !isMaintenance(check))
+      .map(({ id, name: title, status, output }) => ({ id, name: title, status, output })),
+    ...(isObject(runs) ? runs : {}),
+  };
+}
+
+async function remove(deps: Context, call: Call): Promise<Response> {
+  const name = decodeName(call.rawName);
+  if (deps.replica.fsm.registry.node(name)?.kind !== "machine")
+    throw new ApiError("not_found", `There is no machine ${name}`);
+  await emptyLargeNode(deps.replica.fsm, name, async (command) =>
+    write(deps, call, command, withoutIdempotency(deps, call)),
+  );
+  await write(deps, call, { kind: "registry-deregister", node: name });
+  deps.logger.info("A machine was removed", { name, request_id: call.respond.requestId });
+  return call.respond.json({ message: "Removed", name });
+}

@@ -1,0 +1,57 @@
+import { ApiError, badRequest, MAINTENANCE, readFailure, write, type Context } from "../../../app/index.ts";
+import { checkInput, nodeInput, registration } from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { INSTANCE } from "../parameters.ts";
+import type { Query } from "../query.ts";
+import { onNamed } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function maintenanceRoute(router: Router): void {
+  router.put("/services/:name/maintenance", maintain, {
+    needs: onNamed("service", "register"),
+    summary: "Takes an instance out, with a reason, or back in: clients get only the others meanwhile",
+    name: "name of the service",
+    query: [
+      INSTANCE,
+      parameter("enable", "boolean", "true: out; false: back in"),
+      parameter("reason", "string", "for people"),
+    ],
+    answers: { 200: "done", 404: "no such instance", ...WRITE_FAILURES },
+  });
+}
+
+async function maintain(deps: Context, call: Call, query: Query): Promise<Response> {
+  const name = decodeName(call.rawName);
+  const id = query.raw("id") ?? name;
+  if (!query.has("enable")) throw badRequest("enable", "must be true or false");
+  const { registry } = deps.replica.fsm;
+  if (registry.instance(name, id) === undefined) {
+    // It may be so new that this follower has not heard of it.
+    const failure = await deps.replica.prepareRead({ isConsistent: true });
+    if (failure !== undefined) throw readFailure(failure);
+  }
+  const placed = registry.instance(name, id);
+  const gone = new ApiError("not_found", `There is no instance ${id} of ${name}`, { fields: { name, id } });
+  if (placed === undefined) throw gone;
+  const isOut = query.flag("enable");
+  const serviceId = placed.instance.id;
+  const [node, checkId] = [placed.node.name, `${MAINTENANCE}${serviceId}`];
+  const check = checkInput(checkId, {
+    name: "Service Maintenance Mode",
+    serviceId,
+    notes: query.raw("reason") ?? "",
+    type: "maintenance",
+    status: "critical",
+  });
+  const result = await write(
+    deps,
+    call,
+    isOut
+      ? registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true })
+      : { kind: "registry-deregister", node, checkId },
+  );
+  if (result.kind === "registry-no-service") throw gone;
+  return call.respond.json({ message: isOut ? "Out for maintenance" : "Back in", name, id });
+}

@@ -1,0 +1,85 @@
+import { ApiError, badRequest, type Context } from "../../../app/index.ts";
+import {
+  ACL_CAPABILITIES,
+  ANONYMOUS,
+  isAllowed,
+  type AclNeed,
+  type AclQueries,
+  type AclResource,
+  type AclRule,
+} from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import type { Query } from "../query.ts";
+import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
+import type { Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function mayRoute(router: Router): void {
+  router.get("/acl/may", may, {
+    needs: ANY_TOKEN,
+    summary: "What a token may do with a name, and which rule decides",
+    query: [
+      parameter("resource", "string", "kv, service, health, session, cluster or acl"),
+      parameter("name", "string", "a key, or the name of a service"),
+      parameter("accessor", "string", "of another token than the request's own"),
+    ],
+    answers: {
+      200: "one entry for each capability; below: longer names that begin so and with which the token may do it",
+      404: "no such token",
+    },
+  });
+}
+
+interface Reason {
+  readonly policy: string | null;
+  readonly rule: string | null;
+}
+
+async function may(deps: Context, { caller, respond }: Call, query: Query): Promise<Response> {
+  const given = query.raw("resource") ?? "kv";
+  const resource = Object.keys(ACL_CAPABILITIES).find((one): one is AclResource => one === given);
+  if (resource === undefined)
+    throw badRequest("resource", `is "${given}"; there is ${Object.keys(ACL_CAPABILITIES).join(", ")}`);
+  if (caller.isOff) return respond.json({ enabled: false });
+  const accessor = query.raw("accessor") ?? caller.actor;
+  if (accessor !== caller.actor) await caller.demand(ACL_ADMIN());
+  const { acl } = deps.replica.fsm;
+  const token = acl.token(accessor);
+  if (token === undefined && accessor !== ANONYMOUS) throw new ApiError("not_found", "There is no such token");
+  const names = token?.policies ?? [];
+  const name = query.raw("name") ?? "";
+  const asked = { accessor, policies: names };
+  const isNamed = resource === "kv" || resource === "service";
+  const { beginnings } = isNamed ? deps.access.reachOf(asked, resource) : { beginnings: [] };
+  const longer = [...new Set(beginnings)].filter((one) => one.startsWith(name) && one !== name).toSorted();
+  const answers = ACL_CAPABILITIES[resource].flatMap((capability) => {
+    if (capability === "deny") return [];
+    const needOn = (exact: string): AclNeed => ({ resource, capability, scope: { exact } });
+    const mayDo = (exact: string): boolean => deps.access.hasRight(asked, needOn(exact));
+    const allowed = mayDo(name);
+    const below = allowed ? [] : longer.filter(mayDo);
+    const reason = reasonOf(acl, names, needOn(name), allowed);
+    return [[capability, { allowed, ...reason, ...(below.length === 0 ? {} : { below }) }] as const];
+  });
+  return respond.json({
+    enabled: true,
+    token: { accessor_id: accessor, description: token?.description ?? "" },
+    may: Object.fromEntries(answers),
+  });
+}
+
+/** The rule that decides: the first one that allows the request, or the one that denies it. */
+function reasonOf(acl: AclQueries, policies: readonly string[], need: AclNeed, isGranted: boolean): Reason {
+  const everything: AclRule = {
+    resource: need.resource,
+    match: { kind: "prefix", pattern: "" },
+    capabilities: [need.capability],
+  };
+  for (const policy of policies) {
+    for (const rule of acl.rulesOf([policy])) {
+      const decides = isGranted ? isAllowed([rule], need) : !isAllowed([everything, rule], need);
+      if (decides) return { policy, rule: `${rule.resource} ${rule.match.kind} ${JSON.stringify(rule.match.pattern)}` };
+    }
+  }
+  return { policy: null, rule: null };
+}

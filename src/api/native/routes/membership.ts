@@ -1,0 +1,123 @@
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import {
+  badRequest,
+  findMember,
+  finish,
+  moveLead,
+  refuseUnknown,
+  removeMember,
+  type Context,
+} from "../../../app/index.ts";
+import { fromUtf8, isObject } from "../../../base/index.ts";
+import { parseJson, readBytes } from "../../http/index.ts";
+import { jsonBody, TRANSFER_BODY } from "../bodies/bodies.ts";
+import { percentDecode } from "../keys/key-path.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const CHANGED = {
+  200: "done",
+  404: "no such node",
+  409: "would_lose_quorum, or a conflict with the reason",
+  ...WRITE_FAILURES,
+} as const;
+const NODE = "id of the node";
+
+export function membershipRoutes(router: Router): void {
+  router
+    .delete("/cluster/leave/:id", leave, {
+      needs: CLUSTER_ADMIN,
+      summary: "Removes a member",
+      name: NODE,
+      query: "any",
+      answers: CHANGED,
+    })
+    .post("/cluster/promote/:id", promote, {
+      needs: CLUSTER_ADMIN,
+      summary: "Makes a learner a voter",
+      name: NODE,
+      query: "any",
+      answers: CHANGED,
+    })
+    .post("/cluster/demote/:id", demote, {
+      needs: CLUSTER_ADMIN,
+      summary: "Makes a voter a learner for good",
+      name: NODE,
+      query: "any",
+      answers: CHANGED,
+    })
+    .post("/cluster/transfer", transfer, {
+      needs: CLUSTER_ADMIN,
+      summary: "Hands leadership over, to the voter that fits best or to the node that the body names",
+      query: "any",
+      body: jsonBody(TRANSFER_BODY, { required: false }),
+      answers: {
+        200: "it was handed over, or that node leads already",
+        400: "the body names no node",
+        404: "no such node",
+        409: "no node can take it, with the reason",
+        ...WRITE_FAILURES,
+      },
+    });
+}
+
+async function leave(deps: Context, call: Call): Promise<Response> {
+  const id = idOf(call);
+  await removeMember(deps, call, id);
+  return call.respond.json({ message: "Removed", node_id: id });
+}
+
+/** Makes a learner a voter; it must have caught up. */
+export async function promote(deps: Context, call: Call): Promise<Response> {
+  const [key, member] = findMember(deps, idOf(call));
+  const voting = { ...member, nonVoter: false };
+  const changes = [
+    { kind: "update", member: voting },
+    { kind: "promote", key },
+  ] as const;
+  finish(await deps.replica.change(changes), `${member.id} was not promoted`);
+  deps.logger.info("A node was promoted", { node: member.id, request_id: call.respond.requestId });
+  return call.respond.json({ message: "Promoted", node_id: member.id, status: "voter" });
+}
+
+/** Makes a voter a learner that stays one until it is promoted again. */
+export async function demote(deps: Context, call: Call): Promise<Response> {
+  const [key, member] = findMember(deps, idOf(call));
+  const changes = [
+    { kind: "demote", key },
+    { kind: "update", member: { ...member, nonVoter: true } },
+  ] as const;
+  finish(await deps.replica.change(changes), `${member.id} was not demoted`);
+  deps.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
+  return call.respond.json({ message: "Demoted", node_id: member.id, status: "learner" });
+}
+
+async function transfer(deps: Context, call: Call): Promise<Response> {
+  const to = await readTarget(call.request);
+  const hasMoved = await moveLead(deps, call, to);
+  return call.respond.json({ message: hasMoved ? "Leadership was handed over" : `${to} leads already` });
+}
+
+/**
+ * The node that is to lead; undefined: the one that fits best. The body is read whatever its content type is, because
+ * an ignored name would make another node lead. @throws ApiError
+ */
+async function readTarget(request: Request): Promise<string | undefined> {
+  const bytes = await readBytes(request, 4096);
+  if (bytes.length === 0) return undefined;
+  const body = parseJson(bytes);
+  if (!isObject(body)) throw badRequest("body", 'must be empty, or an object such as {"to": "node-2"}');
+  refuseUnknown(body, TRANSFER_BODY);
+  const { to } = body;
+  if (to !== undefined && typeof to !== "string") throw badRequest("to", "must be the id of a node");
+  return to;
+}
+
+function idOf({ rawName }: Call): string {
+  const bytes = percentDecode(rawName);
+  try {
+    return fromUtf8(bytes);
+  } catch {
+    throw badRequest("id", "must be percent-encoded UTF-8");
+  }
+}

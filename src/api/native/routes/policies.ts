@@ -1,0 +1,106 @@
+import { ApiError, writeFailure, type Context } from "../../../app/index.ts";
+import type { AclPolicyRow } from "../../../fsm/index.ts";
+import { changeAcl, requireEnabled } from "../acl-writes.ts";
+import { checkAclName, readPolicy } from "../bodies/acl-body.ts";
+import { jsonBody, POLICY_BODY } from "../bodies/bodies.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { answerList } from "../lists.ts";
+import { QUIET_READ } from "../parameters.ts";
+import { prepareRead } from "../prepare-read.ts";
+import type { Query } from "../query.ts";
+import { ACL_ADMIN } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const POLICY = "name of the policy";
+
+/** Policies, which tokens have. */
+export function policyRoutes(router: Router): void {
+  router
+    .get("/acl/policies", listPolicies, {
+      needs: ACL_ADMIN,
+      summary: "Lists policies",
+      query: QUIET_READ,
+      answers: { 200: "the policies" },
+    })
+    .get("/acl/policies/:name", getPolicy, {
+      needs: ACL_ADMIN,
+      summary: "Shows a policy",
+      name: POLICY,
+      query: QUIET_READ,
+      answers: { 200: "the policy", 404: "no such policy" },
+    })
+    .put("/acl/policies/:name", putPolicy, {
+      needs: ACL_ADMIN,
+      summary: "Makes or replaces a policy",
+      name: POLICY,
+      body: jsonBody(POLICY_BODY),
+      answers: { 200: "stored", 400: "a rule is wrong", ...WRITE_FAILURES },
+    })
+    .delete("/acl/policies/:name", deletePolicy, {
+      needs: ACL_ADMIN,
+      summary: "Deletes a policy that no token has",
+      name: POLICY,
+      answers: { 200: "deleted", 404: "no such policy", 409: "a token has it", ...WRITE_FAILURES },
+    });
+}
+
+async function listPolicies(deps: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(deps);
+  await prepareRead(deps, call, query);
+  const { acl } = deps.replica.fsm;
+  return answerList(deps, call, {
+    scopes: [{ all: "acl" }],
+    fields: () => [["policies", Iterator.from(acl.moment().policies()).map(([name, row]) => policyFields(name, row))]],
+  });
+}
+
+async function getPolicy(deps: Context, call: Call, query: Query): Promise<Response> {
+  const { respond } = call;
+  requireEnabled(deps);
+  await prepareRead(deps, call, query);
+  const name = nameOf(call);
+  const row = deps.replica.fsm.acl.policy(name);
+  if (row === undefined) throw new ApiError("not_found", `There is no policy ${name}`);
+  return respond.json(policyFields(name, row));
+}
+
+/** The cluster version that knows the capability `backup`. */
+const BACKUP_SINCE = 2;
+
+async function putPolicy(deps: Context, call: Call): Promise<Response> {
+  const { request, respond } = call;
+  requireEnabled(deps);
+  const name = nameOf(call);
+  const policy = await readPolicy(request);
+  const has = deps.replica.clusterVersion();
+  // Nodes of older releases cannot read this capability.
+  if (has < BACKUP_SINCE && policy.rules.some(({ capabilities }) => capabilities.includes("backup"))) {
+    const refusal = { kind: "cluster-version", needs: BACKUP_SINCE, has } as const;
+    throw writeFailure({ kind: "refused", refusal });
+  }
+  const modifyIndex = await changeAcl(deps, call, { kind: "acl-policy-set", name, ...policy });
+  return respond.json({ message: "Stored", name, modify_index: modifyIndex });
+}
+
+async function deletePolicy(deps: Context, call: Call): Promise<Response> {
+  const { respond } = call;
+  requireEnabled(deps);
+  const name = nameOf(call);
+  const modifyIndex = await changeAcl(deps, call, { kind: "acl-policy-delete", name });
+  return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
+}
+
+function policyFields(name: string, row: AclPolicyRow): Readonly<Record<string, unknown>> {
+  const rules = row.rules.map(({ resource, match, capabilities }) => ({
+    resource,
+    [match.kind]: match.pattern,
+    capabilities,
+  }));
+  const { description, createIndex, modifyIndex } = row;
+  return { name, description, rules, create_index: createIndex, modify_index: modifyIndex };
+}
+
+function nameOf({ rawName }: Call): string {
+  return checkAclName("name", decodeName(rawName));
+}

@@ -1,0 +1,72 @@
+import type { Context } from "../../../app/index.ts";
+import { EMPTY_BYTES, fromUtf8 } from "../../../base/index.ts";
+import { beginningsIn, isAllowed, registryScope, SERVERS, type AclNeed } from "../../../fsm/index.ts";
+import { readPolicy } from "../bodies/acl-body.ts";
+import { jsonBody, POLICY_BODY } from "../bodies/bodies.ts";
+import { seenKeys } from "../keys/seen-keys.ts";
+import { ReadableNames } from "../readable.ts";
+import { ACL_ADMIN } from "../rights.ts";
+import type { Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const FOLDERS_MAX = 20;
+const SLASH = 0x2f;
+
+export function previewRoute(router: Router): void {
+  router.post("/acl/preview", preview, {
+    needs: ACL_ADMIN,
+    summary: "What rules would open now to a token that has no others. Nothing is changed",
+    body: jsonBody(POLICY_BODY),
+    answers: {
+      200: `how many keys and services it could read, with the first ${FOLDERS_MAX} folders`,
+      400: "a rule is wrong",
+    },
+  });
+}
+
+async function preview({ replica }: Context, { request, respond }: Call): Promise<Response> {
+  const { rules } = await readPolicy(request);
+  const may = (need: AclNeed): boolean => isAllowed(rules, need);
+  const openIn = (resource: "kv" | "service"): ReadableNames =>
+    new ReadableNames({ beginnings: [...beginningsIn(rules, resource)], may }, resource);
+  const { text, stateIndex } = await replica.lists.get({
+    key: `preview ${JSON.stringify(rules)}`,
+    scopes: [{ prefix: EMPTY_BYTES }, registryScope.everything],
+    *write() {
+      yield JSON.stringify({
+        keys: yield* openKeys(replica, openIn("kv")),
+        services: openServices(replica, openIn("service")),
+      });
+      return {};
+    },
+  });
+  return respond.bytes(text.body(), {
+    type: "application/json",
+    headers: { "X-Konsul-Index": String(stateIndex) },
+  });
+}
+
+type State = Pick<Context["replica"], "fsm">;
+
+function* openKeys({ fsm }: State, names: ReadableNames): Generator<undefined, object> {
+  const moment = fsm.kv.moment();
+  const seen = yield* seenKeys(moment, names);
+  const folders: { readonly prefix: string; readonly keys: number }[] = [];
+  for (const beginning of names.beginnings) {
+    const [first, end] = seen.placesUnder(beginning);
+    for (let place = first; place < end && folders.length < FOLDERS_MAX;) {
+      yield undefined;
+      const key = seen.keyAt(place) ?? beginning;
+      const folder = key.subarray(0, key.indexOf(SLASH, beginning.length) + 1 || key.length);
+      const behind = Math.max(place + 1, seen.placesUnder(folder)[1]);
+      folders.push({ prefix: fromUtf8(folder), keys: behind - place });
+      place = behind;
+    }
+  }
+  return { open: seen.placesUnder(EMPTY_BYTES)[1], total: moment.placesUnder(EMPTY_BYTES)[1], folders };
+}
+
+function openServices({ fsm }: State, names: ReadableNames): object {
+  const all = fsm.registry.serviceNames().filter((name) => name !== SERVERS);
+  return { open: all.filter((name) => names.allows(name)).length, total: all.length };
+}

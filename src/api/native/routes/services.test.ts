@@ -1,0 +1,29 @@
+import { expect, test } from "bun:test";
+import { NotLeading } from "../../../app/index.ts";
+import { register } from "./services.ts";
+
+test("a service without an address is never sent to a leader, which would register it with its own", async () => {
+  const leader = { id: "b", name: "", address: "", httpAddress: "10.0.0.2:8888" };
+  const deps = {
+    handsOver: () => false,
+    ownNodeName: () => "a",
+    services: { ttlMs: 0 },
+    replica: {
+      fsm: { registry: { node: () => ({ address: "10.0.0.1" }) } },
+      // The lead has moved on while the write was handed over.
+      write: async () => Promise.resolve({ kind: "refused", refusal: { kind: "not-leader", leader } }),
+    },
+  };
+  const failureOf = async (body: object) => {
+    const request = new Request("http://localhost/register", {
+      method: "PUT",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(body),
+    });
+    const caller = { demand: () => undefined };
+    return register(deps, { request, caller }).catch((cause: unknown) => cause);
+  };
+  const web = { name: "web", port: 80 };
+  expect(await failureOf({ ...web, address: "10.0.0.3" })).toBeInstanceOf(NotLeading);
+  expect(await failureOf(web)).toMatchObject({ code: "no_leader" });
+});

@@ -1,0 +1,171 @@
+import {
+  ApiError,
+  isHeard,
+  noInstance,
+  NotLeading,
+  unexpected,
+  write,
+  writeOptionsOf,
+  type Context,
+  type Day,
+} from "../../../app/index.ts";
+import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import { jsonBody, REGISTRATION_BODY } from "../bodies/bodies.ts";
+import { checkName, readRegistration } from "../bodies/service-body.ts";
+import { instanceDetail, ServiceDetails, serviceEvents } from "../insight/service-detail.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { MAX_AGE } from "../lists.ts";
+import { FILTERS, INSTANCE, PASSING, READ } from "../parameters.ts";
+import type { Query } from "../query.ts";
+import { READABLE } from "../readable.ts";
+import { onNamed, toListServices } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+import { instanceFields } from "../services/instance-fields.ts";
+import { answerInstances } from "../services/matching-instances.ts";
+import { summaries } from "../services/summaries.ts";
+
+const NAME = "name of the service";
+const DETAIL = parameter(
+  "detail",
+  "boolean",
+  "also since when it has its status, why, and how it was in the last 24 hours",
+);
+
+/** Instances of services. */
+export function serviceRoutes(router: Router): void {
+  router
+    .put("/register", register, {
+      needs: { askedByHandler: { resource: "service", capability: "register" } },
+      summary: "Registers an instance of a service, or changes it",
+      body: jsonBody(REGISTRATION_BODY),
+      idempotencyKey: "taken",
+      answers: { 200: "registered", 409: "cas_conflict", ...WRITE_FAILURES },
+    })
+    .delete("/deregister/:name", deregister, {
+      needs: onNamed("service", "deregister"),
+      summary: "Removes an instance, or all of the name",
+      name: NAME,
+      query: [INSTANCE],
+      idempotencyKey: "taken",
+      answers: { 200: "removed", 404: "no such instance", ...WRITE_FAILURES },
+    })
+    .put("/heartbeat/:name", heartbeat, {
+      needs: onNamed("service", "register"),
+      summary: "Renews the TTL of an instance",
+      name: NAME,
+      query: [INSTANCE],
+      idempotencyKey: "ignored",
+      answers: { 200: "renewed", 404: "no such instance", ...WRITE_FAILURES },
+    })
+    .get("/services/", listServices, {
+      needs: toListServices,
+      summary: "Lists services",
+      query: [DETAIL, READABLE, MAX_AGE, ...FILTERS, ...READ],
+      answers: { 200: "the services" },
+    })
+    .get("/services/:name", getService, {
+      needs: onNamed("service", "read"),
+      summary: "Lists the instances of a service",
+      name: NAME,
+      query: [DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],
+      answers: { 200: "the instances", 404: "none is registered" },
+    });
+}
+
+export async function register(deps: Context, call: Call): Promise<Response> {
+  const { request, respond, caller } = call;
+  const address = deps.replica.fsm.registry.node(deps.ownNodeName())?.address;
+  const read = await readRegistration(request, { ...deps.services, address });
+  const { name, id, instance, cas, saysRemoval, isHere } = read;
+  await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
+  const given = cas === undefined ? {} : { cas };
+  const isChecked = saysRemoval && deps.replica.fsm.registry.isConverted;
+  const kind = isChecked ? "service-register-checked" : "service-register";
+  const terms = writeOptionsOf(deps, call);
+  const command = { kind, name, id, instance, ...given } as const;
+  const result = isHere
+    ? await write(deps, call, command, { ...terms, handsOver: true }).catch(neverAtLeader)
+    : await write(deps, call, command, terms);
+  if (result.kind === "service-registered") {
+    return respond.json({ message: "Registered", name, id, modify_index: result.modifyIndex });
+  }
+  throw conflictOf(result);
+}
+
+async function deregister(deps: Context, call: Call, query: Query): Promise<Response> {
+  const name = nameOf(call);
+  const id = idOf(query);
+  const one = id === undefined ? {} : { id };
+  const result = await write(deps, call, { kind: "service-deregister", name, ...one });
+  if (result.kind !== "service-deregistered") throw conflictOf(result);
+  return call.respond.json({ message: "Deregistered", name, count: result.count, modify_index: result.modifyIndex });
+}
+
+/** A leader that gets the request itself would take its own address. @throws unknown */
+function neverAtLeader(cause: unknown): never {
+  if (!(cause instanceof NotLeading)) throw cause;
+  const why = "The leader takes no write of this server now, so the service was not registered";
+  throw new ApiError("no_leader", `${why}: try again, or name its address`, { headers: { "Retry-After": "1" } });
+}
+
+async function heartbeat(deps: Context, call: Call, query: Query): Promise<Response> {
+  const { respond } = call;
+  const name = nameOf(call);
+  const id = idOf(query) ?? name;
+  const outcome = await deps.registry.heartbeat(name, id);
+  if (!isHeard(outcome)) throw noInstance(name, id);
+  return respond.json({ message: "Renewed", name, id, status: outcome.status });
+}
+
+async function listServices(deps: Context, call: Call, query: Query): Promise<Response> {
+  const isOfNow = query.flag("detail");
+  let day: Day | undefined;
+  return answerInstances(deps, call, query, {
+    prepare: async () => void (day = isOfNow ? await deps.insight.day.get() : undefined),
+    fields: (instances) => [["services", summaries(instances, day && new ServiceDetails(deps, day))]],
+    isOfNow,
+  });
+}
+
+async function getService(deps: Context, call: Call, query: Query): Promise<Response> {
+  const name = nameOf(call);
+  const isOfNow = query.flag("detail");
+  let day: Day | undefined;
+  const show = (entry: ServiceEntry): object => ({
+    ...instanceFields(entry),
+    ...(day === undefined ? {} : instanceDetail(deps, day, entry)),
+  });
+  return answerInstances(deps, call, query, {
+    name,
+    prepare: async () => void (day = isOfNow ? await deps.insight.day.get() : undefined),
+    fields: (instances) => [
+      ["name", name],
+      ["instances", instances.map((entry) => entry && show(entry))],
+      ...(day === undefined ? [] : [["events", serviceEvents(day, name)] as const]),
+    ],
+    isOfNow,
+  });
+}
+
+function nameOf({ rawName }: Call): string {
+  return checkName("name", decodeName(rawName));
+}
+
+function idOf(query: Query): string | undefined {
+  const id = query.raw("id");
+  return id === undefined ? undefined : checkName("id", id);
+}
+
+function conflictOf(result: ServiceResult): ApiError {
+  if (result.kind === "service-not-found") return new ApiError("not_found", "There is no such instance");
+  if (result.kind === "service-conflict") {
+    const { modifyIndex } = result;
+    const now = modifyIndex === 0 ? "it is not registered" : `its modify_index is ${modifyIndex}`;
+    return new ApiError("cas_conflict", `The instance was not changed: ${now}`, {
+      fields: { modify_index: modifyIndex },
+    });
+  }
+  return unexpected(result);
+}

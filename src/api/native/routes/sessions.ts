@@ -1,0 +1,156 @@
+import type { Reach } from "../../../acl/index.ts";
+import {
+  ApiError,
+  formatDuration,
+  readFailure,
+  withoutIdempotency,
+  write,
+  writeFailure,
+  type Context,
+} from "../../../app/index.ts";
+import { fromUtf8, utf8 } from "../../../base/index.ts";
+import type { OutputGate, SessionEntry, SessionQueries } from "../../../fsm/index.ts";
+import { jsonBody, SESSION_BODY } from "../bodies/bodies.ts";
+import { readSessionTerms } from "../bodies/session-body.ts";
+import { answerList } from "../lists.ts";
+import { QUIET_READ } from "../parameters.ts";
+import { prepareRead } from "../prepare-read.ts";
+import type { Query } from "../query.ts";
+import { SESSION_READ, SESSION_WRITE } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+import { noSession } from "./locks.ts";
+
+const ID = "id of the session, as POST /sessions gave it";
+
+/** Sessions, which hold the locks of keys. */
+export function sessionRoutes(router: Router): void {
+  router
+    .get("/sessions", listSessions, {
+      needs: SESSION_READ,
+      summary: "Lists sessions",
+      query: QUIET_READ,
+      answers: { 200: "the sessions, with the keys that each holds and the token may list or read" },
+    })
+    .post("/sessions", createSession, {
+      needs: SESSION_WRITE,
+      summary: "Makes a session, which holds locks: keys take ?acquire=ID and ?release=ID",
+      body: jsonBody(SESSION_BODY),
+      answers: { 200: "the session with its id", 400: "a field is wrong", ...WRITE_FAILURES },
+    })
+    .get("/sessions/:id", getSession, {
+      needs: SESSION_READ,
+      summary: "Shows a session",
+      name: ID,
+      query: QUIET_READ,
+      answers: { 200: "the session", 404: "it ended" },
+    })
+    .delete("/sessions/:id", destroySession, {
+      needs: SESSION_WRITE,
+      summary: "Ends a session and its locks",
+      name: ID,
+      answers: { 200: "ended", 404: "it had ended", ...WRITE_FAILURES },
+    })
+    .put("/sessions/:id/renew", renewSession, {
+      needs: SESSION_WRITE,
+      summary: "Gives a session its full TTL again",
+      name: ID,
+      answers: { 200: "the session", 404: "it ended", ...WRITE_FAILURES },
+    });
+}
+
+export async function createSession(deps: Context, call: Call): Promise<Response> {
+  const { request, respond } = call;
+  const terms = await readSessionTerms(request);
+  const id = crypto.randomUUID();
+  const result = await write(deps, call, { kind: "session-create", id, terms }, withoutIdempotency(deps, call));
+  if (result.kind !== "session-created") throw new ApiError("internal", `The session was not made: ${result.kind}`);
+  return respond.json(oneSession(deps, call, { id, row: { ...terms, createIndex: result.createIndex } }));
+}
+
+async function listSessions(deps: Context, call: Call, query: Query): Promise<Response> {
+  await prepareRead(deps, call, query);
+  return answerList(deps, call, {
+    // Keys that get a lock or lose it change the list, too.
+    scopes: [{ all: "sessions" }, { prefix: utf8("") }],
+    reach: () => call.caller.reach("kv"),
+    fields: (gate, reach) => [["sessions", rows(deps.replica.fsm.sessions, { gate, reach })]],
+  });
+}
+
+async function getSession(deps: Context, call: Call, query: Query): Promise<Response> {
+  await prepareRead(deps, call, query);
+  const id = idOf(call);
+  const row = deps.replica.fsm.sessions.get(id);
+  if (row === undefined) throw noSession(id);
+  return call.respond.json(oneSession(deps, call, { id, row }));
+}
+
+export async function destroySession(deps: Context, call: Call): Promise<Response> {
+  const { respond } = call;
+  const id = idOf(call);
+  const result = await write(deps, call, { kind: "session-destroy", id }, withoutIdempotency(deps, call));
+  if (result.kind !== "session-destroyed") throw noSession(id);
+  return respond.json({ message: "Ended", id, locks: result.locks });
+}
+
+/** Only the leader knows when each session was renewed, and it answers only once a quorum confirmed that it leads. */
+export async function renewSession(deps: Context, call: Call): Promise<Response> {
+  const { respond } = call;
+  const id = idOf(call);
+  const outcome = await deps.sessions.renew(id);
+  if (outcome.kind === "failed") throw readFailure(outcome.failure);
+  if (outcome.kind === "not-found") throw noSession(id);
+  if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: deps.replica.whereToWrite() });
+  const row = deps.replica.fsm.sessions.get(id);
+  if (row === undefined) throw noSession(id);
+  return respond.json(oneSession(deps, call, { id, row }));
+}
+
+/** Whose view of the keys. */
+interface Viewer {
+  readonly gate: OutputGate;
+  readonly reach: Reach | undefined;
+}
+
+function oneSession({ replica }: Context, { caller }: Call, session: SessionEntry): object {
+  return fields(replica.fsm.sessions, session, { gate: caller.gate, reach: caller.reach("kv") });
+}
+
+function* rows(sessions: SessionQueries, viewer: Viewer): Generator<object> {
+  const moment = sessions.moment();
+  try {
+    for (const session of moment.list()) yield fields(moment, session, viewer);
+  } finally {
+    moment.release();
+  }
+}
+
+function fields(
+  { keysOf }: Pick<SessionQueries, "keysOf">,
+  { id, row }: SessionEntry,
+  { gate, reach }: Viewer,
+): object {
+  const isVisible = (exact: string): boolean =>
+    (["list", "read"] as const).some(
+      (capability) => reach?.may({ resource: "kv", capability, scope: { exact } }) === true,
+    );
+  return {
+    id,
+    name: row.name,
+    ttl: row.ttlMs === 0 ? null : formatDuration(row.ttlMs),
+    behavior: row.behavior,
+    lock_delay: formatDuration(row.lockDelayMs),
+    create_index: row.createIndex,
+    keys: keysOf(id)
+      .map(fromUtf8)
+      .filter(isVisible)
+      .map((key) => gate.keyName(key)),
+  };
+}
+
+/** Ids are made here, so that anything else is an id that does not exist. */
+function idOf({ rawName: id }: Call): string {
+  if (/^[\w-]{1,64}$/.test(id)) return id;
+  throw new ApiError("not_found", "There is no such session: an id is what POST /sessions gave");
+}

@@ -1,0 +1,47 @@
+import bundlePath from "swagger-ui-dist/swagger-ui-bundle.js" with { type: "file" };
+import stylePath from "swagger-ui-dist/swagger-ui.css" with { type: "file" };
+import { noRoute } from "../../../app/index.ts";
+import type { Routes } from "../../http/index.ts";
+import { describeApi } from "../describe-api.ts";
+import type { Handle, RouteOptions } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const PAGE = `<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><title>Konsul API</title>
+<link rel="stylesheet" href="/swagger/ui.css"></head>
+<body><div id="ui"></div><script src="/swagger/ui.js"></script><script src="/swagger/start.js"></script></body></html>`;
+
+const START = `SwaggerUIBundle({ url: "/swagger/json", dom_id: "#ui", validatorUrl: null });`;
+
+/** The page may load files from this server only. */
+const POLICY = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
+
+/**
+ * The description of all APIs, as the table of routes has it, and a page that shows it. All of it comes from the
+ * executable itself.
+ */
+export function swaggerRoutes(router: Router, routes: Routes): void {
+  let document: string | undefined;
+  const files = new Map<string, (version: string) => Response>([
+    ["", () => file(PAGE, "text/html; charset=utf-8")],
+    ["ui.js", () => file(Bun.file(bundlePath), "text/javascript; charset=utf-8")],
+    ["ui.css", () => file(Bun.file(stylePath), "text/css; charset=utf-8")],
+    ["start.js", () => file(START, "text/javascript; charset=utf-8")],
+    ["json", (version) => file((document ??= JSON.stringify(describeApi(routes, version))), "application/json")],
+  ]);
+  const serve: Handle = ({ version }, { url, rawName }) => {
+    const found = files.get(rawName);
+    if (found === undefined) throw noRoute(url.pathname);
+    return found(version);
+  };
+  for (const path of ["/swagger", "/swagger/", "/swagger/:file"]) router.get(path, serve, PUBLIC);
+}
+
+/** The files say nothing about this cluster, and a browser that opens the page has no token to send. */
+const PUBLIC: RouteOptions = { needs: "open", isHidden: true, summary: "", query: "any" };
+
+function file(body: string | Blob, type: string): Response {
+  return new Response(body, {
+    headers: { "Content-Type": type, "Content-Security-Policy": POLICY, "X-Content-Type-Options": "nosniff" },
+  });
+}

@@ -1,0 +1,32 @@
+import { expect, test } from "bun:test";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
+import { SharedLists, type ReadTerms } from "../../../replica/index.ts";
+import { Query } from "../query.ts";
+import type { Call } from "../route.ts";
+import { getToken, listTokens } from "./tokens.ts";
+
+const respond = { json: (body: unknown) => Response.json(body), bytes: (body) => new Response(body) };
+
+test("a consistent read of tokens waits for what the leader has: who changes a token by it would bring old rights back", async () => {
+  const fsm = createKonsulFsm();
+  const token = { accessor: "a", secretHash: "0".repeat(64), description: "", policies: [], expiresAt: 0 };
+  const prepareRead = async ({ isConsistent }: ReadTerms): Promise<undefined> => {
+    const data = encodeCommand({ kind: "acl-token-create", ...token });
+    if (isConsistent) fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data });
+    return Promise.resolve(undefined);
+  };
+  const lists = new SharedLists(fsm, { now: () => 0, defer: setImmediate });
+  const deps = { access: { isEnabled: true }, replica: { fsm, prepareRead, lists } };
+  const callOf = (rawName: string): Call => ({
+    request: new Request("http://localhost/"),
+    respond,
+    rawName,
+    caller: { sharedGate: OutputGate.OPEN },
+  });
+  const list = async (query: string): Promise<unknown> =>
+    (await listTokens(deps, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
+  expect(await list("")).toEqual({ tokens: [] });
+  const answer = await getToken(deps, callOf("a"), new Query(new URL("http://localhost/?consistent")));
+  expect(await answer.json()).toMatchObject({ accessor_id: "a" });
+  expect(await list("?consistent")).toMatchObject({ tokens: [{ accessor_id: "a" }] });
+});

@@ -1,0 +1,212 @@
+import { ApiError, hashSecret, write, type Context } from "../../../app/index.ts";
+import { messageOf } from "../../../base/index.ts";
+import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
+import { changeAcl, changeFrom, failureOf, requireEnabled } from "../acl-writes.ts";
+import { checkAclName, readFirstSecret, readToken, readTokenChange } from "../bodies/acl-body.ts";
+import { BOOTSTRAP_BODY, jsonBody, TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/bodies.ts";
+import { decodeName } from "../keys/key-path.ts";
+import { answerList } from "../lists.ts";
+import { QUIET_READ } from "../parameters.ts";
+import { prepareRead } from "../prepare-read.ts";
+import type { Query } from "../query.ts";
+import type { Responder } from "../respond.ts";
+import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const ACCESSOR = "accessor id of the token, not its secret";
+
+/** Tokens of access control. */
+export function tokenRoutes(router: Router): void {
+  router
+    .post("/acl/bootstrap", bootstrapAcl, {
+      needs: "open",
+      summary: "Makes the first token, which may do everything",
+      body: jsonBody(BOOTSTRAP_BODY, { required: false }),
+      answers: {
+        200: "the token with its secret",
+        409: "it was made already: the message says how to make another",
+        ...WRITE_FAILURES,
+      },
+    })
+    .get("/acl/tokens", listTokens, {
+      needs: ACL_ADMIN,
+      summary: "Lists tokens, without their secrets",
+      query: QUIET_READ,
+      answers: { 200: "the tokens" },
+    })
+    .post("/acl/tokens", createToken, {
+      needs: ACL_ADMIN,
+      summary: "Makes a token",
+      body: jsonBody(TOKEN_BODY),
+      answers: { 200: "the token with its secret", 400: "a field is wrong", ...WRITE_FAILURES },
+    })
+    .get("/acl/tokens/self", ownToken, {
+      needs: ANY_TOKEN,
+      summary: "Shows the token of the request",
+      query: QUIET_READ,
+      answers: { 200: "the token" },
+    })
+    .get("/acl/tokens/:id", getToken, {
+      needs: ACL_ADMIN,
+      summary: "Shows a token",
+      name: ACCESSOR,
+      query: QUIET_READ,
+      answers: { 200: "the token", 404: "no such token" },
+    })
+    .put("/acl/tokens/:id", updateToken, {
+      needs: ACL_ADMIN,
+      summary: "Gives a token other policies, or another description",
+      name: ACCESSOR,
+      body: jsonBody(TOKEN_CHANGE_BODY),
+      answers: { 200: "updated", 404: "no such token", ...WRITE_FAILURES },
+    })
+    .delete("/acl/tokens/:id", deleteToken, {
+      needs: ACL_ADMIN,
+      summary: "Deletes a token",
+      name: ACCESSOR,
+      answers: { 200: "deleted", 404: "no such token", ...WRITE_FAILURES },
+    });
+}
+
+/**
+ * The first token. Any client may ask for it, once. Later the client must be able to write a file on the leader's
+ * machine, with the number that the refusal gave.
+ */
+async function bootstrapAcl(deps: Context, call: Call): Promise<Response> {
+  const { request, respond } = call;
+  requireEnabled(deps);
+  const { accessor, secret, secretHash } = mint(await readFirstSecret(request));
+  const resetIndex = readReset(deps);
+  const done = deps.replica.leadingTerm() === undefined ? undefined : deps.replica.fsm.acl.bootstrapIndex;
+  // Refused without a log entry, as any client may ask as often as it likes.
+  if (done !== undefined && done !== resetIndex) throw madeAlready(deps, done);
+  const command = { kind: "acl-bootstrap", accessor, secretHash, resetIndex } as const;
+  const result = await write(deps, call, command, { handsOver: false });
+  if (result.kind === "acl-bootstrapped") throw madeAlready(deps, result.index);
+  if (result.kind !== "acl-changed") throw failureOf(result);
+  clearReset(deps);
+  deps.logger.warn("The first token of access control was made", { accessor, request_id: respond.requestId });
+  return respond.json({ accessor_id: accessor, secret, policies: [MANAGEMENT_POLICY] });
+}
+
+function madeAlready({ aclReset }: Context, index: number): ApiError {
+  return new ApiError(
+    "conflict",
+    `The first token was made already. If it is lost, write ${index} into the file ${aclReset.file} on the ` +
+      "machine of the leader, and ask again",
+    { fields: { reset_index: index } },
+  );
+}
+
+/**
+ * Reads the file that asks for a new first token. Root often creates it, and then the agent may not be allowed to read
+ * it.
+ */
+function readReset({ aclReset }: Context): number {
+  try {
+    return aclReset.read();
+  } catch (cause) {
+    throw new ApiError(
+      "conflict",
+      `The agent on the machine of the leader cannot read ${aclReset.file} (${messageOf(cause)}): let its user read the file, and ask again`,
+    );
+  }
+}
+
+/** The token is made by now, and only this answer has its secret. The number in the file is worth nothing any more. */
+function clearReset({ aclReset, logger }: Context): void {
+  try {
+    aclReset.clear();
+  } catch (cause) {
+    logger.warn("The file that asked for a new first token cannot be removed", { why: messageOf(cause) });
+  }
+}
+
+export async function listTokens(deps: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(deps);
+  await prepareRead(deps, call, query);
+  const { acl } = deps.replica.fsm;
+  return answerList(deps, call, {
+    scopes: [{ all: "acl" }],
+    fields: () => [
+      ["tokens", Iterator.from(acl.moment().tokens()).map(([accessor, row]) => tokenFields(accessor, row))],
+    ],
+  });
+}
+
+/** The secret is in this answer and nowhere else. */
+async function createToken(deps: Context, call: Call): Promise<Response> {
+  const { request, respond } = call;
+  requireEnabled(deps);
+  const { description, policies, ttlMs } = await readToken(request);
+  const { accessor, secret, secretHash } = mint();
+  const expiresAt = ttlMs === undefined ? 0 : deps.clock.wall() + ttlMs;
+  const command = { accessor, secretHash, description, policies, expiresAt } as const;
+  const modifyIndex = await changeAcl(deps, call, { kind: "acl-token-create", ...command });
+  const row = { ...command, createIndex: modifyIndex, modifyIndex };
+  return respond.json({ ...tokenFields(accessor, row), secret });
+}
+
+export async function getToken(deps: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(deps);
+  await prepareRead(deps, call, query);
+  return tokenAnswer(deps, call.respond, nameOf(call));
+}
+
+/** The caller's own token. */
+async function ownToken(deps: Context, call: Call, query: Query): Promise<Response> {
+  const { respond, caller } = call;
+  requireEnabled(deps);
+  await prepareRead(deps, call, query);
+  if (caller.actor === ANONYMOUS) return respond.json({ accessor_id: ANONYMOUS, policies: [] });
+  return tokenAnswer(deps, respond, caller.actor);
+}
+
+async function updateToken(deps: Context, call: Call): Promise<Response> {
+  const { request, respond } = call;
+  requireEnabled(deps);
+  const accessor = nameOf(call);
+  const { description, policies } = await readTokenChange(request);
+  const change = { kind: "acl-token-update", accessor, description } as const;
+  const modifyIndex =
+    policies === undefined
+      ? await changeFrom(deps, call, (look) => [{ ...change, policies: look.token(accessor)?.policies ?? [] }])
+      : await changeAcl(deps, call, { ...change, policies });
+  return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
+}
+
+async function deleteToken(deps: Context, call: Call): Promise<Response> {
+  const { respond } = call;
+  requireEnabled(deps);
+  const accessor = nameOf(call);
+  const modifyIndex = await changeAcl(deps, call, { kind: "acl-token-delete", accessor });
+  return respond.json({ message: "Deleted", accessor_id: accessor, modify_index: modifyIndex });
+}
+
+/** A new secret of 256 random bits. Nobody can guess it, so one round of SHA-256 is enough to store it safely. */
+function mint(given?: string): { readonly accessor: string; readonly secret: string; readonly secretHash: string } {
+  const secret = given ?? Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64url");
+  return { accessor: crypto.randomUUID(), secret, secretHash: hashSecret(secret) };
+}
+
+function tokenAnswer({ replica }: Context, respond: Responder, accessor: string): Response {
+  const row = replica.fsm.acl.token(accessor);
+  if (row === undefined) throw new ApiError("not_found", "There is no such token");
+  return respond.json(tokenFields(accessor, row));
+}
+
+function tokenFields(accessor: string, row: AclTokenRow): Readonly<Record<string, unknown>> {
+  return {
+    accessor_id: accessor,
+    description: row.description,
+    policies: row.policies,
+    expires_at: row.expiresAt === 0 ? null : new Date(row.expiresAt).toISOString(),
+    create_index: row.createIndex,
+    modify_index: row.modifyIndex,
+  };
+}
+
+function nameOf({ rawName }: Call): string {
+  return checkAclName("name", decodeName(rawName));
+}

@@ -1,0 +1,163 @@
+import {
+  ApiError,
+  badRequest,
+  checkKey,
+  checkWrittenKey,
+  namesOf,
+  refuseUnknown,
+  unexpected,
+  unknownField,
+  untilReadable,
+  withoutIdempotency,
+  write,
+  writeOptionsOf,
+  type Context,
+} from "../../../app/index.ts";
+import { fromUtf8, isObject, utf8 } from "../../../base/index.ts";
+import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../../fsm/index.ts";
+import { isJson, parameter, parseJson, readBytes } from "../../http/index.ts";
+import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/bodies.ts";
+import { checkSize, JSON_GROWTH, valueOf } from "../bodies/body.ts";
+import { parseFlags } from "../keys/flags.ts";
+import { keyFields } from "../keys/key-fields.ts";
+import { previewOf } from "../keys/txn-preview.ts";
+import type { Query } from "../query.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+const OPERATIONS_MAX = 128;
+
+export function transactionRoute(router: Router): void {
+  router.post("/kv/txn", transact, {
+    needs: { askedByHandler: { resource: "kv", capability: "write" } },
+    summary: "Up to 128 operations, all or nothing",
+    query: [
+      parameter(
+        "dry_run",
+        "boolean",
+        "writes nothing, and gives the effect of each set and delete: created, changed, unchanged or deleted",
+      ),
+    ],
+    body: jsonBody(TXN_BODY),
+    idempotencyKey: "taken",
+    answers: { 200: "all were done", 409: "nothing was done", ...WRITE_FAILURES },
+  });
+}
+
+const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index": "read" } as const;
+
+/** Up to 128 operations, all or nothing. */
+export async function transact(deps: Context, call: Call, query: Query): Promise<Response> {
+  const bytesMax = deps.limits.txnBytesMax;
+  if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
+  const body = parseJson(await readBytes(call.request, JSON_GROWTH * bytesMax + 65_536));
+  if (isObject(body)) refuseUnknown(body, TXN_BODY);
+  const list: unknown = isObject(body) ? body["operations"] : undefined;
+  if (!Array.isArray(list) || list.length === 0)
+    throw badRequest("operations", "must be a list with at least one operation");
+  if (list.length > OPERATIONS_MAX)
+    throw new ApiError(
+      "too_large",
+      `The transaction has ${list.length} operations, where at most ${OPERATIONS_MAX} are allowed`,
+    );
+  const operations = list.map((one: unknown, at) => operation(deps, one, at));
+  await call.caller.demand(
+    operations.map(({ op, key }) => ({ resource: "kv", capability: CAPABILITY[op], scope: { exact: fromUtf8(key) } })),
+  );
+  const size = operations.reduce((sum, one) => sum + one.key.length + (one.op === "set" ? one.value.length : 0), 0);
+  if (size > bytesMax)
+    throw new ApiError(
+      "too_large",
+      `The transaction has ${size} bytes of keys and values, where at most ${bytesMax} are allowed`,
+    );
+  if (query.flag("dry_run")) {
+    await untilReadable(deps.replica, { isConsistent: true, signal: call.request.signal });
+    return call.respond.json({ results: previewOf(deps.replica.fsm, call.caller, operations) });
+  }
+  refuseLargeRead(deps, operations);
+  const command: KvCommand = { kind: "kv-txn", operations };
+  const isReading = operations.every(({ op }) => op === "get" || op === "check-index");
+  // A transaction that only reads may be repeated, so its idempotency key is not remembered.
+  const result = await write(
+    deps,
+    call,
+    command,
+    isReading ? withoutIdempotency(deps, call) : writeOptionsOf(deps, call),
+  );
+  deps.kvCounters.txn.increase();
+  if (result.kind === "kv-txn") {
+    const { gate } = call.caller;
+    return call.respond.json({
+      modify_index: result.modifyIndex,
+      results: result.results.map((one) => resultFields(one, result.modifyIndex, gate)),
+    });
+  }
+  if (result.kind !== "kv-txn-failed") throw unexpected(result);
+  const errors = result.errors.map((error) =>
+    error.kind === "not-found"
+      ? { operation: error.operation, error: "not_found", message: `There is no key ${fromUtf8(error.key)}` }
+      : {
+          operation: error.operation,
+          error: "cas_conflict",
+          message: `The modify_index of ${fromUtf8(error.key)} is ${error.modifyIndex}`,
+          modify_index: error.modifyIndex,
+        },
+  );
+  throw new ApiError("conflict", "Nothing was changed: a condition of the transaction did not hold", {
+    fields: { errors },
+  });
+}
+
+function operation(deps: Context, one: unknown, at: number): KvOperation {
+  const field = `operations[${at}]`;
+  if (!isObject(one)) throw badRequest(field, "must be an object");
+  const { op, key: text } = one;
+  if (!isOperation(op)) {
+    throw badRequest(`${field}.op`, `must be set, delete, get or check-index: it is ${JSON.stringify(op)}`);
+  }
+  const unknown = unknownField(one, OPERATION_BODIES[op]);
+  // Above all a condition that would be ignored: a key's own PUT takes cas, an operation does not.
+  if (unknown !== undefined) {
+    throw badRequest(`${field}.${unknown}`, `is no field of ${op}; it takes ${namesOf(OPERATION_BODIES[op])}`);
+  }
+  if (typeof text !== "string") throw badRequest(`${field}.key`, "must be text");
+  const key = checkKey(utf8(text));
+  if (op === "delete" || op === "get") return { op, key };
+  if (op === "set") {
+    checkWrittenKey(key, deps.limits.keyBytesMax);
+    return { op, key, value: checkSize(valueOf(one), deps.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
+  }
+  const { index } = one;
+  if (typeof index === "number" && Number.isSafeInteger(index) && index >= 0) return { op, key, index };
+  throw badRequest(`${field}.index`, "must be a whole number from 0");
+}
+
+/** All that it reads goes into one answer. @throws ApiError too_large */
+function refuseLargeRead({ replica, limits }: Context, operations: readonly KvOperation[]): void {
+  // A transaction reads its own earlier writes.
+  const written = new Map<string, number>();
+  let size = 0;
+  for (const one of operations) {
+    const name = fromUtf8(one.key);
+    if (one.op === "set") written.set(name, one.value.length);
+    else if (one.op === "delete") written.set(name, 0);
+    else if (one.op === "get") size += written.get(name) ?? replica.fsm.kv.get(one.key)?.value.length ?? 0;
+  }
+  if (size <= limits.txnBytesMax) return;
+  throw new ApiError(
+    "too_large",
+    `The transaction reads ${size} bytes of values, where at most ${limits.txnBytesMax} are allowed: nothing was done`,
+  );
+}
+
+function isOperation(op: unknown): op is keyof typeof OPERATION_BODIES {
+  return typeof op === "string" && Object.hasOwn(OPERATION_BODIES, op);
+}
+
+function resultFields(result: KvOperationResult, index: number, gate: OutputGate): Readonly<Record<string, unknown>> {
+  const key = fromUtf8(result.key);
+  if (result.op === "set") return { op: "set", key, modify_index: index };
+  if (result.op === "delete") return { op: "delete", key };
+  if (result.op === "check-index") return { op: "check-index", key, modify_index: result.modifyIndex };
+  return { op: "get", ...keyFields(key, result.row, gate) };
+}

@@ -1,0 +1,18 @@
+import { expect, test } from "bun:test";
+import { CLUSTER_VERSION_MAX, VERSION } from "../../../base/index.ts";
+import { membersNow } from "./upgrade.ts";
+
+test("membersNow() has the release that each member runs, though its record names the one before", () => {
+  const old = { version: "0.1.0", commandVersion: 1 };
+  const members = new Map(["a~0", "b~0", "c~0"].map((key) => [key, old]));
+  const peers = [
+    { key: "b~0", isConnected: true, version: "9.0.0", commandVersion: 9 },
+    { key: "c~0", isConnected: false, version: "", commandVersion: 0 },
+  ];
+  const replica = { status: () => ({ self: "a~0", core: { peers, membership: { members } } }) };
+  expect(membersNow({ replica }).map(({ member }) => member)).toEqual([
+    { version: VERSION, commandVersion: CLUSTER_VERSION_MAX },
+    { version: "9.0.0", commandVersion: 9 },
+    old,
+  ]);
+});

@@ -1,0 +1,96 @@
+import { CLUSTER_ADMIN } from "../../../acl/index.ts";
+import { ApiError, finish, notLeading, type Context } from "../../../app/index.ts";
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base/index.ts";
+import { CLUSTER_READ } from "../rights.ts";
+import { WRITE_FAILURES, type Call } from "../route.ts";
+import type { Router } from "../router.ts";
+
+export function upgradeRoutes(router: Router): void {
+  router
+    .get("/cluster/upgrade", upgradeStatus, {
+      needs: CLUSTER_READ,
+      summary: "The cluster version, and what each member runs and understands",
+      query: "any",
+      answers: { 200: "the versions" },
+    })
+    .post("/cluster/upgrade/finalize", finalizeUpgrade, {
+      needs: CLUSTER_ADMIN,
+      summary: "Raises the cluster version to what all members understand; there is no way back",
+      answers: {
+        200: "raised, or nothing to raise",
+        409: "a member does not understand it, or is not connected",
+        ...WRITE_FAILURES,
+      },
+    });
+}
+
+interface Standing {
+  readonly current: number;
+  /** The highest version that all members understand. */
+  readonly reachable: number;
+  /** Members that understand a lower version than other members. */
+  readonly behind: readonly string[];
+}
+
+/**
+ * The members with the release that each runs now, as far as this node knows. After an upgrade, their records name the
+ * old one for up to a second more.
+ */
+export function membersNow({ replica }: Context) {
+  const { core, self } = replica.status();
+  const running = new Map(core.peers.flatMap((peer) => (peer.isConnected ? [[peer.key, peer] as const] : [])));
+  return [...core.membership.members].map(([key, member]) => {
+    const own = { version: VERSION, commandVersion: CLUSTER_VERSION_MAX };
+    const { version, commandVersion } = key === self ? own : (running.get(key) ?? member);
+    return { key, member: { ...member, version, commandVersion } };
+  });
+}
+
+function standing(deps: Context): Standing {
+  const { membership } = deps.replica.status().core;
+  const members = membersNow(deps).map(({ member }) => member);
+  const known = members.map(({ commandVersion }) => commandVersion);
+  const best = Math.max(...known);
+  const behind = members
+    .filter(({ commandVersion }) => commandVersion < best)
+    .map(({ id, version, commandVersion }) => `${id} (release ${version}) understands ${commandVersion} at most`);
+  return { current: membership.clusterVersion, reachable: Math.min(...known), behind };
+}
+
+function upgradeStatus(deps: Context, { respond }: Call): Response {
+  const { current, reachable, behind } = standing(deps);
+  const { membership } = deps.replica.status().core;
+  return respond.json({
+    cluster_version: current,
+    /** The version that `finalize` would set. */
+    next_version: reachable > current ? reachable : null,
+    behind,
+    members: membersNow(deps).map(({ key, member: { id, version, commandVersion } }) => ({
+      id,
+      version,
+      voter: membership.voters.includes(key),
+      cluster_versions: { min: CLUSTER_VERSION_MIN, max: commandVersion },
+    })),
+  });
+}
+
+/** Raises the cluster version to the highest one that all members understand. Older releases can never join again. */
+async function finalizeUpgrade(deps: Context, { respond }: Call): Promise<Response> {
+  if (deps.replica.status().core.role !== "leader") throw notLeading(deps);
+  const { current, reachable, behind } = standing(deps);
+  if (reachable <= current) {
+    if (behind.length === 0) return respond.json({ message: "Nothing to raise", cluster_version: current });
+    const why = `Nothing was raised: ${behind.join(", ")}. Upgrade it first, or let it leave`;
+    throw new ApiError("conflict", why, { fields: { reason: "unsupported-version" } });
+  }
+  const outcome = await deps.replica.change([
+    ...membersNow(deps).map(({ member }) => ({ kind: "update", member }) as const),
+    { kind: "raise-version", version: reachable },
+  ]);
+  finish(outcome, "The cluster version was not raised");
+  deps.logger.warn("The cluster version was raised: older releases cannot be part of it any more", {
+    cluster_version: reachable,
+    request_id: respond.requestId,
+  });
+  return respond.json({ message: "Raised", cluster_version: reachable });
+}

@@ -1,0 +1,164 @@
+import { expect, test } from "bun:test";
+import { ApiError } from "../../../app/index.ts";
+import { utf8 } from "../../../base/index.ts";
+import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
+import type { ReadTerms } from "../../../replica/index.ts";
+import { Query } from "../query.ts";
+import { watch } from "./watch.ts";
+
+const HREF = "http://localhost/watch?prefix=a/";
+const respond = { bytes: (body: ReadableStream) => new Response(body) };
+
+/** A watcher of `a/` on a state with one change, that reads chunk by chunk. */
+async function watching({ version = 1, lastId = "" } = {}): Promise<{
+  readonly put: (key: string) => void;
+  readonly deny: () => void;
+  /** A token or policy changes, whoever it belongs to. */
+  readonly changeRights: () => void;
+  /** Ends of the waits that something else than a change ended. */
+  readonly woken: () => number;
+  /** How often it was asked whether the watch is still allowed. */
+  readonly asked: () => number;
+  /** From now on this node hears no leader. */
+  readonly cutOff: () => void;
+  /** Begins to put a snapshot in the place of the state; the answer ends it. */
+  readonly restore: () => () => void;
+  readonly read: () => Promise<string>;
+}> {
+  const fsm = createKonsulFsm({ watchWindow: 100 });
+  const put = (key: string): void => {
+    const data = encodeCommand({ kind: "kv-set", key: utf8(key), value: utf8("v"), flags: 0n });
+    fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data });
+  };
+  put("first");
+  let denial: ApiError | undefined;
+  let [woken, asked] = [0, 0];
+  let freshness = { hasLeader: true, lastContactMs: 0, lineage: "c1.1" };
+  let endWait = (): void => undefined;
+  const prepareRead = async ({ blocking, signal }: ReadTerms): Promise<undefined> => {
+    if (blocking === undefined || signal?.aborted === true) return undefined;
+    return new Promise((resolve) => {
+      signal?.addEventListener("abort", () => {
+        woken += 1;
+        resolve(undefined);
+      });
+      fsm.changes.onChange(() => resolve(undefined));
+      endWait = () => resolve(undefined);
+    });
+  };
+  const deps = {
+    clock: { defer: setImmediate },
+    limits: { watchersMax: 1 },
+    replica: { fsm, watcherCount: 0, prepareRead, freshness: () => freshness, clusterVersion: () => version },
+  };
+  const request = new Request(HREF, { headers: lastId === "" ? {} : { "Last-Event-ID": lastId } });
+  const caller = {
+    gate: OutputGate.OPEN,
+    denial: () => {
+      asked += 1;
+      return denial;
+    },
+  };
+  const answer = await watch(deps, { request, respond, caller }, new Query(new URL(HREF)));
+  const reader = answer.body?.getReader();
+  return {
+    put,
+    deny: () => (denial = new ApiError("permission_denied", "This needs kv:read")),
+    changeRights: () => {
+      const index = fsm.appliedIndex + 1;
+      const data = encodeCommand({ kind: "acl-policy-set", name: `p${index}`, description: "", rules: [] });
+      fsm.apply({ kind: "command", index, time: 0, data });
+    },
+    woken: () => woken,
+    asked: () => asked,
+    cutOff: () => {
+      freshness = { ...freshness, hasLeader: false, lastContactMs: 20_000 };
+      endWait();
+    },
+    restore: () => {
+      const frozen = fsm.freeze();
+      const parts: Uint8Array[] = [];
+      for (let part = frozen.next(1000); part !== undefined; part = frozen.next(1000)) parts.push(part);
+      const stateHash = fsm.stateHash();
+      fsm.restoreStart();
+      return () => {
+        for (const part of parts) fsm.restorePart(part);
+        fsm.restoreEnd({ ...frozen.moment, stateHash, hashVersion: frozen.hashVersion });
+      };
+    },
+    read: async () => new TextDecoder().decode((await reader?.read())?.value),
+  };
+}
+
+test("an event of another cluster is answered with a reset, and one without a cluster is trusted", async () => {
+  for (const [lastId, first] of [
+    ["1.0@c1.1", ": watching\nid: 1.0@c1.1\n\n"],
+    ["1.0", ": watching\nid: 1.0@c1.1\n\n"],
+    ["1.0@c2.1", 'event: reset\nid: 1@c1.1\ndata: {"index":1}\n\n'],
+    ["1@c1.2", 'event: reset\nid: 1@c1.1\ndata: {"index":1}\n\n'],
+  ] as const) {
+    const { put, read } = await watching({ version: 2, lastId });
+    expect([lastId, await read()]).toEqual([lastId, first]);
+    put("a/1");
+    expect(await read()).toStartWith("event: put\nid: 2.0@c1.1\n");
+  }
+});
+
+test("a watch that ends as rights were taken away names the place up to which it sent, not what it held back", async () => {
+  const { put, deny, read } = await watching();
+  expect(await read()).toBe(": watching\nid: 1\n\n");
+  put("a/1");
+  expect(await read()).toStartWith("event: put\nid: 2.0\n");
+  put("a/2");
+  deny();
+  expect(await read()).toStartWith("event: end\nid: 2\n");
+});
+
+test("a watch that waits is woken by a change of rights only when its own are gone", async () => {
+  const { deny, changeRights, woken, asked, read } = await watching();
+  await read();
+  const next = read();
+  await Bun.sleep(0);
+  const before = asked();
+  for (let change = 0; change < 100; change += 1) changeRights();
+  await Bun.sleep(0);
+  expect([woken(), asked() - before]).toEqual([0, 1]);
+  deny();
+  changeRights();
+  await Bun.sleep(0);
+  expect(woken()).toBe(1);
+  expect(await next).toStartWith("event: end\n");
+});
+
+test("a watch whose rights went right before it began to wait ends at once, too", async () => {
+  const { deny, changeRights, read } = await watching();
+  await read();
+  const next = read();
+  deny();
+  changeRights();
+  expect(await next).toStartWith("event: end\n");
+});
+
+test("a watch on a node that hears no leader for long ends, so that its reader goes to another one", async () => {
+  const { cutOff, read } = await watching();
+  await read();
+  const next = read();
+  await Bun.sleep(0);
+  cutOff();
+  expect(await next).toMatch(/^event: end\nid: 1\ndata: {"error":"stale"/);
+});
+
+test("a watch that is behind when a snapshot takes the place of the state is told so once, and nothing twice", async () => {
+  const { put, restore, read } = await watching();
+  await read();
+  put("a/1");
+  expect(await read()).toStartWith("event: put\nid: 2.0\n");
+  put("a/2");
+  const restored = restore();
+  const answers = [read(), read()];
+  await Bun.sleep(10);
+  restored();
+  expect(await answers[0]).toStartWith("event: reset\nid: 3\n");
+  put("a/3");
+  expect(await answers[1]).toStartWith("event: put\nid: 4.0\n");
+});

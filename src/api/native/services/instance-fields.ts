@@ -1,0 +1,51 @@
+import { formatDuration } from "../../../app/index.ts";
+import { overallStatus, type ServiceEntry } from "../../../fsm/index.ts";
+import { toCheckId } from "./check-id.ts";
+
+/** An instance of a service, as answers show it. */
+export function instanceFields(entry: ServiceEntry): Readonly<Record<string, unknown>> {
+  const { id, row } = entry;
+  return {
+    id,
+    address: row.address,
+    port: row.port,
+    tags: row.tags,
+    meta: Object.fromEntries(row.meta),
+    weight: row.weight,
+    ttl: row.ttlMs === 0 ? null : formatDuration(row.ttlMs),
+    status: overallStatus(row),
+    checks: checksOf(entry),
+    create_index: row.createIndex,
+    modify_index: row.modifyIndex,
+  };
+}
+
+function runFields(check: ServiceEntry["row"]["checks"][number]): Readonly<Record<string, unknown>> {
+  return {
+    [check.kind]: check.target,
+    interval: formatDuration(check.intervalMs),
+    timeout: formatDuration(check.timeoutMs),
+    success_threshold: check.successThreshold,
+    failure_threshold: check.failureThreshold,
+  };
+}
+
+/** The checks of an instance: its TTL or the reports of its owner, and the checks that the cluster runs. */
+export function checksOf({ name, id, row }: ServiceEntry): readonly Readonly<Record<string, unknown>>[] {
+  const { status, output, ttlMs, checks, checkStates } = row;
+  const kind = ttlMs === 0 ? "reported" : "ttl";
+  const own = { id: toCheckId(name, id), name: kind, service: name, instance: id, status, output };
+  // The owner has never reported anything: only the checks of the cluster count.
+  const isSilent = ttlMs === 0 && checks.length > 0 && status === "passing" && output === "";
+  const active = checks.map((check, at) => ({
+    id: toCheckId(name, id, check.name),
+    name: check.name,
+    service: name,
+    instance: id,
+    status: checkStates[at]?.status,
+    output: checkStates[at]?.output,
+    // Other checks are not run, such as that of a maintenance.
+    ...(check.intervalMs === 0 ? {} : runFields(check)),
+  }));
+  return isSilent ? active : [own, ...active];
+}

@@ -1,0 +1,73 @@
+import { ApiError, badRequest, type Context } from "../../../app/index.ts";
+import { overallStatus, registryScope, type OutputGate, type ServiceEntry } from "../../../fsm/index.ts";
+import { ageMsMaxOf, answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
+import { prepareRead } from "../prepare-read.ts";
+import type { Query } from "../query.ts";
+import type { Call } from "../route.ts";
+import { readableServices, shownServices } from "./readable-services.ts";
+
+/** One after the other. Undefined: a step whose instance does not match. */
+type Instances = Generator<ServiceEntry | undefined>;
+
+interface InstanceList extends Pick<List, "isOfNow"> {
+  /** The service; missing: all. */
+  readonly name?: string;
+  /** Runs after the wait, and before the list is made. */
+  readonly prepare?: () => Promise<void>;
+  /** The instances are sorted by service. */
+  readonly fields: (instances: Instances) => FieldsInSteps;
+}
+
+/**
+ * Waits as the parameters say, then answers with the instances that match them. @throws ApiError not_found if the
+ * service has none at all
+ */
+export async function answerInstances(
+  deps: Context,
+  call: Call,
+  query: Query,
+  { name, prepare, fields, ...list }: InstanceList,
+): Promise<Response> {
+  const [isWanted, ageMsMax] = [filterOf(query), ageMsMaxOf(query)];
+  const scope = name === undefined ? registryScope.everything : registryScope.serviceHealth(name);
+  await prepareRead(deps, call, query, scope);
+  await prepare?.();
+  const readable = await readableServices(call, query);
+  const found: List["fields"] = (gate, reach) => {
+    const isSeen = shownServices(reach);
+    const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isSeen(entry.name);
+    return fields(matching(deps.replica.fsm.services.list(name), isShown, name, gate));
+  };
+  return answerList(deps, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
+}
+
+function* matching(
+  instances: Iterable<ServiceEntry>,
+  isWanted: (entry: ServiceEntry) => boolean,
+  name: string | undefined,
+  gate: OutputGate,
+): Instances {
+  let isThere = name === undefined;
+  for (const entry of instances) {
+    isThere = true;
+    const isShown = isWanted(entry);
+    if (isShown) gate.service(entry.name);
+    yield isShown ? entry : undefined;
+  }
+  if (!isThere) throw new ApiError("not_found", `No instance of ${name ?? ""} is registered`, { fields: { name } });
+}
+
+/** @throws ApiError */
+function filterOf(query: Query): (entry: ServiceEntry) => boolean {
+  const isPassingOnly = query.flag("passing");
+  const tags = query.all("tag");
+  const fields = query.all("meta").map((text) => {
+    const at = text.indexOf(":");
+    if (at === -1) throw badRequest("meta", "must be NAME:VALUE");
+    return [text.slice(0, at), text.slice(at + 1)] as const;
+  });
+  return ({ row }) =>
+    (!isPassingOnly || overallStatus(row) === "passing") &&
+    tags.every((tag) => row.tags.includes(tag)) &&
+    fields.every(([name, value]) => row.meta.some((field) => field[0] === name && field[1] === value));
+}

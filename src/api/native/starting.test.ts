@@ -1,0 +1,21 @@
+import { expect, test } from "bun:test";
+import { createStartingApp, WAITING_FOR_CLUSTER } from "../http/index.ts";
+import { nativeApi } from "./native-api.ts";
+
+const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
+
+test("a node that waits for a cluster knows no leader, as a member without one", () => {
+  const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
+  expect(fetch(new Request("http://localhost/cluster/leader")).status).toBe(404);
+  expect(fetch(new Request("http://localhost/kv/a")).status).toBe(503);
+});
+
+test("a node that is not ready ends a browser's watch so that it comes back, and refuses other clients", async () => {
+  const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
+  const watch = (accept: string): Response =>
+    fetch(new Request("http://localhost/watch", { headers: { Accept: accept } }));
+  const browser = watch("text/event-stream");
+  expect([browser.status, await browser.text()]).toEqual([200, expect.stringMatching(/^retry: \d+\nevent: end\n/)]);
+  expect(watch("*/*").status).toBe(503);
+  expect(fetch(new Request("http://localhost/health/live/", { method: "OPTIONS" })).status).toBe(200);
+});

@@ -1,0 +1,82 @@
+import {
+  BackupRows,
+  ClusterTooOld,
+  commandSince,
+  readState,
+  RestoreFailed,
+  type LeftOut,
+  type RestoreCommand,
+  type RestoreResult,
+} from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import { ApiError } from "../errors.ts";
+import { writeFailure } from "../failures.ts";
+import type { RequestContext } from "../request-context.ts";
+import { resultOf } from "../write.ts";
+import { BackupDamaged } from "./backup-format.ts";
+import { restoreByParts } from "./restore-by-parts.ts";
+import { NotWritten, RestoreByRows } from "./restore-by-rows.ts";
+
+/**
+ * Restores a backup through the log. Its parts are staged, the whole is checked, and one last entry replaces the
+ * present state. If anything fails before that entry, the state stays as it was. @throws ApiError
+ */
+export async function restore(
+  deps: Context,
+  { requestId, caller }: Pick<RequestContext, "requestId" | "caller">,
+  body: ReadableStream<Uint8Array> | null,
+): Promise<Extract<RestoreResult, { kind: "restore-done" }> & { readonly leftOut: LeftOut }> {
+  if (body === null) throw damaged("there is no body");
+  if (deps.replica.takesOnlyDeletes())
+    throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
+  const id = crypto.randomUUID();
+  const confirm = (): void => caller.confirm();
+  const isByRows = deps.replica.clusterVersion() >= commandSince("restore-stage");
+  const rows = new BackupRows(readState, deps.replica.clusterVersion());
+  try {
+    const result = isByRows
+      ? await new RestoreByRows({ ...deps, confirm }, id).run(body, rows)
+      : await restoreByParts(id, body, rows, async (command) => writePart(deps, command, confirm));
+    if (result.kind === "restore-refused") throw refused(result);
+    if (result.kind !== "restore-done") throw damaged("it holds nothing");
+    const { leftOut } = rows;
+    const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
+    deps.logger.warn("A backup took the place of the state", fields);
+    return { ...result, leftOut };
+  } catch (cause) {
+    await deps.replica.write({ kind: "restore-abort", id }, { handsOver: true });
+    throw cause instanceof NotWritten ? writeFailure(cause.outcome) : inWords(cause);
+  }
+}
+
+/** Such as `sessions=2, locks=1`; empty if nothing is left out. */
+export function leftOutCounts(leftOut: LeftOut): string {
+  return Object.entries(leftOut)
+    .filter(([, { count }]) => count > 0)
+    .map(([kind, { count }]) => `${kind}=${count}`)
+    .join(", ");
+}
+
+/** The failure of a backup that cannot be read. All others stay as they are. */
+export function inWords(cause: unknown): unknown {
+  if (cause instanceof ClusterTooOld)
+    return new ApiError("conflict", `The backup cannot be restored: ${cause.message}. Nothing was changed`);
+  return cause instanceof BackupDamaged || cause instanceof RestoreFailed ? damaged(cause.message) : cause;
+}
+
+export function damaged(why: string): ApiError {
+  return new ApiError("bad_request", `The backup cannot be restored: ${why}. Nothing was changed`, {
+    fields: { field: "body" },
+  });
+}
+
+function refused({ reason }: Extract<RestoreResult, { kind: "restore-refused" }>): ApiError {
+  return new ApiError("conflict", `The backup was not restored: ${reason}. Nothing was changed`);
+}
+
+/** On the leader alone, as older releases do not take these commands from other nodes. */
+async function writePart({ replica }: Context, command: RestoreCommand, confirm: () => void): Promise<RestoreResult> {
+  const result = resultOf(await replica.write(command, { confirm }));
+  if (result.kind === "restore-refused") throw refused(result);
+  return result;
+}

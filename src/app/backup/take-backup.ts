@@ -1,0 +1,22 @@
+import type { Caller } from "../caller.ts";
+import type { Context } from "../context.ts";
+import { noteBackup } from "../insight/noted.ts";
+import { writeBackup } from "./write-backup.ts";
+
+/** The whole state of this moment as a stream, and the index of the state. */
+export function takeBackup(
+  deps: Context,
+  { actor, accessor }: Pick<Caller, "actor" | "accessor">,
+): { readonly stream: ReadableStream<Uint8Array>; readonly index: number } {
+  const { replica, clock, clusterId, version } = deps;
+  const { fsm } = replica;
+  const index = fsm.stateIndex;
+  const source = { clusterId, version, takenAt: new Date(clock.wall()).toISOString(), stateIndex: index };
+  const stream = writeBackup(
+    fsm.freeze(),
+    source,
+    clock,
+    (sizeBytes) => void noteBackup(deps, { at: clock.wall(), index, sizeBytes, actor }, accessor),
+  );
+  return { stream, index };
+}

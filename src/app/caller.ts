@@ -1,0 +1,375 @@
+import type { Reach } from "../acl/index.ts";
+import { pause, type Clock } from "../base/index.ts";
+import {
+  ANONYMOUS,
+  grantOf,
+  isAllowed,
+  OutputGate,
+  type AclIdentity,
+  type AclNeed,
+  type KonsulFsm,
+} from "../fsm/index.ts";
+import type { Replica } from "../replica/index.ts";
+import { ApiError, isDenial } from "./errors.ts";
+import { readFailure } from "./failures.ts";
+
+export interface AccessTerms {
+  readonly isEnabled: boolean;
+  /** Whether a request is allowed if no rule covers it. Rights over access control itself always need a rule. */
+  readonly isAllowedByDefault: boolean;
+  /**
+   * A node that has not heard a leader for longer may not know of rights that were taken away: then it answers operators
+   * alone.
+   */
+  readonly staleMsMax: number;
+  readonly isMetricsPublic: boolean;
+  /** Not empty: the first leader makes a token with this secret. */
+  readonly initialManagementToken: string;
+  /** Whether the policies of a token allow it, or the cluster's default where no rule says anything. */
+  readonly hasRight: (token: Pick<AclIdentity, "accessor" | "policies">, need: AclNeed) => boolean;
+  readonly reachOf: (token: Pick<AclIdentity, "accessor" | "policies">, resource: "kv" | "service") => Reach;
+}
+
+export interface AccessDeps {
+  readonly replica: Replica & { readonly fsm: KonsulFsm };
+  readonly clock: Clock;
+  readonly access: AccessTerms;
+}
+
+interface Check {
+  /** @throws Failure if the rights of the caller do not suffice */
+  readonly decide: (identity: AclIdentity) => void;
+  /** The request is about the cluster, and not about the data that users keep in it. */
+  readonly isOfCluster: boolean;
+}
+
+/** A token with this right can give itself every other one. */
+const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
+
+/** A new leader makes the first token within this time. */
+const FIRST_TOKEN_MS = 7000;
+const ASK_AGAIN_MS = 50;
+
+/**
+ * The caller of one request, in any API: the identity of its token, from this node's own state, and all that it was
+ * allowed to do. While access control is off, any token is accepted and ignored, because many clients always send one.
+ */
+export class Caller {
+  readonly #deps: AccessDeps;
+  /** Undefined: the request has no token, or none is needed. */
+  readonly secret: string | undefined;
+  readonly #secretHash: string | undefined;
+  readonly #granted: Check[] = [];
+  /** What `demand` has allowed. */
+  readonly #demanded: (readonly AclNeed[])[] = [];
+  /** The rules of the last decision that allowed the request. */
+  #allowing: Reach | undefined;
+  /** The version of access control at the last decision. */
+  #version = -1;
+  /** When the token of the last decision expires; 0: never. */
+  #expiresAt = 0;
+  /** This node does not know the present rights, and no leader could tell it. */
+  #unheard: ApiError | undefined;
+  #isDecided = false;
+  /** Who looks at what this token sees; undefined: the request is the token's own. */
+  #viewer: Caller | undefined;
+
+  /** `secretHash`: of a token whose secret is not known. */
+  constructor(deps: AccessDeps, secret: string | undefined, secretHash = hashSecret(secret)) {
+    this.#deps = deps;
+    this.secret = deps.access.isEnabled ? secret : undefined;
+    this.#secretHash = deps.access.isEnabled ? secretHash : undefined;
+  }
+
+  /** Another token in place of this one, for a look at what it sees. @throws ApiError unless this one manages tokens */
+  seenAs(accessor: string): Caller {
+    const decide = (identity: AclIdentity): void => {
+      if (!this.#deps.access.hasRight(identity, MANAGEMENT)) throw denied(MANAGEMENT, this.isAnonymous);
+    };
+    this.grant({ decide, isOfCluster: false });
+    const token = this.#deps.replica.fsm.acl.token(accessor);
+    if (token === undefined && accessor !== ANONYMOUS)
+      throw new ApiError("permission_denied", "There is no such token");
+    const hash = token?.secretHash ?? "";
+    const seen = new Caller(this.#deps, undefined, hash === "" ? undefined : hash);
+    seen.#viewer = this;
+    return seen;
+  }
+
+  /** The request only looks at what the token sees, and must change nothing. */
+  get isSeen(): boolean {
+    return this.#viewer !== undefined;
+  }
+
+  /** Access control is off: every request is allowed. */
+  get isOff(): boolean {
+    return !this.#deps.access.isEnabled;
+  }
+
+  /** Whether the rights have been checked. An answer without a check is a bug in this program. */
+  get isDecided(): boolean {
+    return this.#isDecided;
+  }
+
+  /** The request came without a token. */
+  get isAnonymous(): boolean {
+    return this.#secretHash === undefined;
+  }
+
+  /** For logs: the accessor, never the secret. */
+  get actor(): string {
+    return this.isOff ? "anybody" : (this.accessor ?? "unknown");
+  }
+
+  /** Undefined: access control is off, or the token is not known here. */
+  get accessor(): string | undefined {
+    return this.isOff ? undefined : this.identity?.accessor;
+  }
+
+  /** Undefined: the token is not known here. */
+  get identity(): AclIdentity | undefined {
+    const { acl } = this.#deps.replica.fsm;
+    return this.#secretHash === undefined ? acl.anonymous() : acl.identify(this.#secretHash);
+  }
+
+  /** For routes that need no right. */
+  open(): void {
+    this.#isDecided = true;
+  }
+
+  /**
+   * Runs `work`, which asks for rights before it does anything else. If this node may not know the caller's rights yet,
+   * it first catches up with the leader. Without that there is no promise. @throws Failure (or rejects with one)
+   */
+  whenKnown<T>(work: () => T | Promise<T>): T | Promise<T> {
+    const ready = this.#prepare();
+    if (ready !== undefined) return ready.then(() => this.#afterAsking(work));
+    try {
+      return work();
+    } catch (cause) {
+      if (!isDenial(cause)) throw cause;
+      const { core } = this.#deps.replica.status();
+      // A follower may not know a right that was just given, nor may a new leader before it has applied its own entry.
+      const isUpToDate = core.role === "leader" && core.appliedTerm === core.term;
+      if (isUpToDate || core.leader === undefined) throw cause;
+      return this.#catchUp().then(() => this.#afterAsking(work));
+    }
+  }
+
+  /** Without a leader, the caller is not denied for good: this node may not know a right that was just given. */
+  #afterAsking<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (cause) {
+      throw this.#unheard !== undefined && isDenial(cause) ? this.#unheard : cause;
+    }
+  }
+
+  /** Checks rights now, and keeps them for `confirm`. Call it within `whenKnown`. @throws Failure */
+  grant(check: Check): undefined {
+    this.#isDecided = true;
+    if (this.isOff) return;
+    this.#decide([check]);
+    this.#granted.push(check);
+  }
+
+  /** Checks these rights. Undefined: they were checked at once. @throws ApiError (or rejects with one) */
+  demand(needs: readonly AclNeed[]): undefined | Promise<undefined> {
+    const decide = (identity: AclIdentity): void => {
+      const missing = needs.find((need) => !this.#deps.access.hasRight(identity, need));
+      if (missing !== undefined) throw denied(missing, this.isAnonymous);
+    };
+    const isOfCluster = needs.every(({ resource }) => resource === "cluster");
+    return this.whenKnown((): undefined => {
+      this.grant({ decide, isOfCluster });
+      this.#demanded.push(needs);
+    });
+  }
+
+  /**
+   * For a body that names the keys or services: refuses a client without any right of this kind before it is read.
+   * @throws ApiError
+   */
+  async demandSome(kind: Pick<AclNeed, "resource" | "capability">): Promise<undefined> {
+    await this.demand([]);
+    // The handler must still check the rights on the keys or services that the body names.
+    this.#isDecided = false;
+    const { accessor = "", rules = [] } = this.identity ?? {};
+    // A token of Consul's API may have rights by an identity, without a policy.
+    const isOfConsul = this.#deps.replica.fsm.acl.detail("token", accessor) !== undefined;
+    const hasSome = isOfConsul || rules.some(({ resource }) => resource === kind.resource);
+    if (this.#deps.access.isAllowedByDefault || hasSome) return;
+    throw denied(kind, this.isAnonymous);
+  }
+
+  /** Whether the client also has this right. Call `demand` first. */
+  may(need: AclNeed): boolean {
+    const { identity } = this;
+    return this.isOff || (identity !== undefined && this.#deps.access.hasRight(identity, need));
+  }
+
+  /**
+   * Checks what a response discloses: by the rules that allowed the request, or the present ones. A write that has
+   * happened must get its response, also if the token has lost its permissions since; for reads, `confirm` sees to that.
+   */
+  get gate(): OutputGate {
+    if (this.isOff) return OutputGate.OPEN;
+    const allowing = this.#allowing;
+    let present: Reach | undefined;
+    return new OutputGate((need) => allowing?.may(need) === true || (present ??= this.reach("kv")).may(need));
+  }
+
+  /**
+   * The gate of a response that is cached for all clients with the same request. It passes only what was demanded of
+   * each of them, as this token may have more permissions than the next.
+   */
+  get sharedGate(): OutputGate {
+    if (this.isOff) return OutputGate.OPEN;
+    const rules = this.#demanded.flat().map(grantOf);
+    return new OutputGate((need) => isAllowed(rules, need));
+  }
+
+  /** The gate of a response that is cached for all tokens with the present rules of this one. */
+  get gateOfRules(): OutputGate {
+    return this.isOff ? OutputGate.OPEN : new OutputGate(this.reach("kv").may);
+  }
+
+  /** What the client's rules open. Call `demand` first. */
+  reach(resource: "kv" | "service"): Reach {
+    const { identity } = this;
+    if (this.isOff) return { rules: "", beginnings: [""], may: () => true };
+    if (identity === undefined) return { rules: "", beginnings: [], may: () => false };
+    return this.#deps.access.reachOf(identity, resource);
+  }
+
+  /**
+   * Refuses a request without a token if the anonymous token has no rights. The page for people then asks for a token.
+   * @throws ApiError
+   */
+  refuseNobody(): void {
+    const { access, replica } = this.#deps;
+    if (this.isOff || !this.isAnonymous || access.isAllowedByDefault) return;
+    if (replica.fsm.acl.anonymous().rules.length === 0) throw new ApiError("unauthenticated", "This needs a token");
+  }
+
+  /** Again, after something was waited for: rights may have been taken away. @throws Failure */
+  confirm(): void {
+    this.#viewer?.confirm();
+    if (this.isOff || this.#granted.length === 0) return;
+    const isExpired = this.#expiresAt > 0 && this.#expiresAt <= this.#deps.clock.wall();
+    const isSame = !isExpired && this.#version === this.#deps.replica.fsm.acl.version;
+    if (!isSame || this.#staleness() !== undefined) this.#decide(this.#granted);
+  }
+
+  /** Why a stream must end; undefined: its rights still hold. */
+  denial(): ApiError | undefined {
+    // A snapshot is taking the place of the state. Streams send nothing meanwhile.
+    if (this.#deps.replica.fsm.stateIndex === 0) return undefined;
+    try {
+      this.confirm();
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof ApiError) return cause;
+      throw cause;
+    }
+  }
+
+  /**
+   * The identity by which rights are decided. Without a leader, requests about the cluster go on, and so does the token
+   * that may do everything: they show what is wrong, and save the data. @throws ApiError if the token counts for
+   * nothing now
+   */
+  judged(isOfCluster = false): AclIdentity {
+    const { identity } = this;
+    if (identity === undefined) {
+      throw new ApiError("unauthenticated", "The token is not known: it was deleted, or is mistyped");
+    }
+    if (identity.expiresAt > 0 && identity.expiresAt <= this.#deps.clock.wall()) {
+      throw new ApiError("unauthenticated", "The token has expired: ask for a new one");
+    }
+    const stale = isOfCluster ? undefined : this.#staleness();
+    if (stale !== undefined && !this.#deps.access.hasRight(identity, MANAGEMENT)) throw stale;
+    return identity;
+  }
+
+  /** Undefined: the token can be judged now. After its start, this node knows the rights of long ago. */
+  #prepare(): undefined | Promise<undefined> {
+    if (this.isOff) return undefined;
+    const { replica } = this.#deps;
+    const isKnown = !this.#isFirstTokenDue() && (this.identity !== undefined || replica.leadingTerm() !== undefined);
+    // At index 0 a snapshot is taking the place of the state, which holds no rights yet.
+    return isKnown && replica.fsm.stateIndex > 0 && replica.hasCaughtUp() ? undefined : this.#catchUp();
+  }
+
+  #decide(checks: readonly Check[]): void {
+    let identity: AclIdentity | undefined;
+    for (const { decide, isOfCluster } of checks) {
+      identity = this.judged(isOfCluster);
+      this.#version = this.#deps.replica.fsm.acl.version;
+      this.#expiresAt = identity.expiresAt;
+      decide(identity);
+    }
+    this.#allowing = identity && this.#deps.access.reachOf(identity, "kv");
+  }
+
+  /** Why this node cannot know what is still allowed; undefined: it knows. */
+  #staleness(): ApiError | undefined {
+    const { hasLeader, lastContactMs } = this.#deps.replica.freshness();
+    if (hasLeader || lastContactMs <= this.#deps.access.staleMsMax) return this.#unheard;
+    return alone("stale", "This node has not heard a leader for longer than acl.max_stale");
+  }
+
+  /** Whether this cluster is about to make its first token, with the secret of the settings. */
+  #isFirstTokenDue(): boolean {
+    const { access, replica } = this.#deps;
+    const isAwaited = this.#secretHash !== undefined && access.initialManagementToken !== "";
+    return isAwaited && replica.fsm.acl.bootstrapIndex === undefined;
+  }
+
+  async #catchUp(): Promise<undefined> {
+    const { replica, clock } = this.#deps;
+    const failure = await replica.prepareRead({ isConsistent: true });
+    if (failure?.kind === "no-leader") {
+      this.#unheard = alone("no_leader", "No node leads at the moment");
+      return;
+    }
+    if (failure !== undefined) throw readFailure(failure);
+    if (!this.#isFirstTokenDue()) return;
+    const end = clock.now() + FIRST_TOKEN_MS;
+    while (this.#isFirstTokenDue() && clock.now() < end) await pause(clock, ASK_AGAIN_MS);
+  }
+}
+
+/** 503 and not 403: the client is not refused for good. */
+function alone(code: "no_leader" | "stale", why: string): ApiError {
+  return new ApiError(
+    code,
+    `${why}, so it is not known what this token may do now. Tokens that may do everything go on, and so do requests about the cluster`,
+    { headers: { "Retry-After": "1" } },
+  );
+}
+
+/** As tokens keep it. Only hashes are compared, so the time of a comparison tells nothing about a secret. */
+export function hashSecret(secret: string): string;
+export function hashSecret(secret: string | undefined): string | undefined;
+export function hashSecret(secret: string | undefined): string | undefined {
+  return secret === undefined ? undefined : new Bun.CryptoHasher("sha256").update(secret).digest("hex");
+}
+
+function denied(
+  { resource, capability, scope }: Pick<AclNeed, "resource" | "capability"> & Partial<AclNeed>,
+  isAnonymous: boolean,
+): ApiError {
+  const what =
+    scope === undefined || resource === "session" || resource === "cluster" || resource === "acl"
+      ? ""
+      : "exact" in scope
+        ? ` on "${scope.exact}"`
+        : ` on everything that begins with "${scope.prefix}"`;
+  // Programs know the right by its older name, which includes it.
+  const missing = `${resource}:${capability === "backup" ? "admin" : capability}`;
+  const fields = { fields: { missing } };
+  return isAnonymous
+    ? new ApiError("unauthenticated", `This needs ${missing}${what}: send a token that has it`, fields)
+    : new ApiError("permission_denied", `The token lacks ${missing}${what}`, fields);
+}

@@ -1,0 +1,32 @@
+import type { LogIndex } from "../../base/index.ts";
+import { commandSince, type SettingsResult } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import { retryOnConflict } from "../retry-on-conflict.ts";
+import { withoutIdempotency, write, type WriteCall } from "../write.ts";
+import { mergeAutopilot, showAutopilot } from "./autopilot-settings.ts";
+
+/**
+ * Changes the given settings and keeps the others. `index`: only if they were last changed there. From now on the
+ * cluster's settings count, and no longer the agents' settings files. @throws ApiError
+ */
+export async function changeAutopilot(
+  deps: Context,
+  call: WriteCall,
+  { body, index }: { readonly body: Readonly<Record<string, unknown>>; readonly index: LogIndex | undefined },
+): Promise<SettingsResult> {
+  const { replica, autopilot } = deps;
+  // Only the leader knows which settings count now.
+  const terms = { ...withoutIdempotency(deps, call), handsOver: false };
+  return retryOnConflict(async () => {
+    const present = replica.fsm.settingsRow("autopilot")?.modifyIndex ?? 0;
+    const text = JSON.stringify(showAutopilot(mergeAutopilot(autopilot.settings(), body)));
+    const group = { name: "autopilot", text };
+    // Servers of the first release know no condition.
+    const command =
+      index === undefined && replica.clusterVersion() < commandSince("settings-swap")
+        ? ({ kind: "settings-set", ...group } as const)
+        : ({ kind: "settings-swap", ...group, index: index ?? present } as const);
+    const result = await write(deps, call, command, terms);
+    return index === undefined && result.kind === "settings-stale" ? undefined : result;
+  });
+}

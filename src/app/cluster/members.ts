@@ -1,0 +1,144 @@
+import { pause, type MemberKey } from "../../base/index.ts";
+import { CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
+import { isWorking } from "../contact.ts";
+import type { Context } from "../context.ts";
+import { ApiError, badRequest } from "../errors.ts";
+import { writeFailure } from "../failures.ts";
+import type { RequestContext } from "../request-context.ts";
+
+const LOOK_AGAIN_MS = 50;
+const QUORUM_ADVICE = "Bring back those that do not answer, or let them leave first: konsul cluster status shows them";
+
+type Members = ReturnType<Context["replica"]["status"]>["core"]["membership"]["members"];
+type Found = readonly [key: MemberKey, member: NonNullable<ReturnType<Members["get"]>>];
+/** The request by which an operator changes the members. */
+type By = Pick<RequestContext, "requestId" | "caller">;
+
+const ADDRESS = /^(?:\[[0-9a-fA-F:.]+\]|[^:[\]/\s]{1,255}):(\d{1,5})$/;
+const PORT_MAX = 65_535;
+
+/** Dials a node and lets it in. `id`: the one that it must have. @throws ApiError */
+export async function admitMember(
+  deps: Context,
+  { caller }: Pick<By, "caller">,
+  { address, id }: { readonly address: unknown; readonly id?: unknown },
+): Promise<{ readonly nodeId: string; readonly status: string }> {
+  const port = typeof address === "string" ? Number(ADDRESS.exec(address)?.[1]) : NaN;
+  if (typeof address !== "string" || !(port > 0 && port <= PORT_MAX)) {
+    throw badRequest("address", "must be HOST:PORT of the peer port of the node that is to join");
+  }
+  if (id !== undefined && typeof id !== "string") throw badRequest("node_id", "must be the id of a node");
+  if (deps.replica.status().core.role !== "leader") throw notLeading(deps);
+  caller.confirm();
+  if (deps.invite === undefined) {
+    throw new ApiError(
+      "conflict",
+      "This node runs alone and has no peer port: start it with --raft before others join",
+    );
+  }
+  const outcome = await deps.invite(address, id);
+  if (outcome.kind === "wrong-address") throw badRequest("address", `${address} is not the node: ${outcome.reason}`);
+  if (outcome.kind === "turned-away") {
+    throw new ApiError("conflict", `The node at ${address} was not let in: ${outcome.reason}`, { fields: { address } });
+  }
+  if (outcome.kind === "not-leading") throw notLeading(deps);
+  if (outcome.kind === "refused") {
+    throw new ApiError("conflict", `${outcome.nodeId} was not let in: ${outcome.reason}`, {
+      fields: { node_id: outcome.nodeId },
+    });
+  }
+  return outcome;
+}
+
+/**
+ * Removes a member. A leader that is to be removed first hands leadership over, and the new leader removes it.
+ * @throws ApiError
+ */
+export async function removeMember(deps: Context, { requestId }: By, id: string): Promise<void> {
+  const [key, member] = findMember(deps, id);
+  const { core, self } = deps.replica.status();
+  if (core.role === "leader" && core.membership.voters.length === 1 && core.membership.voters[0] === key) {
+    const why = `${id} is the last voter, so there is nothing that it could leave: stop it with SIGTERM`;
+    throw new ApiError("conflict", why, { fields: { reason: "last-voter", node_id: id } });
+  }
+  if (key === self && core.role === "leader" && core.membership.voters.length > 1) {
+    await refuseIfNeeded(deps, key);
+    finish(await deps.replica.transfer(undefined), "Leadership could not be handed over before leaving");
+    // Another node leads now. The client is redirected there, or the request is forwarded, as with any write.
+  }
+  finish(await deps.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
+  deps.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
+}
+
+/**
+ * Hands leadership to a member; undefined: to the one that fits best. Returns false if that one leads already.
+ * @throws ApiError
+ */
+export async function moveLead(deps: Context, { requestId, caller }: By, to: string | undefined): Promise<boolean> {
+  caller.confirm();
+  const target = to === undefined ? undefined : findMember(deps, to)[0];
+  const { core, self } = deps.replica.status();
+  if (target === self && core.role === "leader") return false;
+  finish(await deps.replica.transfer(target), "Leadership was not handed over");
+  deps.logger.info("Leadership was handed over", { to, request_id: requestId });
+  return true;
+}
+
+/**
+ * Refuses to remove the leader if the quorum would be lost, before it hands leadership over for nothing. A new leader
+ * has not heard from all voters yet, so this waits a moment. A node that no longer leads cannot decide this, and
+ * refuses nothing. @throws ApiError
+ */
+export async function refuseIfNeeded(deps: Context, key: MemberKey): Promise<void> {
+  const { replica, clock } = deps;
+  for (const deadline = clock.now() + CONTACT_MS; ;) {
+    const status = replica.status();
+    const others = status.core.membership.voters.filter((voter) => voter !== key);
+    const answering = others.filter((voter) => isWorking(deps, status, voter));
+    if (status.core.role !== "leader" || answering.length * 2 > others.length) return;
+    if (clock.now() >= deadline) {
+      const why = `This node cannot leave: only ${answering.length} of the ${others.length} voters that would be left answer and have space on their disks. ${QUORUM_ADVICE}`;
+      throw new ApiError("would_lose_quorum", why, { fields: { reason: "would-lose-quorum" } });
+    }
+    await pause(clock, LOOK_AGAIN_MS);
+  }
+}
+
+/** @throws ApiError not_found */
+export function findMember(deps: Context, id: string): Found {
+  const { members } = deps.replica.status().core.membership;
+  const found = [...members].find(([, member]) => member.id === id);
+  if (found !== undefined) return found;
+  const known = [...members.values()].map((member) => member.id).join(", ");
+  throw new ApiError("not_found", `There is no node ${id} in the cluster: its members are ${known}`, {
+    fields: { node_id: id },
+  });
+}
+
+/** The refusal of a request that only the leader can answer, as other nodes may not know the newest members. */
+export function notLeading({ replica }: Context): ApiError {
+  return refused({ kind: "refused", refusal: replica.whereToWrite() });
+}
+
+/** Operators change members when something is wrong, so a missing leader is explained at length. */
+function refused(outcome: Extract<WriteOutcome, { kind: "refused" }>): ApiError {
+  if (outcome.refusal.kind !== "no-leader") return writeFailure(outcome);
+  const why =
+    "No node leads at the moment: nothing was done. Try again; if it stays so, a quorum of the voters does not answer, and " +
+    "no node can join, leave or lead until it does: konsul cluster status shows the silent voters";
+  return new ApiError("no_leader", why, { headers: { "Retry-After": "1" } });
+}
+
+/** The one mapping of a membership change or transfer that was not done. @throws ApiError */
+export function finish(outcome: MembershipOutcome, what: string): void {
+  if (outcome.kind === "done") return;
+  if (outcome.kind === "unknown") {
+    throw new ApiError("outcome_unknown", `This may or may not have happened: ${outcome.reason}. Look at the members`);
+  }
+  if (outcome.kind === "refused") throw refused(outcome);
+  const { code, reason } = outcome;
+  const answer =
+    code === "would-lose-quorum" ? "would_lose_quorum" : code === "unknown-member" ? "not_found" : "conflict";
+  const advice = code === "would-lose-quorum" ? `. ${QUORUM_ADVICE}` : "";
+  throw new ApiError(answer, `${what}: ${reason}${advice}`, { fields: { reason: code } });
+}

@@ -1,0 +1,38 @@
+import type { FsmResult } from "../fsm/index.ts";
+import { ApiError, badRequest } from "./errors.ts";
+import type { RequestContext } from "./request-context.ts";
+
+/** The client's `Idempotency-Key`, made distinct from the keys of other tokens; undefined: none. @throws ApiError */
+export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | "caller">): string | undefined {
+  const given = request.headers.get("idempotency-key");
+  if (given === null) return undefined;
+  if (!/^[\x21-\x7e]{1,128}$/.test(given)) {
+    throw badRequest("Idempotency-Key", "must be 1 to 128 printable characters without spaces");
+  }
+  return `${caller.actor}:${given}`;
+}
+
+/**
+ * Refuses an idempotency key for writes whose answer cannot be repeated: it is partly random, or not in the replicated
+ * state. @throws ApiError
+ */
+export function refuseKey({ headers }: Request): void {
+  if (!headers.has("idempotency-key")) return;
+  throw badRequest("Idempotency-Key", "is taken by writes to keys and services only");
+}
+
+/** @throws ApiError if the request is a repetition and its first answer is not available */
+export function checkRepetition({ kind }: FsmResult): void {
+  if (kind === "once-mismatch") {
+    throw new ApiError(
+      "conflict",
+      "This Idempotency-Key was used for another write within the last hour: nothing was done",
+    );
+  }
+  if (kind === "once-done") {
+    throw new ApiError(
+      "conflict",
+      "This write was done when it came first under its Idempotency-Key, and is not repeated. Its answer was too large to be kept: read again what it gave back",
+    );
+  }
+}

@@ -1,0 +1,72 @@
+export { editAcl, type AclLook, type ComputeAcl } from "./acl-edit.ts";
+export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
+export { compareBackup } from "./backup/compare-backup.ts";
+export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
+export { damaged, inWords, leftOutCounts, restore } from "./backup/restore.ts";
+export { takeBackup } from "./backup/take-backup.ts";
+export { Caller, hashSecret, type AccessDeps } from "./caller.ts";
+export { AUTOPILOT_BODY, mergeAutopilot, showAutopilot } from "./cluster/autopilot-settings.ts";
+export { changeAutopilot } from "./cluster/autopilot.ts";
+export { leaveCluster } from "./cluster/leave.ts";
+export { admitMember, findMember, finish, moveLead, notLeading, removeMember } from "./cluster/members.ts";
+export { isUnreachable, isWorking } from "./contact.ts";
+export type { Context, ServiceDefaults } from "./context.ts";
+export { DURATION, durationOf, formatDuration } from "./duration.ts";
+export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
+export { isHeard, NotLeading, readFailure, refuseIfUntrusted, writeFailure } from "./failures.ts";
+export { answerForwarded, fieldsIn, forwarded, handedBack, isForwardable, leadersAnswer } from "./forward/forward.ts";
+export { fullSession } from "./full-session.ts";
+export { refuseKey } from "./idempotency.ts";
+export { keyOf, type Cause } from "./insight/common-cause.ts";
+export { firstLine, healthOf, healthOfEntry, MAINTENANCE, worse, type Health } from "./insight/condition.ts";
+export { freeSpaceAdvice } from "./insight/disk-advice.ts";
+export type { EarlyChange } from "./insight/early-change.ts";
+export { Insight } from "./insight/insight.ts";
+export { conditionSince, DAY_MS, dayOfService, eventsIn, sinceIn, type Day } from "./insight/last-day.ts";
+export { backups, lastBackup } from "./insight/noted.ts";
+export type { Outage, ServicesNow } from "./insight/outages.ts";
+export { elections, goneSince, leadingSince, noteOfLeader, serverDays } from "./insight/server-days.ts";
+export type { ServiceLevel, ServiceState } from "./insight/service-state.ts";
+export { checkKey, checkPrefix, checkWrittenKey, plainKey } from "./keys/key.ts";
+export { bindKvCounters } from "./keys/kv-counters.ts";
+export { KvMoments } from "./keys/kv-moments.ts";
+export { putWithTtl } from "./keys/put-with-ttl.ts";
+export { BEFORE_HIT, shortText, textOf } from "./keys/value-text.ts";
+export { changeText } from "./past/change-text.ts";
+export { differences, type Between } from "./past/differences.ts";
+export { entriesBack } from "./past/entries-back.ts";
+export { goBack } from "./past/go-back.ts";
+export { HealthBack, type InstanceEvent } from "./past/health-back.ts";
+export { checkKnown, historyOf, indexOf, isoOf, knownSince, whileKnown, type Use } from "./past/moments.ts";
+export { afterOf, keyAt, keysAt, merged } from "./past/past-keys.ts";
+export { pastOutages } from "./past/past-outages.ts";
+export { rowOf, unerased, type PastRow } from "./past/past-row.ts";
+export { planRevert, ttlOf, type SkipReason } from "./past/revert-plan.ts";
+export { writeStep } from "./past/revert-write.ts";
+export { revertKeys, RevertReport } from "./past/revert.ts";
+export { otherDifferences } from "./past/service-differences.ts";
+export { needOf, tell } from "./past/told-change.ts";
+export { notReady } from "./readiness.ts";
+export type { RequestContext, RequestUrl } from "./request-context.ts";
+export { isWithoutLeader, retryWithoutLeader } from "./retry.ts";
+export {
+  duration,
+  integer,
+  list,
+  namesOf,
+  object,
+  refuseUnknown,
+  text,
+  unknownField,
+  type ObjectSchema,
+} from "./schema.ts";
+export { untilReadable } from "./until-readable.ts";
+export {
+  forwardsWrites,
+  resultOf,
+  unexpected,
+  withoutIdempotency,
+  write,
+  writeOptionsOf,
+  type WriteCall,
+} from "./write.ts";

@@ -1,0 +1,48 @@
+import { isObject, utf8 } from "../../base/index.ts";
+import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import type { Backup } from "./insight.ts";
+
+/**
+ * The last complete backup, as JSON in the settings that all servers share. The history of this setting lists the
+ * earlier ones.
+ */
+export const LAST_BACKUP = "last-backup";
+
+const BACKUPS_MAX = 50;
+
+export async function noteBackup(deps: Context, backup: Backup, by: string | undefined): Promise<void> {
+  const { replica, logger, insight } = deps;
+  insight.unnoted.add(backup);
+  const command = { kind: "settings-set", name: LAST_BACKUP, text: JSON.stringify(backup) } as const;
+  const outcome = await replica.write(command, { handsOver: true, by });
+  insight.unnoted.delete(backup);
+  if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not note its time");
+}
+
+/** Undefined: none was taken since the cluster began to note them. */
+export function lastBackup({ replica }: Pick<Context, "replica">): Backup | undefined {
+  return backupIn(replica.fsm.settings(LAST_BACKUP));
+}
+
+/** Newest first, as far as the history goes back. */
+export async function backups(deps: Context): Promise<readonly Backup[]> {
+  // While the history is read, their notes may arrive.
+  const [unnoted, last] = [[...deps.insight.unnoted], lastBackup(deps)];
+  const { stateIndex: until } = deps.replica.fsm;
+  const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), behind: 0, until };
+  const found = await deps.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
+  const earlier = (found?.changes ?? []).flatMap(
+    ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
+  );
+  return [...unnoted, ...(last === undefined ? [] : [last]), ...earlier];
+}
+
+function backupIn(text: string | undefined): Backup | undefined {
+  const found: unknown = text === undefined ? undefined : JSON.parse(text);
+  if (!isObject(found)) return undefined;
+  const { at, index, sizeBytes, actor } = found;
+  return typeof at === "number" && typeof index === "number" && typeof sizeBytes === "number"
+    ? { at, index, sizeBytes, actor: typeof actor === "string" ? actor : "" }
+    : undefined;
+}

@@ -1,0 +1,64 @@
+import { compareBytes, type LogIndex } from "../../base/index.ts";
+import { KEYS_TABLE } from "../../fsm/index.ts";
+import type { DatedEntry } from "../../history/index.ts";
+import type { Context } from "../context.ts";
+import { historyOf, whileKnown } from "./moments.ts";
+import { keyAt, PAGE_BYTES_MAX } from "./past-keys.ts";
+import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
+
+/** A key that differs between two moments, with its last change. */
+export interface Difference extends DatedEntry {
+  readonly key: Uint8Array;
+  readonly before: PastRow;
+  readonly after: PastRow;
+  /** With `wantsTtls`: the TTL of `before`, if its lease has ended. */
+  readonly ttlMs: number | undefined;
+}
+
+export interface Between {
+  readonly since: LogIndex;
+  /** Missing: now. */
+  readonly until?: LogIndex | undefined;
+  readonly prefix: Uint8Array;
+  /** Only keys from this one on. */
+  readonly from?: Uint8Array;
+  /** Keys that are looked at. */
+  readonly limit: number;
+  readonly wantsTtls?: boolean;
+}
+
+/**
+ * How keys under a prefix differ between two moments, in byte order. `next`: where to go on, if there may be more.
+ * @throws ApiError if that is forgotten
+ */
+export async function differences(
+  deps: Context,
+  { since, until, prefix, from = prefix, limit, wantsTtls = false }: Between,
+): Promise<{ readonly found: readonly Difference[]; readonly next: Uint8Array | undefined }> {
+  const { fsm } = deps.replica;
+  const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
+  const end = Math.min(until ?? now, now);
+  const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: since, until: end };
+  const { rows, next } = await whileKnown(deps, since, async () => historyOf(deps).rows({ ...query, wantsTtls }));
+  const found: Difference[] = [];
+  let size = 0;
+  for (const { key, row, last, ttlMs } of rows) {
+    if (size >= PAGE_BYTES_MAX) return { found, next: key };
+    const { after, ...change } = last;
+    // A large value is not kept with its own change, and a restore gives rows new indexes without a change.
+    const late = end === now ? present.get(key) : after === "large" ? await keyAt(deps, key, end) : rowOf(after);
+    const one = { key, before: rowOf(row), after: late, ttlMs, ...change };
+    if (isSame(one)) continue;
+    found.push(one);
+    size += sizeOf(one.before) + sizeOf(late);
+  }
+  return { found, next };
+}
+
+/** It was changed and changed back. */
+function isSame({ before, after }: Difference): boolean {
+  if (before === undefined || after === undefined) return before === after;
+  if (before === "erased" || after === "erased") return false;
+  if ((before.lease === undefined) !== (after.lease === undefined)) return false;
+  return before.flags === after.flags && compareBytes(before.value, after.value) === 0;
+}

@@ -1,0 +1,89 @@
+import { compareBytes, type LogIndex } from "../../base/index.ts";
+import { KEYS_TABLE, prefixEnd, type KvRow } from "../../fsm/index.ts";
+import type { RowChange } from "../../history/index.ts";
+import type { Context } from "../context.ts";
+import { checkKnown, checkReached, historyOf, whileKnown } from "./moments.ts";
+import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
+
+/** Where values are large, a page has fewer keys. */
+export const PAGE_BYTES_MAX = 4 * 1024 * 1024;
+
+interface PastPair {
+  readonly key: Uint8Array;
+  readonly row: NonNullable<PastRow>;
+}
+
+/** A page of keys as they were. */
+export interface PastPage {
+  readonly pairs: readonly PastPair[];
+  /** The last key of the page, if there may be more behind it. */
+  readonly next: Uint8Array | undefined;
+}
+
+/** A key as it was at an index. @throws ApiError if that is not known */
+export async function keyAt(deps: Context, key: Uint8Array, at: LogIndex): Promise<PastRow> {
+  const { fsm } = deps.replica;
+  const history = historyOf(deps);
+  checkReached(deps, at);
+  const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
+  const before = await history.state();
+  const [next] = (await history.changes({ table: KEYS_TABLE, key, behind: at, until, limit: 1 })).changes;
+  const row = next === undefined ? now : rowOf(next.before);
+  // A row that was written by then proves itself, also before the oldest retained change.
+  if (typeof row === "object" && row.modifyIndex <= at) return row;
+  await Promise.all([checkKnown(deps, at, before), checkKnown(deps, at)]);
+  return row;
+}
+
+/** Keys under a prefix as they were at an index, in byte order. @throws ApiError if that is forgotten */
+export async function keysAt(
+  deps: Context,
+  at: LogIndex,
+  { prefix, after, limit }: { readonly prefix: Uint8Array; readonly after?: Uint8Array; readonly limit: number },
+): Promise<PastPage> {
+  const { fsm } = deps.replica;
+  // The caller's permission covers the prefix alone, so a page never begins before it.
+  const from = after === undefined || compareBytes(after, prefix) < 0 ? prefix : Uint8Array.of(...after, 0);
+  const { moment, old } = await whileKnown(deps, at, async () => {
+    const [now, until] = [fsm.kv.moment(), fsm.stateIndex];
+    const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: at, until };
+    return { moment: now, old: await historyOf(deps).rows(query) };
+  });
+  const to = old.next ?? prefixEnd(prefix);
+  const rows = old.rows.map(({ key, row }) => [key, rowOf(row)] as const);
+  const pairs: PastPair[] = [];
+  let size = 0;
+  for (const [key, row] of merged(moment.range(to === undefined ? { from } : { from, to }), rows)) {
+    if (pairs.length === limit || size >= PAGE_BYTES_MAX) return { pairs, next: pairs.at(-1)?.key };
+    pairs.push({ key, row });
+    size += sizeOf(row);
+  }
+  return { pairs, next: old.next && (pairs.at(-1) ?? old.rows.at(-1))?.key };
+}
+
+/** Present rows, with the old ones in place of those that have changed since; undefined: there was none. */
+export function* merged<Row>(
+  present: Iterable<readonly [Uint8Array, KvRow]>,
+  old: readonly (readonly [key: Uint8Array, row: Row | undefined])[],
+): Generator<readonly [Uint8Array, KvRow | Row]> {
+  let at = 0;
+  for (const pair of present) {
+    let order = -1;
+    for (; at < old.length && order < 0; at += 1) {
+      const [key, row] = old[at] ?? [pair[0], undefined];
+      order = compareBytes(key, pair[0]);
+      if (order > 0) break;
+      if (row !== undefined) yield [key, row];
+    }
+    if (order !== 0) yield pair;
+  }
+  for (const [key, row] of old.slice(at)) if (row !== undefined) yield [key, row];
+}
+
+/** What a change made of a key. A large value is not kept with its own change. */
+export async function afterOf(
+  deps: Context,
+  { key, index, after }: Pick<RowChange, "key" | "index" | "after">,
+): Promise<PastRow> {
+  return after === "large" ? keyAt(deps, key, index) : rowOf(after);
+}

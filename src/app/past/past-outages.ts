@@ -1,0 +1,125 @@
+import type { LogIndex } from "../../base/index.ts";
+import { SERF_HEALTH } from "../../fsm/index.ts";
+import type { HealthChange } from "../../history/index.ts";
+import type { Context } from "../context.ts";
+import { groupByCause, type Cause } from "../insight/common-cause.ts";
+import { firstLine } from "../insight/condition.ts";
+import { goBack } from "./go-back.ts";
+import { HealthBack, type PastService } from "./health-back.ts";
+import { historyOf, knownSince, whileKnown } from "./moments.ts";
+import { settled } from "./settled.ts";
+
+/** A time in which clients got no instance of a service, or only some. */
+interface PastOutage {
+  readonly service: string;
+  readonly state: "down" | "hurt";
+  /** Ms since 1970; 0: it began before the oldest change. */
+  readonly from: number;
+  /** Null: it lasts. */
+  readonly to: number | null;
+  readonly cause: Cause;
+  /** What the check said that failed first. */
+  readonly output: string;
+}
+
+interface Span {
+  readonly since: LogIndex;
+  readonly until: LogIndex;
+}
+
+/** Entries that are looked at. */
+const ENTRIES_MAX = 100_000;
+/** More checks would tell no more about the cause. */
+const FAILURES_MAX = 8;
+
+/**
+ * The outages that lasted at some time between two moments, the newest first. `isWhole`: no early ones are left out.
+ *
+ * @throws ApiError if that is forgotten
+ */
+export async function pastOutages(
+  deps: Context,
+  { since, until }: Span,
+  isWanted: (service: string) => boolean,
+): Promise<{ readonly outages: readonly PastOutage[]; readonly isWhole: boolean }> {
+  const { stateIndex: now } = deps.replica.fsm;
+  const back = new HealthBack(deps.replica);
+  await back.readFailing();
+  return whileKnown(deps, since, async () => {
+    // When the first changes behind the two moments were made.
+    const first = { since: Infinity, until: Infinity };
+    let count = 0;
+    for await (const { index, time } of goBack(historyOf(deps), back, { behind: since, until: now })) {
+      first.since = time;
+      if (index > until) first.until = time;
+      count += 1;
+      if (count > ENTRIES_MAX) break;
+    }
+    const isWhole = count <= ENTRIES_MAX;
+    const services = [...back.services.values()].filter(({ name }) => isWanted(name));
+    if (isWhole) await findBeginnings(deps, back, { until: since, services });
+    const found = services
+      .flatMap(outagesOf)
+      .filter(({ from, to }) => from < first.until && (to === null || to >= first.since));
+    return { outages: withCauses(found).toSorted((a, b) => b.from - a.from), isWhole };
+  });
+}
+
+/** Goes on for those that failed already at the first moment. */
+async function findBeginnings(
+  deps: Context,
+  back: HealthBack,
+  { until, services }: { readonly until: LogIndex; readonly services: readonly PastService[] },
+): Promise<void> {
+  let open = services.filter(isFailing);
+  if (open.length === 0) return;
+  const history = historyOf(deps);
+  const nodes = new Set(open.flatMap(({ instances }) => Array.from(instances.values(), ({ node }) => node.name)));
+  const way = {
+    behind: knownSince(await history.state()),
+    until,
+    services: open.map(({ name }) => name),
+    nodes: [...nodes],
+  };
+  let count = 0;
+  for await (const _ of goBack(history, back, way)) {
+    open = open.filter(isFailing);
+    count += 1;
+    if (open.length === 0 || count > ENTRIES_MAX) return;
+  }
+}
+
+function isFailing({ line }: PastService): boolean {
+  return line.first === "down" || line.first === "hurt";
+}
+
+type Found = Omit<PastOutage, "cause" | "output"> & { readonly failures: readonly Failure[] };
+type Failure = ReturnType<typeof failureOf>;
+
+function outagesOf({ name, line, failures }: PastService): readonly Found[] {
+  return settled(line.stretches(0)).flatMap(([state, from, to]) => {
+    if (state !== "down" && state !== "hurt") return [];
+    const own = failures.filter(({ time }) => time >= from && (to === null || time < to));
+    return [{ service: name, state, from, to, failures: own.slice(-FAILURES_MAX).toReversed().map(failureOf) }];
+  });
+}
+
+function failureOf({ node, check, text, time }: HealthChange): {
+  readonly machine: string;
+  readonly check: { readonly id: string; readonly output: string; readonly statusAt: number };
+} {
+  return { machine: node, check: { id: check, output: text, statusAt: time } };
+}
+
+function withCauses(found: readonly Found[]): readonly PastOutage[] {
+  const { groups } = groupByCause(found, new Set());
+  const common = new Map(groups.flatMap(({ cause, services }) => services.map((one) => [one, cause] as const)));
+  return found.map((outage) => {
+    const { failures, ...rest } = outage;
+    const [first] = failures;
+    const output = firstLine(first?.check.output ?? "");
+    const own: Cause =
+      first?.check.id === SERF_HEALTH ? { kind: "machine", name: first.machine } : { kind: "text", name: output };
+    return { ...rest, cause: common.get(outage) ?? own, output };
+  });
+}

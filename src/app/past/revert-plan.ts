@@ -1,0 +1,62 @@
+import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
+import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import { historyOf } from "./moments.ts";
+import type { PastRow } from "./past-row.ts";
+
+/** Why a revert leaves a key as it is. */
+export type SkipReason = "locked" | "leased" | "changed" | "erased";
+
+/** How one key gets its old version back. */
+export type RevertStep =
+  | { readonly kind: "delete" }
+  | { readonly kind: "set"; readonly row: KvRow }
+  /** It had a TTL of its own, which starts again. */
+  | { readonly kind: "set-with-ttl"; readonly row: KvRow; readonly ttlMs: number }
+  /** It was attached to a lease that still exists. */
+  | { readonly kind: "set-on-lease"; readonly row: KvRow; readonly lease: string };
+
+export interface RevertedKey {
+  readonly key: Uint8Array;
+  readonly old: PastRow;
+  /** The TTL of the old version, if its lease has ended. */
+  readonly ttlMs: number | undefined;
+  readonly current: KvRow | undefined;
+}
+
+/** Decides how a key is reverted. A key that was to expire never becomes permanent, and no lock is brought back. */
+export function planRevert(deps: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
+  if (old === undefined) return { kind: "delete" };
+  if (old === "erased") return "erased";
+  if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";
+  const { lease } = old;
+  if (lease === undefined) return { kind: "set", row: old };
+  const existing = deps.replica.fsm.leases.get(lease);
+  const ownTtlMs = existing?.isOfKey === true ? existing.ttlMs : ttlMs;
+  if (ownTtlMs !== undefined) return { kind: "set-with-ttl", row: old, ttlMs: ownTtlMs };
+  if (existing === undefined) return "leased";
+  // The key of an etcd lock or election is named after its lease, which outlives the release of the lock.
+  const isReleasedLock = current === undefined && fromUtf8(key).endsWith(`/${leaseNumber(lease).toString(16)}`);
+  return isReleasedLock ? "locked" : { kind: "set-on-lease", row: old, lease };
+}
+
+/** Why a revert of many keys must not touch this one: it belongs to a client that is still running. */
+export function presentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
+  if (holderOf(current) !== "") return "locked";
+  const lease = current?.lease;
+  if (lease === undefined || (typeof old === "object" && old.lease === lease)) return undefined;
+  return replica.fsm.leases.get(lease)?.isOfKey === true ? undefined : "leased";
+}
+
+function holderOf(row: KvRow | undefined): string {
+  return row?.lock?.session ?? "";
+}
+
+/** The TTL of one old version whose lease has ended. Undefined also where 0.3.0 wrote the history: it recorded no leases. */
+export async function ttlOf(deps: Context, old: PastRow, at: LogIndex): Promise<number | undefined> {
+  if (typeof old !== "object" || old.lease === undefined) return undefined;
+  const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), behind: at, limit: 1 };
+  const [ended] = (await historyOf(deps).changes({ ...query, until: deps.replica.fsm.stateIndex })).changes;
+  const lease = ended?.before instanceof Uint8Array ? readRecorded.leases(ended.before) : undefined;
+  return lease?.isOfKey === true ? lease.ttlMs : undefined;
+}

@@ -1,0 +1,136 @@
+import { batches, type LogIndex } from "../../base/index.ts";
+import type { KvOperation } from "../../fsm/index.ts";
+import type { Context } from "../context.ts";
+import { ApiError } from "../errors.ts";
+import { unexpected, write, type WriteCall } from "../write.ts";
+import { differences } from "./differences.ts";
+import { planRevert, presentHolder, type SkipReason } from "./revert-plan.ts";
+import { writeStep, type KeyStep } from "./revert-write.ts";
+
+export interface RevertQuery {
+  readonly prefix: Uint8Array;
+  readonly to: LogIndex;
+  /** A key that changed after this index stays as it is. */
+  readonly until: LogIndex | undefined;
+  readonly isDryRun: boolean;
+  /** Only keys from this one on, and at most so many. */
+  readonly from: Uint8Array;
+  readonly limit: number;
+}
+
+/** What a revert did, or would do. */
+export class RevertReport {
+  created = 0;
+  changed = 0;
+  deleted = 0;
+  readonly skipped: { readonly key: Uint8Array; readonly reason: SkipReason }[] = [];
+  /** The indexes of the writes. */
+  readonly #written = new Set<LogIndex>();
+
+  /** `index`: of the write; undefined in a dry run. */
+  add({ step }: Pick<KeyStep, "step">, existed: boolean, index: LogIndex | undefined): void {
+    if (step.kind === "delete") this.deleted += 1;
+    else if (existed) this.changed += 1;
+    else this.created += 1;
+    if (index !== undefined) this.#written.add(index);
+  }
+
+  /**
+   * For responses. A revert with `undo.to` and `undo.until` undoes this one, and whatever else was written to the prefix
+   * in between. `undo.writes` tells whether there can be any such entry.
+   */
+  get fields(): Readonly<Record<string, unknown>> {
+    const { created, changed, deleted } = this;
+    const indexes = [...this.#written].toSorted((a, b) => a - b);
+    const undo =
+      indexes[0] === undefined ? undefined : { to: indexes[0] - 1, until: indexes.at(-1), writes: indexes.length };
+    return { reverted: created + changed + deleted, created, changed, deleted, undo };
+  }
+}
+
+interface CheckedStep extends KeyStep {
+  readonly cas: LogIndex;
+}
+
+/** A transaction has two operations for each key. */
+const BATCH = {
+  countMax: 64,
+  sizeMax: 256 * 1024,
+  sizeOf: ({ key, step }: CheckedStep): number => key.length + (step.kind === "delete" ? 0 : step.row.value.length),
+};
+const PAGE = 1000;
+
+/**
+ * Reverts the keys under a prefix to their versions at an index. A key is written only if nobody else changes it at the
+ * same time. `next`: the limit ended it before this key. @throws ApiError, which says how many keys were reverted
+ */
+export async function revertKeys(
+  deps: Context,
+  call: WriteCall,
+  query: RevertQuery,
+): Promise<{ readonly report: RevertReport; readonly next: Uint8Array | undefined }> {
+  const report = new RevertReport();
+  let next: Uint8Array | undefined = query.from;
+  try {
+    for (let left = query.limit; next !== undefined && left > 0; left -= PAGE) {
+      const page = await planPage(deps, report, { ...query, from: next, limit: Math.min(left, PAGE) });
+      if (query.isDryRun) for (const one of page.steps) report.add(one, one.cas > 0, undefined);
+      else for await (const batch of batches(page.steps, BATCH)) await writeBatch(deps, call, report, batch);
+      ({ next } = page);
+    }
+  } catch (cause) {
+    const { fields } = report;
+    if (!(cause instanceof ApiError) || fields["undo"] === undefined) throw cause;
+    const message = `${cause.message}. Before that, ${String(fields["reverted"])} keys were reverted: repeat the revert to finish it`;
+    throw new ApiError(cause.code, message, { fields: { ...cause.fields, ...fields }, headers: cause.headers });
+  }
+  return { report, next };
+}
+
+async function planPage(
+  deps: Context,
+  report: RevertReport,
+  { to, until = Infinity, prefix, from, limit }: RevertQuery,
+): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
+  const { found, next } = await differences(deps, { since: to, prefix, from, limit, wantsTtls: true });
+  const steps: CheckedStep[] = [];
+  for (const { key, before, after, index, ttlMs } of found) {
+    const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
+    const step = presentHolder(deps, one) ?? (index > until ? "changed" : planRevert(deps, one));
+    if (typeof step === "string") report.skipped.push({ key, reason: step });
+    else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
+  }
+  return { steps, next };
+}
+
+/** Plain keys share a transaction. Others, and all of a transaction that failed, get an entry each. */
+async function writeBatch(
+  deps: Context,
+  call: WriteCall,
+  report: RevertReport,
+  batch: readonly CheckedStep[],
+): Promise<void> {
+  const plain = batch.filter(({ step }) => step.kind === "set" || step.kind === "delete");
+  const result =
+    plain.length === 0
+      ? undefined
+      : await write(deps, call, { kind: "kv-txn", operations: plain.flatMap(operationsOf) });
+  if (result?.kind === "kv-txn") for (const one of plain) report.add(one, one.cas > 0, result.modifyIndex);
+  const rest = result?.kind === "kv-txn" ? batch.filter((one) => !plain.includes(one)) : batch;
+  const writes = rest.map(async (one) => {
+    const own = await writeStep(deps, call, one);
+    if (own.kind === "kv-set" || own.kind === "kv-delete") report.add(one, one.cas > 0, own.modifyIndex);
+    else if (own.kind === "cas-conflict" || own.kind === "not-found")
+      report.skipped.push({ key: one.key, reason: "changed" });
+    else throw unexpected(own);
+  });
+  // The report must count every write that happened, also if another one fails.
+  await Promise.allSettled(writes);
+  await Promise.all(writes);
+}
+
+function operationsOf({ key, step, cas }: CheckedStep): readonly KvOperation[] {
+  const check: KvOperation = { op: "check-index", key, index: cas };
+  if (step.kind === "delete") return [check, { op: "delete", key }];
+  return [check, { op: "set", key, value: step.row.value, flags: step.row.flags }];
+}

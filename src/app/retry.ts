@@ -1,0 +1,30 @@
+import { pause, type Clock } from "../base/index.ts";
+import { ApiError } from "./errors.ts";
+
+/** Elections take less. Clients get an error only when there is still no leader after this. */
+const PATIENCE_MS = 7000;
+const ASK_AGAIN_MS = 50;
+
+/**
+ * Tries again while `attempt` fails too early. By default that is for want of a leader: then nothing was done.
+ * @throws the last failure
+ */
+export async function retryWithoutLeader<T>(
+  clock: Clock,
+  attempt: () => Promise<T>,
+  isTooEarly: (cause: unknown) => boolean = isWithoutLeader,
+): Promise<T> {
+  for (const end = clock.now() + PATIENCE_MS; ;) {
+    try {
+      return await attempt();
+    } catch (cause) {
+      if (!isTooEarly(cause) || clock.now() >= end) throw cause;
+    }
+    await pause(clock, ASK_AGAIN_MS);
+  }
+}
+
+/** Nothing was done, because no server leads, or the leader cannot be reached. */
+export function isWithoutLeader(cause: unknown): boolean {
+  return cause instanceof ApiError && (cause.code === "no_leader" || cause.code === "not_leader");
+}

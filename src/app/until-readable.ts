@@ -1,0 +1,12 @@
+import type { ReadFailure, ReadTerms, Replica } from "../replica/index.ts";
+import { readFailure } from "./failures.ts";
+
+/** The same for terms that do not come from the parameters. @throws ApiError (or rejects with one) */
+export function untilReadable(replica: Replica, terms: ReadTerms): undefined | Promise<undefined> {
+  const prepared = replica.prepareRead(terms);
+  return prepared instanceof Promise ? prepared.then(refuse) : refuse(prepared);
+}
+
+function refuse(failure: ReadFailure | undefined): undefined {
+  if (failure !== undefined) throw readFailure(failure);
+}

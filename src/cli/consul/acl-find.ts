@@ -1,0 +1,41 @@
+import { CommandFailed, type ConsulClient, UsageError } from "../index.ts";
+import type { Fields } from "./acl-format.ts";
+import { problem } from "./output.ts";
+import type { Words } from "./words.ts";
+
+const ID_LENGTH = 36;
+
+/** The one row whose id begins so. @throws CommandFailed */
+async function whole(client: ConsulClient, path: string, field: string, begin: string): Promise<string> {
+  if (begin.length === ID_LENGTH) return begin;
+  const rows = await client.json<readonly Fields[]>(path);
+  const ids = rows.map((row) => String(row[field])).filter((id) => id.startsWith(begin));
+  const [id] = ids;
+  if (id === undefined) throw new CommandFailed(`No such ID with prefix: ${begin}`);
+  if (ids.length > 1) throw new CommandFailed(`Partial ID is not unique: ${begin}`);
+  return id;
+}
+
+/** The token that the flags name, by the beginning of its accessor ID. @throws UsageError, CommandFailed */
+export async function accessorIn(words: Words, client: ConsulClient): Promise<string> {
+  const old = words.one("id") ?? "";
+  const accessor = words.one("accessor-id") ?? old;
+  if (accessor === "") throw new UsageError("Must specify the -accessor-id parameter");
+  if (old !== "") problem("Use the -accessor-id parameter to specify token by Accessor ID");
+  return accessor === "anonymous" ? accessor : whole(client, "acl/tokens", "AccessorID", accessor);
+}
+
+/** A policy by the beginning of its ID. @throws CommandFailed */
+export async function policyId(client: ConsulClient, id: string): Promise<string> {
+  return whole(client, "acl/policies", "ID", id);
+}
+
+/** The policy that the flags name. @throws UsageError, CommandFailed */
+export async function policyIn(words: Words, client: ConsulClient): Promise<string> {
+  const id = words.one("id") ?? "";
+  if (id !== "") return policyId(client, id);
+  const name = words.one("name") ?? "";
+  if (name === "") throw new UsageError("Must specify either the -id or -name parameters");
+  const { ID } = await client.json<{ readonly ID: string }>(`acl/policy/name/${encodeURIComponent(name)}`);
+  return ID;
+}

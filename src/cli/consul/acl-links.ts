@@ -1,0 +1,164 @@
+import { isObject } from "../../base/index.ts";
+import { type ConsulClient, UsageError } from "../index.ts";
+import { policyId } from "./acl-find.ts";
+import type { Fields } from "./acl-format.ts";
+import { refused, text, texts, truth, type Flags } from "./declaration.ts";
+import { readPlainFile } from "../../config/consul/index.ts";
+import type { Words } from "./words.ts";
+
+const NO_ROLES = "Konsul has no roles: name policies";
+const IDENTITY = "SERVICE or SERVICE:DATACENTER,…: what this service needs";
+
+/** Flags for what a token may do. */
+export const LINK_FLAGS: Flags = {
+  "policy-id": texts("the ID of a policy, or its beginning"),
+  "policy-name": texts("the name of a policy"),
+  "service-identity": texts(IDENTITY),
+  "node-identity": texts("NODE:DATACENTER: what this node needs"),
+  "role-id": refused(texts("a role"), NO_ROLES),
+  "role-name": refused(texts("a role"), NO_ROLES),
+  var: texts("NAME:VALUE: a variable of the templated policy"),
+};
+
+export const TEMPLATE_FLAGS: Flags = {
+  "templated-policy": text("the name of a templated policy, such as builtin/service"),
+  "templated-policy-file": text("a file with templated policies and their variables"),
+};
+
+const linkNames = Object.keys(LINK_FLAGS).filter((name) => name !== "var");
+
+/** Flags that change the links of a token. */
+export const CHANGE_FLAGS: Flags = {
+  ...LINK_FLAGS,
+  ...Object.fromEntries(linkNames.map((name) => [`append-${name}`, added(name)])),
+  ...Object.fromEntries(
+    Object.entries(TEMPLATE_FLAGS).flatMap(([name, flag]) => [
+      [`replace-${name}`, flag],
+      [`append-${name}`, { ...flag, help: `${flag.help}; the others stay` }],
+    ]),
+  ),
+  "merge-policies": truth("the older way to say -append-policy-id and -append-policy-name"),
+  "merge-service-identities": truth("the older way to say -append-service-identity"),
+  "merge-node-identities": truth("the older way to say -append-node-identity"),
+  "merge-roles": refused(truth("the older way to say -append-role-id"), NO_ROLES),
+};
+
+function added(name: string): Flags[string] {
+  const { [name]: flag = text("") } = LINK_FLAGS;
+  return { ...flag, help: `${flag.help}; the others stay` };
+}
+
+/** One kind of links of a token. */
+interface Links {
+  readonly field: string;
+  readonly flags: readonly string[];
+  /** The older flag that keeps the others. */
+  readonly merge: string;
+  /** Links with the same text are the same. */
+  readonly key: (link: Fields) => string;
+  readonly read: (words: Words, client: ConsulClient, before: string) => Promise<readonly Fields[]>;
+}
+
+const KINDS: readonly Links[] = [
+  {
+    field: "Policies",
+    flags: ["policy-id", "policy-name"],
+    merge: "merge-policies",
+    // The agent knows each policy by its name and its ID, and keeps it once.
+    key: JSON.stringify,
+    read: async (words, client, before) => [
+      ...words.all(`${before}policy-name`).map((Name) => ({ Name })),
+      ...(await Promise.all(words.all(`${before}policy-id`).map(async (id) => ({ ID: await policyId(client, id) })))),
+    ],
+  },
+  {
+    field: "ServiceIdentities",
+    flags: ["service-identity"],
+    merge: "merge-service-identities",
+    key: ({ ServiceName }) => String(ServiceName),
+    read: async (words, _, before) => words.all(`${before}service-identity`).map(serviceIdentity),
+  },
+  {
+    field: "NodeIdentities",
+    flags: ["node-identity"],
+    merge: "merge-node-identities",
+    key: ({ NodeName, Datacenter }) => `${String(NodeName)}:${String(Datacenter)}`,
+    read: async (words, _, before) => words.all(`${before}node-identity`).map(nodeIdentity),
+  },
+];
+
+/** @throws UsageError */
+function serviceIdentity(written: string): Fields {
+  const [ServiceName = "", datacenters, more] = written.split(":");
+  if (ServiceName === "" || more !== undefined)
+    throw new UsageError(`Malformed -service-identity argument: "${written}"`);
+  return { ServiceName, ...(datacenters === undefined ? {} : { Datacenters: datacenters.split(",") }) };
+}
+
+/** @throws UsageError */
+function nodeIdentity(written: string): Fields {
+  const [NodeName = "", Datacenter = "", more] = written.split(":");
+  if (NodeName !== "" && Datacenter !== "" && more === undefined) return { NodeName, Datacenter };
+  throw new UsageError(`Malformed -node-identity argument: "${written}": it must be NODE:DATACENTER`);
+}
+
+/** The templated policies that the flags name. @throws UsageError, CommandFailed */
+function templatesIn(words: Words, before: string): readonly Fields[] {
+  const name = words.one(`${before}templated-policy`) ?? "";
+  const file = words.one(`${before}templated-policy-file`) ?? "";
+  const variables = (name === "" ? [] : words.all("var")).map((pair) => {
+    const [variable = "", value, more] = pair.split(":");
+    if (value === undefined || more !== undefined) throw new UsageError(`-var must be NAME:VALUE, not ${pair}`);
+    // Names have a capital letter in the API.
+    return [variable.charAt(0).toUpperCase() + variable.slice(1), value] as const;
+  });
+  const ofFlags = { TemplateName: name, TemplateVariables: Object.fromEntries(variables) };
+  return [...(name === "" ? [] : [ofFlags]), ...(file === "" ? [] : templatesOf(file))];
+}
+
+/** `TemplatedPolicy "builtin/service" { Name = "web" }`, in HCL or JSON. */
+function templatesOf(file: string): readonly Fields[] {
+  const groups = [readPlainFile(file)["TemplatedPolicy"] ?? []].flat().filter((one) => isObject(one));
+  return groups.flatMap((group) =>
+    Object.entries(group).flatMap(([TemplateName, all]) =>
+      [all].flat().map((TemplateVariables) => ({ TemplateName, TemplateVariables })),
+    ),
+  );
+}
+
+/** The links of a new token. @throws UsageError, CommandFailed */
+export async function newLinks(words: Words, client: ConsulClient): Promise<Fields> {
+  const found = await Promise.all(
+    KINDS.map(async ({ field, read }) => [field, await read(words, client, "")] as const),
+  );
+  const links = [...found, ["TemplatedPolicies", templatesIn(words, "")] as const].filter(([, all]) => all.length > 0);
+  if (links.length === 0)
+    throw new UsageError(
+      "Cannot create a token without -policy-name, -policy-id, -service-identity, -node-identity, -templated-policy or -templated-policy-file",
+    );
+  return Object.fromEntries(links);
+}
+
+/** The links of a token after a change; those that no flag names stay. @throws UsageError, CommandFailed */
+export async function changedLinks(words: Words, client: ConsulClient, token: Fields): Promise<Fields> {
+  const changed = await Promise.all(
+    KINDS.map(async ({ field, flags, merge, key, read }) => {
+      const [own, more] = [await read(words, client, ""), await read(words, client, "append-")];
+      if (own.length > 0 && more.length > 0)
+        throw new UsageError(`Cannot combine -${flags.join(" or -")} with -append-${flags.join(" or -append-")}`);
+      const areKept = own.length === 0 || words.has(merge);
+      return [field, areKept ? joined(token[field], [...own, ...more], key) : own] as const;
+    }),
+  );
+  const [own, more] = [templatesIn(words, "replace-"), templatesIn(words, "append-")];
+  if (own.length > 0 && more.length > 0)
+    throw new UsageError("Cannot combine -replace-templated-policy with -append-templated-policy");
+  const templates = own.length > 0 ? own : joined(token["TemplatedPolicies"], more, JSON.stringify);
+  return { ...Object.fromEntries(changed), TemplatedPolicies: templates };
+}
+
+function joined(before: unknown, more: readonly Fields[], key: Links["key"]): readonly Fields[] {
+  const known: readonly Fields[] = Array.isArray(before) ? before : [];
+  const named = new Set(more.map(key));
+  return [...known.filter((link) => !named.has(key(link))), ...more];
+}

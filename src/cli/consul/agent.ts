@@ -1,0 +1,77 @@
+import { err, ok, type Result, messageOf } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
+import { FileServices, type OwnServices } from "./agent/file-services.ts";
+import { FileWatches } from "./agent/file-watches.ts";
+import { openGossipPort } from "./agent/gossip-port.ts";
+import { logFileOf } from "./agent/log-file.ts";
+import { OwnApi } from "./agent/own-api.ts";
+import { keepPidFile } from "./agent/pid-file.ts";
+import type { Command } from "./declaration.ts";
+import { problem } from "./output.ts";
+import { FLAGS, inOrder } from "./agent/flags.ts";
+import { planOf, type Plan } from "./agent/plan.ts";
+import type { Settings } from "../../config/consul/index.ts";
+import type { Words } from "./words.ts";
+
+/** How long a reload waits until services are registered. */
+const REGISTERED_MS_MAX = 5_000;
+const WITHOUT_LEADER = "the services of the files wait for a leader of the cluster";
+
+export const AGENT_COMMAND: Command = {
+  name: "agent",
+  summary: "Runs an agent, told by Consul's flags and files",
+  takes: "",
+  flags: FLAGS,
+  prepare: inOrder,
+  run: agent,
+};
+
+async function agent(words: Words): Promise<number> {
+  const { registrationProblem: problemOf, runAgent } = await import("../../agent/index.ts");
+  const plan = planOf(words, { problemOf });
+  const { config, settings, peers } = plan;
+  const logFile = logFileOf(settings);
+  for (const note of plan.notes) {
+    problem(`==> ${note}`);
+    logFile?.write(`==> ${note}`);
+  }
+  if (peers !== undefined) await openGossipPort(peers.gossip);
+  const pidFile = settings.text("pid_file");
+  if (pidFile !== undefined) keepPidFile(pidFile);
+  const api = new OwnApi(config);
+  const [services, watches] = [new FileServices(api), new FileWatches(api)];
+  let registered: Promise<string | undefined>;
+  let own: OwnServices;
+  const apply = (now: Plan): void => {
+    own = { registrations: now.registrations, token: fileToken(now.settings) };
+    // A machine that is no server looks after its services itself.
+    registered = config.isClient ? Promise.resolve(undefined) : services.apply(own);
+    watches.apply(now.watches, defaultToken(now.settings));
+  };
+  apply(plan);
+  const readAgain = (): Result<Config, string> => {
+    try {
+      const now = planOf(words, { problemOf });
+      apply(now);
+      return ok(now.config);
+    } catch (cause) {
+      return err(messageOf(cause));
+    }
+  };
+  return runAgent(config, {
+    isDev: words.has("dev"),
+    readSettings: readAgain,
+    afterReload: async () => Promise.race([registered, Bun.sleep(REGISTERED_MS_MAX).then(() => WITHOUT_LEADER)]),
+    consulServices: () => own,
+    copyLog: (line) => logFile?.write(line),
+  });
+}
+
+/** Registers the services of files that name no token of their own. */
+function fileToken(settings: Settings): string | undefined {
+  return settings.text("acl.tokens.config_file_service_registration") ?? defaultToken(settings);
+}
+
+function defaultToken(settings: Settings): string | undefined {
+  return settings.text("acl.tokens.default") ?? settings.text("acl_token");
+}

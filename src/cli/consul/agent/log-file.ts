@@ -1,0 +1,95 @@
+import { messageOf } from "../../../base/index.ts";
+import { appendFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { basename, dirname, extname, join } from "node:path";
+import { fromSystem } from "../../index.ts";
+import { problem } from "../output.ts";
+import type { Settings } from "../../../config/consul/index.ts";
+
+const DAY_MS = 86_400_000;
+
+export interface LogFileLimits {
+  /** The file is set aside at this size. 0: at any. */
+  readonly bytesMax: number;
+  /** The file is set aside at this age. */
+  readonly ageMsMax: number;
+  /** Number of files set aside that are kept. 0: all; below 0: none. */
+  readonly oldMax: number;
+}
+
+/** The file that the settings want the log to be copied to; undefined: none. @throws CommandFailed */
+export function logFileOf(settings: Settings): LogFile | undefined {
+  const path = settings.text("log_file");
+  if (path === undefined) return undefined;
+  const ageMsMax = settings.duration("log_rotate_duration") ?? 0;
+  return new LogFile(path, {
+    bytesMax: settings.number("log_rotate_bytes") ?? 0,
+    // As in Consul, 0 means a day.
+    ageMsMax: ageMsMax === 0 ? DAY_MS : ageMsMax,
+    oldMax: settings.number("log_rotate_max_files") ?? 0,
+  });
+}
+
+/**
+ * A copy of the log. A file that is full or old is set aside under a name with the time, as by Consul. Each line opens the
+ * file anew, so another program may move it, too.
+ */
+export class LogFile {
+  readonly #path: string;
+  readonly #limits: LogFileLimits;
+  #bytes = 0;
+  #since = 0;
+  #count = 0;
+  #isFailing = false;
+
+  /** @throws CommandFailed if the file cannot be written */
+  constructor(path: string, limits: LogFileLimits) {
+    const isFolder = path.endsWith("/") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+    this.#path = isFolder ? join(path, "consul.log") : path;
+    this.#limits = limits;
+    fromSystem(this.#path, () => {
+      mkdirSync(dirname(this.#path), { recursive: true });
+      this.#open();
+    });
+  }
+
+  write(line: string): void {
+    try {
+      const text = `${line}\n`;
+      const { bytesMax, ageMsMax } = this.#limits;
+      const isFull = bytesMax > 0 && this.#bytes >= bytesMax;
+      if (isFull || Date.now() - this.#since >= ageMsMax) this.#setAside();
+      appendFileSync(this.#path, text);
+      this.#bytes += Buffer.byteLength(text);
+      this.#isFailing = false;
+    } catch (cause) {
+      // The log goes on elsewhere, so a full disk must not end the agent.
+      if (!this.#isFailing) problem(`==> log_file: ${messageOf(cause)}`);
+      this.#isFailing = true;
+    }
+  }
+
+  #open(): void {
+    appendFileSync(this.#path, "", { mode: 0o640 });
+    const { size, birthtimeMs } = statSync(this.#path);
+    this.#bytes = size;
+    // Some file systems do not know when a file was made.
+    this.#since = birthtimeMs === 0 ? Date.now() : birthtimeMs;
+  }
+
+  #setAside(): void {
+    const folder = dirname(this.#path);
+    const ending = extname(this.#path);
+    const start = `${basename(this.#path, ending)}-`;
+    this.#count += 1;
+    // Nanoseconds in Consul, whose names sort by age.
+    const time = `${Date.now()}${String(this.#count % 1e6).padStart(6, "0")}`;
+    renameSync(this.#path, join(folder, `${start}${time}${ending === "" ? ".log" : ending}`));
+    const { oldMax } = this.#limits;
+    const old = readdirSync(folder).filter(
+      (name) => name.startsWith(start) && /^\d{19}\./.test(name.slice(start.length)),
+    );
+    const gone = oldMax === 0 ? [] : old.toSorted().slice(0, Math.max(0, old.length - Math.max(0, oldMax)));
+    for (const name of gone) rmSync(join(folder, name));
+    this.#open();
+  }
+}

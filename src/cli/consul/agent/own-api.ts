@@ -1,0 +1,31 @@
+import type { Config } from "../../../config/index.ts";
+import { keepLoopbackDirect, type Target } from "../../index.ts";
+import { bracketed } from "../../../config/consul/index.ts";
+
+const EVERYWHERE: ReadonlyMap<string, string> = new Map([
+  ["0.0.0.0", "127.0.0.1"],
+  ["::", "::1"],
+]);
+
+/** The API of this very agent, for the work that its settings files ask for. */
+export class OwnApi {
+  readonly url: string;
+  /** The token that the cluster makes at its start; empty: none. */
+  readonly firstToken: string;
+  readonly tls: Bun.TLSOptions;
+
+  constructor({ hosts, port, tls, acl }: Config) {
+    const first = hosts.find((one) => one.startsWith("127.")) ?? hosts[0] ?? "127.0.0.1";
+    const host = EVERYWHERE.get(first) ?? first;
+    keepLoopbackDirect([host]);
+    this.url = `${tls.isEnabled ? "https" : "http"}://${bracketed(host)}:${port}`;
+    this.firstToken = acl.initialManagementToken;
+    const { certFile, keyFile } = tls;
+    const own = tls.areClientsChecked ? { cert: Bun.file(certFile), key: Bun.file(keyFile) } : {};
+    this.tls = { rejectUnauthorized: false, ...own };
+  }
+
+  target(token: string, query: Target["query"]): Target {
+    return { address: this.url, headers: token === "" ? {} : { "X-Consul-Token": token }, tls: this.tls, query };
+  }
+}

@@ -1,0 +1,233 @@
+import { describe, expect, test } from "bun:test";
+import { registrationProblem } from "../../../agent/index.ts";
+import { readLine } from "../declaration.ts";
+import { AGENT_COMMAND } from "../agent.ts";
+import { planOf } from "./plan.ts";
+
+const plan = (flags, ...pieces) =>
+  planOf(
+    readLine(
+      AGENT_COMMAND,
+      [...flags.split(" "), ...pieces.flatMap((piece) => ["-hcl", piece])].filter((word) => word !== ""),
+    ),
+    {
+      problemOf: registrationProblem,
+    },
+  );
+/** A server with an address of its own. */
+const SERVER = "-server -bind=10.0.0.1";
+const raft = (flags, ...pieces) => plan(`${SERVER} ${flags}`, ...pieces).config.raft;
+
+describe("roles and defaults of Consul", () => {
+  test("leave_on_terminate and skip_leave_on_interrupt say whether a machine leaves when its agent stops", () => {
+    for (const [written, leave] of [
+      ['node_name = "m"', "auto"],
+      ["leave_on_terminate = true skip_leave_on_interrupt = true", "yes"],
+      ["leave_on_terminate = false", "no"],
+      ["skip_leave_on_interrupt = true", "no"],
+    ])
+      expect([written, plan("-retry-join=10.0.0.1", written).config.machine.leave]).toEqual([written, leave]);
+    expect(plan(SERVER, "leave_on_terminate = true").notes.join()).toContain("no effect: leave_on_terminate");
+  });
+
+  test("without server = true the agent is a client, which needs servers", () => {
+    for (const flags of ["", "-server=false -dev"]) expect(() => plan(flags)).toThrow("name them in retry_join");
+    const { config, peers } = plan("-retry-join=10.0.0.1 -encrypt=key -advertise=10.0.0.9 -http-port=9");
+    expect([config.isClient, peers, config.raft.isEnabled]).toEqual([true, undefined, false]);
+    expect(config.raft).toMatchObject({ joinAddresses: ["10.0.0.1:8300"], joinTokens: ["key"] });
+    expect(config.httpAdvertiseAddress).toBe("10.0.0.9:9");
+    expect(() => plan("", 'server = "yes"')).toThrow('-hcl line 1: server must be true or false, not "yes"');
+    expect(plan("-dev").config.raft.isEnabled).toBe(false);
+    expect(plan("", 'server = "true" bind_addr = "10.0.0.1"').config.raft.isEnabled).toBe(true);
+  });
+
+  test("every server has a peer port; one begins only if it is told to, or with as many as are expected", () => {
+    const begins = ({ isEnabled, isBootstrap, bootstrapExpect }) => [isEnabled, isBootstrap, bootstrapExpect];
+    expect(begins(raft(""))).toEqual([true, false, 0]);
+    expect(begins(raft("-retry-join=10.0.0.2"))).toEqual([true, false, 0]);
+    for (const first of ["-bootstrap", "-bootstrap-expect=1"]) expect(begins(raft(first))).toEqual([true, true, 0]);
+    for (const joins of ["", "-retry-join=10.0.0.2", "-retry-join=10.0.0.1 -retry-join=10.0.0.2 -retry-join=10.0.0.3"])
+      expect(begins(raft(`-bootstrap-expect=3 ${joins}`))).toEqual([true, false, 3]);
+    expect(() => raft("-bootstrap -bootstrap-expect=3")).toThrow("mutually exclusive");
+    expect(() => raft("-bootstrap-expect=x")).toThrow(
+      '-bootstrap-expect: bootstrap_expect must be a whole number, not "x"',
+    );
+    expect(() => raft("-bootstrap-expect=9")).toThrow("-bootstrap-expect: bootstrap_expect must be from 0 to 7");
+  });
+
+  test("addresses in retry_join are hosts, or have the port for gossip or the peer port", () => {
+    const joins = (flags) => raft(flags).joinAddresses;
+    expect(joins("-retry-join=10.0.0.2 -join=a.example")).toEqual(["10.0.0.2:8300", "a.example:8300"]);
+    expect(joins("-server-port=9 -retry-join=10.0.0.2:8301 -retry-join=[::1]:8301")).toEqual(["10.0.0.2:9", "[::1]:9"]);
+    expect(joins("-retry-join=fd00::1 -retry-join=[fd00::2]")).toEqual(["[fd00::1]:8300", "[fd00::2]:8300"]);
+    // Servers that share an address have ports of their own.
+    expect(joins("-serf-lan-port=9301 -retry-join=10.0.0.1:8301 -retry-join=10.0.0.1:9301")).toEqual([
+      "10.0.0.1:8301",
+      "10.0.0.1:8300",
+    ]);
+    expect(() => plan(SERVER, 'retry_join = ["provider=aws tag_key=a"]')).toThrow("name the servers");
+    expect(() => joins("-retry-join=a:b:c")).toThrow("must hold HOST or HOST:PORT");
+  });
+
+  test("the port for gossip is passed on to the peer port, on the address of serf_lan", () => {
+    const { gossip } = plan(`${SERVER} -serf-lan-bind=10.0.0.2`).peers;
+    expect(gossip).toEqual({ host: "10.0.0.2", port: 8301, to: { host: "10.0.0.1", port: 8300 }, isNamed: false });
+  });
+
+  test("API and DNS listen where Consul's would", () => {
+    const at = (...pieces) => {
+      const { hosts, port, tls, dns } = plan("-dev", ...pieces).config;
+      return { hosts, port, dns: [dns.hosts, dns.port.value], plain: [tls.plainHosts, tls.plainPort] };
+    };
+    expect(at()).toEqual({ hosts: ["127.0.0.1"], port: 8500, dns: [["127.0.0.1"], 8600], plain: [[], 0] });
+    expect(at('client_addr = "0.0.0.0 ::" ports { dns = -1 }')).toMatchObject({
+      hosts: ["0.0.0.0", "::"],
+      dns: [["0.0.0.0", "::"], 0],
+    });
+    expect(at('client_addr = "0.0.0.0" addresses { http = "127.0.0.1" }')).toMatchObject({
+      hosts: ["127.0.0.1"],
+      dns: [["0.0.0.0"], 8600],
+    });
+    expect(() => at('addresses { http = "unix:///run/consul.sock" }')).toThrow("addresses.http names a Unix socket");
+    for (const port of [0, -1]) expect(() => at(`ports { http = ${port} }`)).toThrow("ports.http cannot be off");
+    // Consul starts so, too, and its port takes no connection.
+    expect(at("ports { https = 8501 }")).toEqual(at());
+    expect(plan("-dev", "ports { https = 8501 }").notes).toEqual([
+      "-hcl line 1: ports.https is off, as HTTPS needs cert_file and key_file",
+    ]);
+  });
+
+  test("an empty text, list or group is as good as nothing", () => {
+    const empty = [
+      "node_meta = {}",
+      "recursors = []",
+      'node_name = ""',
+      'domain = ""',
+      "http_config { block_endpoints = [] }",
+    ];
+    expect(plan("-dev", ...empty).config).toEqual(plan("-dev").config);
+  });
+
+  test("DNS answers for the domains of the settings, and from a fresh state if they want it", () => {
+    const dns = (text) => plan("-dev", text).config.dns;
+    expect(dns('alt_domain = "corp"').domain).toBe("corp");
+    expect(dns('domain = "consul." alt_domain = "corp"').domain).toBe("corp");
+    expect(plan("-dev", 'domain = "a" alt_domain = "b"').notes).toEqual([
+      "-hcl line 1: alt_domain has no effect: DNS answers for a and consul",
+    ]);
+    expect(dns("dns_config { allow_stale = false }").staleMsMax).toBe(0);
+    expect(plan("-dev", 'datacenter = "DC1"').config.datacenter).toBe("dc1");
+  });
+
+  test("access control is on in every way to say so", () => {
+    const acl = (...pieces) => plan("-dev", ...pieces).config.acl;
+    expect(acl().isEnabled).toBe(false);
+    const ways = [
+      ['{"acl": {"enabled": "true", "default_policy": "deny"}}'],
+      ['{"ACL": {"Enabled": true, "Default_Policy": "deny"}}'],
+      ['acl { default_policy = "deny" }\nacl { enabled = true }'],
+      ["acl { enabled = true }", 'acl { default_policy = "deny" }'],
+      ['acl_datacenter = "dc1"\nacl_default_policy = "deny"'],
+    ];
+    for (const way of ways) expect(acl(...way)).toMatchObject({ isEnabled: true, isAllowedByDefault: false });
+  });
+});
+
+test("a name that stands twice is refused with its line, and blocks and lists of several files are joined", () => {
+  for (const [text, why] of [
+    ['{"service": {"name": "a"},\n"service": {"name": "b"}}', "line 2: service stands twice"],
+    ['acl { default_policy = "deny" }\nacl { default_policy = "allow" }', "line 2: acl.default_policy stands twice"],
+    ['node_meta { a = "1" }\nnode_meta { a = "2" }', "line 2: node_meta stands twice"],
+    ['service { name = "a" port = 1\nport = 2 }', "line 2: port stands twice"],
+  ])
+    expect(() => plan("-dev", text)).toThrow(why);
+  const both = plan(
+    "-dev -node-meta=c:3",
+    'recursors = ["10.0.0.1"] node_meta { a = "1" }',
+    'recursors = ["10.0.0.2"] node_meta { b = "2" }',
+  );
+  expect(both.config.dns.recursors).toEqual(["10.0.0.1", "10.0.0.2"]);
+  expect(both.config.nodeMeta).toEqual({ a: "1", b: "2", c: "3" });
+  const names = (...pieces) => plan("-dev", ...pieces).registrations.map(({ name }) => name);
+  expect(names('service { name = "a" } service { name = "b" }', '{"services": [{"Name": "c", "Port": "80"}]}')).toEqual(
+    ["a", "b", "c"],
+  );
+});
+
+describe("services and checks of files", () => {
+  test.each([
+    [
+      'service { name = "a"\n chek { ttl = "1s" } }',
+      'line 2: invalid config key chek (did you mean check?) (service "a")',
+    ],
+    ['service { name = "a" check {\n ttl = "soon" } }', 'service "a": TTL: time: invalid duration "soon"'],
+    ['service { name = "a"\n port = "http" }', 'line 2: port must be a whole number, not "http" (service "a")'],
+    ['service { name = "a" check { http = "http://a" } }', 'service "a": Invalid check: Interval must be > 0'],
+    ["service { port = 1 }", "service: Missing service name"],
+    [
+      'service { name = "a" tagged_addresses { lan { adress = "b" } } }',
+      "invalid config key tagged_addresses.lan.adress",
+    ],
+    [
+      'service { name = "a" port = 1 } service { name = "a" port = 2 }',
+      'service "a": -hcl line 1: service "a" has the same id',
+    ],
+    ['check { name = "c" args = ["a"] interval = "1s" }', "needs enable_local_script_checks = true"],
+  ])("%p is refused: %s", (text, why) => expect(() => plan("-dev", text)).toThrow(why));
+
+  test("a check may have an id alone, and a single definition may stand in a list", () => {
+    const { registrations } = plan("-dev", '{"check": [{"id": "c", "ttl": "1s"}], "service": [{"name": "s"}]}');
+    expect(registrations.map(({ body }) => body)).toEqual([{ name: "s" }, { id: "c", name: "c", ttl: "1s" }]);
+  });
+
+  test("scripts of the files run with enable_local_script_checks, and no others", () => {
+    const check = 'check { name = "c" args = ["/bin/a", "b,c"] interval = "1s" }';
+    const { checks } = plan("-dev -enable-local-script-checks", check).config;
+    expect([checks.hasScripts, checks.commands]).toEqual([false, ['["/bin/a","b,c"]']]);
+  });
+});
+
+describe("TLS", () => {
+  const FILES = `ca_file = "${import.meta.path}" cert_file = "${import.meta.path}" key_file = "${import.meta.path}"`;
+  const tls = (...pieces) => raft("", ...pieces).tls;
+
+  test("between servers is on with verify_outgoing or verify_incoming, in every spelling, and only the second refuses plain peers", () => {
+    expect(tls(`tls { defaults { ${FILES} } }`).isEnabled).toBe(false);
+    for (const way of [
+      `tls { defaults { ${FILES} verify_incoming = true } }`,
+      `tls { defaults { ${FILES} } internal_rpc { verify_incoming = true verify_outgoing = true } }`,
+      `${FILES} verify_incoming_rpc = true`,
+      `${FILES} verify_incoming = true`,
+    ])
+      expect(tls(way)).toMatchObject({ isEnabled: true, isPlainAccepted: false, isNameChecked: false });
+    expect(tls(`${FILES} verify_outgoing = true`)).toMatchObject({ isEnabled: true, isPlainAccepted: true });
+    expect(tls(`${FILES} verify_server_hostname = true`)).toMatchObject({ isEnabled: true, isNameChecked: true });
+    const off = `tls { defaults { ${FILES} verify_incoming = true } internal_rpc { verify_incoming = false } }`;
+    expect(tls(off).isEnabled).toBe(false);
+  });
+
+  test("verify_server_hostname wants the name of a server of this data centre", () => {
+    const named = tls(
+      `datacenter = "east" domain = "corp." ${FILES} verify_outgoing = true verify_server_hostname = true`,
+    );
+    expect(named).toMatchObject({ isNameChecked: true, peerName: "server.east.corp" });
+  });
+
+  test("missing files are named in Consul's words", () => {
+    expect(() => tls("verify_outgoing = true")).toThrow(
+      "tls.internal_rpc.ca_file is missing: verify_outgoing needs it",
+    );
+    expect(() => tls('tls { defaults { ca_file = "/no" verify_incoming = true } }')).toThrow(
+      "-hcl line 1: tls.defaults.ca_file there is no file /no",
+    );
+    expect(() => tls('ca_path = "/etc/ca" verify_outgoing = true')).toThrow("ca_path is a folder");
+  });
+
+  test("HTTPS and plain HTTP have addresses of their own", () => {
+    const https = `tls { defaults { ${FILES} verify_incoming = true } } ports { https = 8501 } addresses { https = "0.0.0.0" }`;
+    const { hosts, port, tls: api } = plan("-dev", https).config;
+    expect([hosts, port, api.plainHosts, api.plainPort]).toEqual([["0.0.0.0"], 8501, ["127.0.0.1"], 8500]);
+    expect([api.isEnabled, api.areClientsChecked]).toEqual([true, true]);
+    expect(plan("-dev", https, "ports { http = -1 }").config.tls.plainPort).toBe(0);
+  });
+});

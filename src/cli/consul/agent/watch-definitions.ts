@@ -1,0 +1,135 @@
+import { isPlainObject, parseDuration, type Plain, type PlainObject } from "../../../base/index.ts";
+import { CommandFailed, UsageError } from "../../index.ts";
+import { kindsOf } from "../declaration.ts";
+import { byShell } from "../shell.ts";
+import { WATCH_FLAGS, watchOf, type Watch } from "../watched.ts";
+import { readWords } from "../words.ts";
+import { type Definition, type ObjectShape, type Settings, shaped } from "../../../config/consul/index.ts";
+
+const SHAPE = {
+  type: "text",
+  key: "text",
+  prefix: "text",
+  service: "text",
+  tag: "texts",
+  passingonly: "truth",
+  state: "text",
+  name: "text",
+  filter: "text",
+  datacenter: "text",
+  stale: "truth",
+  token: "text",
+  handler_type: "text",
+  handler: "text",
+  args: "texts",
+  http_handler_config: {
+    path: "text",
+    method: "text",
+    timeout: "text",
+    header: "any",
+    tls_skip_verify: "truth",
+  },
+} as const satisfies ObjectShape;
+
+/** A watch of the settings files, and what is done with its news. */
+export interface FileWatch {
+  readonly watch: Watch;
+  /** Asks for the data; undefined: the file names none. */
+  readonly token: string | undefined;
+  readonly query: Readonly<Record<string, string>>;
+  readonly handler: Handler;
+  /** For people: where it stands. */
+  readonly at: string;
+  /** Two watches with the same one are the same. */
+  readonly key: string;
+}
+
+export type Handler = { readonly kind: "script"; readonly line: readonly string[] } | HttpHandler;
+
+export interface HttpHandler {
+  readonly kind: "http";
+  readonly url: string;
+  readonly method: string;
+  readonly timeoutMs: number;
+  readonly headers: readonly (readonly [string, string])[];
+  readonly isCertificateChecked: boolean;
+}
+
+/** @throws CommandFailed that names file and line */
+export function watchesOf(settings: Settings): readonly FileWatch[] {
+  return settings.definitions("watch").map((definition) => {
+    const at = `${definition.file} line ${definition.line}: watch`;
+    try {
+      return fileWatch(definition, at);
+    } catch (cause) {
+      if (cause instanceof SyntaxError) throw new CommandFailed(`Error parsing ${definition.file}: ${cause.message}`);
+      if (cause instanceof UsageError) throw new CommandFailed(`${at}: ${cause.message}`);
+      throw cause;
+    }
+  });
+}
+
+/** @throws SyntaxError, UsageError */
+function fileWatch({ body }: Definition, at: string): FileWatch {
+  const read = shaped(body, SHAPE);
+  const watch = watchOf(readWords(argvOf(read), kindsOf(WATCH_FLAGS)));
+  const datacenter = textOf(read, "datacenter");
+  return {
+    watch,
+    token: textOf(read, "token"),
+    query: {
+      ...(datacenter === undefined ? {} : { dc: datacenter }),
+      ...(read["stale"] === true ? { stale: "" } : {}),
+    },
+    handler: handlerOf(read),
+    at,
+    key: JSON.stringify(read),
+  };
+}
+
+/** The parameters as the flags of `consul watch`, which have the same names. */
+function argvOf(read: PlainObject): readonly string[] {
+  return Object.keys(WATCH_FLAGS).flatMap((name) =>
+    [read[name] ?? []].flat().map((value) => `-${name}=${typeof value === "object" ? "" : value}`),
+  );
+}
+
+function handlerOf(read: PlainObject): Handler {
+  const kind = textOf(read, "handler_type") ?? "script";
+  const [script, args] = [textOf(read, "handler"), textsOf(read["args"])];
+  if (kind === "http") return httpHandler(read["http_handler_config"]);
+  if (kind !== "script") throw new UsageError(`handler type '${kind}' not recognized: script or http`);
+  if ((script === undefined) === (args.length === 0))
+    throw new UsageError("needs either args, the words of a command, or handler, a line for a shell");
+  return { kind, line: script === undefined ? args : byShell(script) };
+}
+
+function httpHandler(given: Plain | undefined): HttpHandler {
+  const config = isPlainObject(given) ? given : {};
+  const url = textOf(config, "path") ?? "";
+  if (!/^https?:/i.test(url) || !URL.canParse(url))
+    throw new UsageError("http_handler_config needs the path of its handler, such as http://localhost:8000/watch");
+  const timeout = textOf(config, "timeout") ?? "10s";
+  const timeoutMs = parseDuration(timeout);
+  if (timeoutMs === undefined) throw new UsageError(`time: invalid duration ${JSON.stringify(timeout)}`);
+  const header = config["header"];
+  return {
+    kind: "http",
+    url,
+    method: textOf(config, "method") ?? "POST",
+    timeoutMs,
+    headers: Object.entries(isPlainObject(header) ? header : {}).flatMap(([name, values]) =>
+      textsOf(values).map((value) => [name, value] as const),
+    ),
+    isCertificateChecked: config["tls_skip_verify"] !== true,
+  };
+}
+
+function textOf(read: PlainObject, name: string): string | undefined {
+  const value = read[name];
+  return typeof value === "string" && value !== "" ? value : undefined;
+}
+
+function textsOf(value: Plain | undefined): readonly string[] {
+  return [value ?? []].flat().map((one) => (typeof one === "object" ? "" : String(one)));
+}

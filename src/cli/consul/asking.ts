@@ -1,0 +1,44 @@
+import { ConsulClient, VARIABLES } from "../index.ts";
+import { misspeltForCommands } from "../../config/index.ts";
+import { text, truth, type Command, type Flags } from "./declaration.ts";
+import { problem } from "./output.ts";
+import type { Words } from "./words.ts";
+
+/** Flags of all commands that talk to an agent. */
+export const AGENT_FLAGS: Flags = {
+  "http-addr": text("address of the agent, or CONSUL_HTTP_ADDR; http://127.0.0.1:8500 by default"),
+  token: text("the token, or CONSUL_HTTP_TOKEN"),
+  "token-file": text("a file with the token, or CONSUL_HTTP_TOKEN_FILE"),
+  "ca-file": text("the certificate of the agent's authority, or CONSUL_CACERT"),
+  "ca-path": text("a folder of such certificates, or CONSUL_CAPATH"),
+  "client-cert": text("the certificate to show to the agent, or CONSUL_CLIENT_CERT"),
+  "client-key": text("its key, or CONSUL_CLIENT_KEY"),
+  "tls-server-name": text("the name in the agent's certificate, or CONSUL_TLS_SERVER_NAME"),
+  datacenter: text("the data centre of the agent: others are refused"),
+  stale: truth("also without a leader: the answer may be old"),
+  namespace: text("must be default, or CONSUL_NAMESPACE"),
+  partition: text("must be default, or CONSUL_PARTITION"),
+};
+
+/** A command that asks an agent. */
+interface Asking extends Pick<Command, "name" | "summary"> {
+  /** Missing: no arguments. */
+  readonly takes?: string;
+  /** Besides those that say which agent is asked, and by what right. */
+  readonly flags?: Flags;
+  readonly run: (client: ConsulClient, words: Words) => ReturnType<Command["run"]>;
+}
+
+export function asking({ name, summary, takes = "", flags = {}, run }: Asking): Command {
+  return {
+    name,
+    summary,
+    takes,
+    flags: { ...flags, ...AGENT_FLAGS },
+    run: (words) => {
+      // A misspelt one would quietly ask another agent, or come without its token.
+      for (const { source, message } of misspeltForCommands(process.env, VARIABLES)) problem(`${source} ${message}`);
+      return run(new ConsulClient(words), words);
+    },
+  };
+}

@@ -1,0 +1,105 @@
+import type { ConsulClient } from "../index.ts";
+import { CommandFailed } from "../index.ts";
+import { duration, number, refused, text, truth, type Command, type Flag } from "./declaration.ts";
+import { FORMAT, wantsJson } from "./format.ts";
+import { out } from "./output.ts";
+import { asking } from "./asking.ts";
+import type { Words } from "./words.ts";
+
+const NO_ENTERPRISE = "Konsul has nothing like this feature of Consul Enterprise";
+
+/** The settings, each with its flag. */
+const SETTINGS: Readonly<Record<string, readonly [name: string, flag: Flag]>> = {
+  CleanupDeadServers: ["cleanup-dead-servers", truth("whether dead servers are removed: =true or =false")],
+  LastContactThreshold: ["last-contact-threshold", duration("silence after which a server is not healthy")],
+  MaxTrailingLogs: ["max-trailing-logs", number("entries that a healthy server may be behind")],
+  MinQuorum: ["min-quorum", number("dead servers are removed only while more than this are left")],
+  ServerStabilizationTime: ["server-stabilization-time", duration("how long a new server is healthy before it votes")],
+  RedundancyZoneTag: ["redundancy-zone-tag", refused(text("metadata that names a zone"), NO_ENTERPRISE)],
+  DisableUpgradeMigration: ["disable-upgrade-migration", refused(truth("no migration"), NO_ENTERPRISE)],
+  UpgradeVersionTag: ["upgrade-version-tag", refused(text("metadata that names a version"), NO_ENTERPRISE)],
+};
+const PATH = "operator/autopilot/configuration";
+
+export const AUTOPILOT_COMMANDS: readonly Command[] = [
+  asking({
+    name: "operator autopilot get-config",
+    summary: "Autopilot's settings",
+    run: async (client) => {
+      const now = await client.json<Readonly<Record<string, unknown>>>(PATH);
+      for (const name of Object.keys(SETTINGS)) out(`${name} = ${now[name] === "" ? '""' : String(now[name])}`);
+    },
+  }),
+  asking({
+    name: "operator autopilot set-config",
+    summary: "Changes autopilot's settings; the others stay",
+    flags: Object.fromEntries(Object.values(SETTINGS)),
+    run: change,
+  }),
+  asking({
+    name: "operator autopilot state",
+    summary: "The servers as autopilot sees them",
+    flags: { format: FORMAT },
+    run: state,
+  }),
+];
+
+async function change(client: ConsulClient, words: Words): Promise<void> {
+  const changes = Object.entries(SETTINGS).flatMap(([name, [flag, { kind }]]) => {
+    const given = words.one(flag);
+    if (given === undefined) return [];
+    return [[name, kind === "truth" ? words.has(flag) : kind === "number" ? Number(given) : given] as const];
+  });
+  const now = await client.json<Readonly<Record<string, unknown>>>(PATH);
+  const isDone = await client.json<unknown>(PATH, {
+    method: "PUT",
+    query: { cas: String(now["ModifyIndex"]) },
+    body: JSON.stringify({ ...now, ...Object.fromEntries(changes) }),
+  });
+  if (isDone !== true) throw new CommandFailed("Configuration could not be atomically updated, please try again");
+  out("Configuration updated!");
+}
+
+interface State {
+  readonly Healthy: boolean;
+  readonly FailureTolerance: number;
+  readonly OptimisticFailureTolerance: number;
+  readonly Leader: string;
+  readonly Voters: readonly string[];
+  readonly Servers: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+}
+
+/** Fields of a server, as they are shown. */
+const SERVER_FIELDS: readonly (readonly [label: string, field: string])[] = [
+  ["Name", "Name"],
+  ["Address", "Address"],
+  ["Version", "Version"],
+  ["Status", "Status"],
+  ["Node Type", "NodeType"],
+  ["Node Status", "NodeStatus"],
+  ["Healthy", "Healthy"],
+  ["Last Contact", "LastContact"],
+  ["Last Term", "LastTerm"],
+  ["Last Index", "LastIndex"],
+];
+
+async function state(client: ConsulClient, words: Words): Promise<void> {
+  const isJson = wantsJson(words);
+  const found = await client.json<State>("operator/autopilot/state");
+  if (isJson) return out(JSON.stringify(found, undefined, 4));
+  out(
+    [
+      `Healthy:                      ${found.Healthy}`,
+      `Failure Tolerance:            ${found.FailureTolerance}`,
+      `Optimistic Failure Tolerance: ${found.OptimisticFailureTolerance}`,
+      `Leader:                       ${found.Leader}`,
+      "Voters:",
+      ...found.Voters.map((id) => `   ${id}`),
+      "Servers:",
+      ...Object.entries(found.Servers).flatMap(([id, server]) => [
+        `   ${id}`,
+        ...SERVER_FIELDS.map(([label, field]) => `      ${`${label}:`.padEnd(17)}${String(server[field])}`),
+      ]),
+    ].join("\n"),
+  );
+}

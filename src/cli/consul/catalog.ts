@@ -1,0 +1,123 @@
+import type { ConsulClient } from "../index.ts";
+import { UsageError } from "../index.ts";
+import { idle, text, texts, truth, type Command } from "./declaration.ts";
+import { givenText } from "./given.ts";
+import { columns, out, problem } from "./output.ts";
+import { asking } from "./asking.ts";
+import type { Words } from "./words.ts";
+
+const NODE_META = texts("KEY=VALUE: only nodes with this metadata");
+
+export const CATALOG_COMMANDS: readonly Command[] = [
+  asking({
+    name: "catalog datacenters",
+    summary: "The data centre",
+    run: async (client) => {
+      out((await client.json<readonly string[]>("catalog/datacenters")).join("\n"));
+    },
+  }),
+  asking({
+    name: "catalog nodes",
+    summary: "The nodes",
+    flags: {
+      service: text("only nodes with this service"),
+      filter: text("an expression that keeps some nodes; @FILE, or - for standard input"),
+      "node-meta": NODE_META,
+      detailed: truth("with whole IDs, tagged addresses and metadata"),
+      near: idle(text("a node: the nearest ones first"), "Konsul measures no distances"),
+    },
+    run: nodes,
+  }),
+  asking({
+    name: "catalog services",
+    summary: "The names of the services",
+    flags: {
+      node: text("only services of this node, by its name or ID"),
+      "node-meta": NODE_META,
+      tags: truth("with the tags of each"),
+      filter: text("an expression that keeps some services"),
+    },
+    run: services,
+  }),
+];
+
+/** @throws UsageError */
+function metaOf(words: Words): { readonly "node-meta": readonly string[] } {
+  const pairs = words.all("node-meta").map((pair) => {
+    const at = pair.indexOf("=");
+    if (at < 1) throw new UsageError(`-node-meta must be KEY=VALUE, not ${pair}`);
+    return `${pair.slice(0, at)}:${pair.slice(at + 1)}`;
+  });
+  return { "node-meta": pairs };
+}
+
+function filterOf(words: Words): Readonly<Record<string, string>> {
+  const filter = givenText(words.one("filter") ?? "");
+  return filter === "" ? {} : { filter };
+}
+
+interface Node {
+  readonly Node: string;
+  readonly ID: string;
+  readonly Address: string;
+  readonly Datacenter: string;
+  readonly TaggedAddresses: Readonly<Record<string, string>> | null;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+  /** Of a node that was found by its service. */
+  readonly NodeMeta?: Readonly<Record<string, string>> | null;
+}
+
+async function nodes(client: ConsulClient, words: Words): Promise<void> {
+  const service = words.one("service") ?? "";
+  const path = service === "" ? "catalog/nodes" : `catalog/service/${encodeURIComponent(service)}`;
+  const query = { ...metaOf(words), ...filterOf(words) };
+  const isDetailed = words.has("detailed");
+  const found = await client.json<readonly Node[]>(path, { query });
+  if (found.length === 0) return nothing("nodes");
+  const rows = found.map(({ Node: name, ID, Address, Datacenter, TaggedAddresses, Meta, NodeMeta }) => [
+    name,
+    isDetailed ? ID : ID.replace(/-.*/, ""),
+    Address,
+    Datacenter,
+    ...(isDetailed ? [pairsOf(TaggedAddresses), pairsOf(service === "" ? Meta : NodeMeta)] : []),
+  ]);
+  out(columns(["Node", "ID", "Address", "DC", ...(isDetailed ? ["TaggedAddresses", "Meta"] : [])], rows));
+}
+
+function nothing(what: string): void {
+  problem(`No ${what} match the given query - try expanding your search.`);
+}
+
+function pairsOf(map: Readonly<Record<string, string>> | null | undefined): string {
+  return Object.entries(map ?? {})
+    .map((pair) => pair.join("="))
+    .toSorted()
+    .join(", ");
+}
+
+interface NodeServices {
+  readonly Node: Node;
+  readonly Services: Readonly<Record<string, { readonly Service: string; readonly Tags: readonly string[] | null }>>;
+}
+
+async function services(client: ConsulClient, words: Words): Promise<void> {
+  const [node, hasTags] = [words.one("node") ?? "", words.has("tags")];
+  const query = { ...metaOf(words), ...filterOf(words) };
+  const tags = new Map<string, readonly string[]>();
+  if (node === "") {
+    const all = await client.json<Readonly<Record<string, readonly string[]>>>("catalog/services", { query });
+    for (const [name, own] of Object.entries(all)) tags.set(name, own);
+  } else {
+    const found = await client.json<NodeServices | null>(`catalog/node/${encodeURIComponent(node)}`, { query });
+    const meta = pairsOf(found?.Node.Meta).split(", ");
+    const isMeant = words.all("node-meta").every((pair) => meta.includes(pair));
+    for (const { Service, Tags } of Object.values((isMeant && found?.Services) || {}))
+      tags.set(Service, [...(tags.get(Service) ?? []), ...(Tags ?? [])]);
+  }
+  if (tags.size === 0) return nothing("services");
+  const names = [...tags.keys()].toSorted();
+  const width = Math.max(...names.map((name) => name.length)) + 6;
+  const line = (name: string): string =>
+    `${name.padEnd(width)}${(tags.get(name) ?? []).toSorted().join(",")}`.trimEnd();
+  out(names.map((name) => (hasTags ? line(name) : name)).join("\n"));
+}

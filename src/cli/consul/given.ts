@@ -1,0 +1,34 @@
+import { accessSync, constants, readFileSync } from "node:fs";
+import { readTextFile } from "../../config/index.ts";
+import { fromFile, fromSystem, readBytes, readText } from "../index.ts";
+
+// Consul's commands take `@FILE`, `-` for standard input, or the data itself.
+
+/** @throws CommandFailed */
+export function givenBytes(given: string): Uint8Array {
+  if (given === "-") return readBytes(given);
+  return given.startsWith("@") ? bytesIn(given.slice(1)) : Buffer.from(given);
+}
+
+/** The text, however the file was saved. @throws CommandFailed */
+export function givenText(given: string): string {
+  if (given === "-") return readText(given);
+  return given.startsWith("@") ? textIn(given.slice(1)) : given;
+}
+
+/** The text of a file, however it was saved. @throws CommandFailed */
+export function textIn(file: string): string {
+  return fromFile(readTextFile(file));
+}
+
+/** For data that may be large. @throws CommandFailed */
+export function fileIn(file: string): Blob {
+  return fromSystem(file, () => {
+    accessSync(file, constants.R_OK);
+    return Bun.file(file);
+  });
+}
+
+function bytesIn(file: string): Uint8Array {
+  return fromSystem(file, () => readFileSync(file));
+}

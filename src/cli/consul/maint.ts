@@ -1,0 +1,76 @@
+import type { ConsulClient } from "../index.ts";
+import { CommandFailed, UsageError } from "../index.ts";
+import { text, truth, type Command } from "./declaration.ts";
+import { out, problem } from "./output.ts";
+import { ownAgent } from "./own-agent.ts";
+import { asking } from "./asking.ts";
+import type { Words } from "./words.ts";
+
+export const MAINT_COMMANDS: readonly Command[] = [
+  asking({
+    name: "maint",
+    summary: "Takes this machine or one service out, and back in; without options, shows what is out",
+    flags: {
+      enable: truth("takes out"),
+      disable: truth("takes back in"),
+      service: text("the ID of one service; without it, the agent's node with all its services"),
+      reason: text("with -enable: a text for others"),
+    },
+    run: maint,
+  }),
+];
+
+async function maint(client: ConsulClient, words: Words): Promise<void> {
+  const [isOn, isOff] = [words.has("enable"), words.has("disable")];
+  const [service, reason] = [words.one("service") ?? "", words.one("reason") ?? ""];
+  if (isOn && isOff) throw new UsageError("Only one of -enable or -disable may be provided");
+  if (!isOn && reason !== "") throw new UsageError("Reason may only be provided with -enable");
+  if (!isOn && !isOff && service !== "") throw new UsageError("Service requires either -enable or -disable");
+  if (!isOn && !isOff) return show(client);
+  if (service === "") await nameServices(words, client, isOn);
+  const path = service === "" ? "agent/maintenance" : `agent/service/maintenance/${encodeURIComponent(service)}`;
+  await client.done(path, { query: { enable: String(isOn), ...(reason === "" ? {} : { reason }) } });
+  const state = isOn ? "enabled" : "disabled";
+  out(
+    service === ""
+      ? `Node maintenance is now ${state}`
+      : `Service maintenance is now ${state} for ${JSON.stringify(service)}`,
+  );
+}
+
+interface Check {
+  readonly CheckID: string;
+  readonly ServiceID: string;
+  readonly Notes: string;
+}
+
+async function show(client: ConsulClient): Promise<void> {
+  const { Config } = await client.json<{ readonly Config: { readonly NodeName: string } }>("agent/self");
+  const checks = await client.json<Readonly<Record<string, Check>>>("agent/checks");
+  for (const { CheckID, ServiceID, Notes } of Object.values(checks)) {
+    if (CheckID === "_node_maintenance") out(`Node:\n  Name:   ${Config.NodeName}\n  Reason: ${Notes}\n`);
+    else if (CheckID.startsWith("_service_maintenance:")) out(`Service:\n  ID:     ${ServiceID}\n  Reason: ${Notes}\n`);
+  }
+}
+
+interface NodeServices {
+  readonly Services: Readonly<
+    Record<string, { readonly ID: string; readonly Service: string; readonly Address: string }>
+  >;
+}
+
+/** Says what goes out with the node. @throws CommandFailed if services of other machines would go, too */
+async function nameServices(words: Words, client: ConsulClient, isOn: boolean): Promise<void> {
+  const agent = await ownAgent(words, client, "consul maint");
+  if (!isOn) return;
+  const found = await client.json<NodeServices | null>(`catalog/node/${encodeURIComponent(agent.node)}`);
+  const services = Object.values(found?.Services ?? {}).filter(({ Service }) => Service !== "consul");
+  const foreign = [];
+  for (const { ID, Address } of services) if (!(await agent.has(Address))) foreign.push(`${ID} (${Address})`);
+  if (foreign.length > 0)
+    throw new CommandFailed(
+      `Nothing was taken out: ${foreign.join(", ")} would go with node ${agent.node}, but run on other machines. Take out each service of this machine with consul maint -enable -service=ID`,
+    );
+  const ids = services.map(({ ID }) => ID).join(", ");
+  problem(`Taking out node ${agent.node}${ids === "" ? ", which has no services" : ` with ${ids}`}`);
+}

@@ -1,0 +1,87 @@
+import type { Pattern } from "../../api/consul/index.ts";
+import type { ConsulClient } from "../index.ts";
+import { UsageError } from "../index.ts";
+import { refused, text, truth, type Command } from "./declaration.ts";
+import { columns, out } from "./output.ts";
+import { asking } from "./asking.ts";
+import type { Words } from "./words.ts";
+
+export const MEMBER_COMMANDS: readonly Command[] = [
+  asking({
+    name: "members",
+    summary: "The servers and machines of the cluster",
+    flags: {
+      detailed: truth("with all tags"),
+      wan: truth("with the data centre behind each name"),
+      status: text("a regular expression: only members whose status fits, such as alive or failed"),
+      filter: text("an expression that keeps some members"),
+      segment: refused(text("only members of this segment"), "Konsul has no network segments"),
+    },
+    run: members,
+  }),
+];
+
+interface Member {
+  readonly Name: string;
+  readonly Addr: string;
+  readonly Port: number;
+  readonly Status: number;
+  readonly Tags: Readonly<Record<string, string>>;
+}
+
+const STATUSES = ["none", "alive", "leaving", "left", "failed"];
+/** No member fits. */
+const NOBODY = 2;
+
+async function members(client: ConsulClient, words: Words): Promise<number> {
+  const wanted = await statusPattern(words.one("status") ?? "");
+  const filter = words.one("filter") ?? "";
+  const query = { ...(words.has("wan") ? { wan: "1" } : {}), ...(filter === "" ? {} : { filter }) };
+  const isDetailed = words.has("detailed");
+  const all = await client.json<readonly Member[]>("agent/members", { query });
+  const status = ({ Status }: Member): string => STATUSES[Status] ?? "none";
+  const rows = all.filter((one) => wanted.isIn(status(one))).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
+  if (rows.length === 0) return NOBODY;
+  const head = ["Node", "Address", "Status"];
+  const begin = (one: Member): readonly string[] => [
+    one.Name,
+    `${one.Addr.includes(":") ? `[${one.Addr}]` : one.Addr}:${one.Port}`,
+    status(one),
+  ];
+  const tags = ({ Tags }: Member): string =>
+    Object.entries(Tags)
+      .map((pair) => pair.join("="))
+      .toSorted()
+      .join(",");
+  const end = ({ Tags }: Member): readonly unknown[] => [
+    Tags["role"] === "node" ? "client" : "server",
+    Tags["build"]?.split(":")[0],
+    "2",
+    Tags["dc"],
+    "default",
+    "<all>",
+  ];
+  out(
+    isDetailed
+      ? columns(
+          [...head, "Tags"],
+          rows.map((one) => [...begin(one), tags(one)]),
+        )
+      : columns(
+          [...head, "Type", "Build", "Protocol", "DC", "Partition", "Segment"],
+          rows.map((one) => [...begin(one), ...end(one)]),
+        ),
+  );
+  return 0;
+}
+
+/** @throws UsageError */
+async function statusPattern(written: string): Promise<Pattern> {
+  const { Pattern: Expression } = await import("../../api/consul/index.ts");
+  try {
+    return new Expression(written);
+  } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
+    throw new UsageError(`Failed to compile status regexp: ${cause.message}`);
+  }
+}

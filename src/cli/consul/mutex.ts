@@ -1,0 +1,86 @@
+import { posix } from "node:path";
+import { CommandFailed, type ConsulClient, type KeptSession, keyPath, shaped } from "../index.ts";
+import type { Pair } from "./kv.ts";
+
+/** What a look at a lock has shown. */
+export interface Seen {
+  /** For the next look, which waits for a change. */
+  readonly index: string;
+  readonly isOurs: boolean;
+  readonly isFree: boolean;
+}
+
+/** A lock with one holder, or with several. */
+export interface Holding {
+  readonly key: string;
+  /** Waits for a change since the index. @throws CommandFailed */
+  look(index: string, waitMs: number): Promise<Seen>;
+  /** Takes the lock that the last look has found free; false: another one was quicker. @throws CommandFailed */
+  take(): Promise<boolean>;
+  /** Gives the lock back, and removes its key if nobody needs it. @throws CommandFailed */
+  release(): Promise<void>;
+}
+
+/** Longest wait for an answer. */
+export const ANSWER_MS = 10_000;
+
+/** The flags by which Consul's lock libraries recognise the keys of locks. */
+const LOCK_FLAGS = "3304740253564472344";
+
+/** The same key for both kinds of locks, so that they see each other. */
+export function lockKey(prefix: string): string {
+  return posix.join(prefix, ".lock");
+}
+
+/** @throws CommandFailed if the key serves another purpose */
+export function refuseOthers({ Flags }: Pair, flags: string, key: string): void {
+  if (String(Flags) === flags) return;
+  throw new CommandFailed(
+    `The key ${key} is not one of this kind of lock: it is used with another -n, or for other data`,
+  );
+}
+
+export class Mutex implements Holding {
+  readonly key: string;
+  readonly #client: ConsulClient;
+  readonly #session: KeptSession;
+
+  constructor(client: ConsulClient, session: KeptSession, prefix: string) {
+    [this.#client, this.#session, this.key] = [client, session, lockKey(prefix)];
+  }
+
+  async look(index: string, waitMs: number): Promise<Seen> {
+    const { pair, index: now } = await this.#read({ index, wait: `${Math.ceil(waitMs)}ms` });
+    if (pair !== undefined) refuseOthers(pair, LOCK_FLAGS, this.key);
+    const holder = pair?.Session ?? "";
+    return { index: now, isOurs: holder === this.#session.id, isFree: holder === "" };
+  }
+
+  async take(): Promise<boolean> {
+    return this.#put("acquire");
+  }
+
+  async release(): Promise<void> {
+    await this.#put("release");
+    const { pair } = await this.#read({});
+    if (pair === undefined || (pair.Session ?? "") !== "") return;
+    // Another holder may come just now: then the key has changed, and stays.
+    const query = { cas: String(pair.ModifyIndex) };
+    await this.#client.ask(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
+  }
+
+  async #read(query: Readonly<Record<string, string>>): Promise<{ readonly pair?: Pair; readonly index: string }> {
+    const answer = await this.#client.ask(keyPath(this.key), {
+      query: { ...query, consistent: "" },
+      expected: [404],
+      timeoutMs: ANSWER_MS,
+    });
+    const [pair] = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    return { index: answer.headers.get("x-consul-index") ?? "0", ...(pair === undefined ? {} : { pair }) };
+  }
+
+  async #put(verb: "acquire" | "release"): Promise<boolean> {
+    const query = { [verb]: this.#session.id, flags: LOCK_FLAGS };
+    return this.#client.json<boolean>(keyPath(this.key), { method: "PUT", query, timeoutMs: ANSWER_MS });
+  }
+}

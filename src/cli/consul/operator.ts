@@ -1,0 +1,100 @@
+import type { ConsulClient } from "../index.ts";
+import { CommandFailed, UsageError } from "../index.ts";
+import { idle, refused, text, truth, type Command } from "./declaration.ts";
+import { columns, out } from "./output.ts";
+import { asking } from "./asking.ts";
+import type { Words } from "./words.ts";
+
+export const OPERATOR_COMMANDS: readonly Command[] = [
+  asking({
+    name: "operator raft list-peers",
+    summary: "The servers, as Raft knows them",
+    run: listPeers,
+  }),
+  asking({
+    name: "operator raft remove-peer",
+    summary: "Removes a server that will not come back",
+    flags: { id: text("the ID of the server"), address: text("its IP:PORT") },
+    run: removePeer,
+  }),
+  asking({
+    name: "operator raft transfer-leader",
+    summary: "Another server leads from now on",
+    flags: { id: text("the ID of the server that is to lead") },
+    run: async (client, words) => {
+      const id = words.one("id") ?? "";
+      const query = id === "" ? {} : { id };
+      const { Success } = await client.json<{ readonly Success: boolean }>("operator/raft/transfer-leader", {
+        method: "POST",
+        query,
+      });
+      if (!Success) throw new CommandFailed("Failed to transfer leadership");
+      out("Success");
+    },
+  }),
+  asking({
+    name: "operator usage instances",
+    summary: "How many nodes, services and instances there are",
+    flags: {
+      billable: idle(truth("only instances that a licence counts"), "they are all that is shown"),
+      connect: refused(truth("only instances of the mesh"), "Konsul has no service mesh"),
+      "all-datacenters": idle(truth("those of all data centres"), "there is one"),
+    },
+    run: usage,
+  }),
+];
+
+interface Server {
+  readonly ID: string;
+  readonly Node: string;
+  readonly Address: string;
+  readonly Leader: boolean;
+  readonly Voter: boolean;
+  readonly ProtocolVersion: string;
+  readonly LastIndex: number;
+}
+
+async function listPeers(client: ConsulClient): Promise<void> {
+  const { Servers } = await client.json<{ readonly Servers: readonly Server[] }>("operator/raft/configuration");
+  const leaderAt = Servers.find(({ Leader }) => Leader)?.LastIndex ?? 0;
+  const behind = ({ Leader, LastIndex }: Server): string => {
+    const count = Math.max(0, leaderAt - LastIndex);
+    return Leader ? "-" : `${count} commit${count === 1 ? "" : "s"}`;
+  };
+  const head = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol", "Commit Index", "Trails Leader By"];
+  const rows = Servers.map((one) => [
+    one.Node,
+    one.ID,
+    one.Address,
+    one.Leader ? "leader" : "follower",
+    one.Voter,
+    one.ProtocolVersion,
+    one.LastIndex,
+    behind(one),
+  ]);
+  out(columns(head, rows));
+}
+
+async function removePeer(client: ConsulClient, words: Words): Promise<void> {
+  const [id, address] = [words.one("id") ?? "", words.one("address") ?? ""];
+  if ((id === "") === (address === ""))
+    throw new UsageError("One of -id and -address is needed for the peer to remove");
+  const [name, value] = id === "" ? ["address", address] : ["id", id];
+  await client.done("operator/raft/peer", { method: "DELETE", query: { [name]: value } });
+  out(`Removed peer with ${name} ${JSON.stringify(value)}`);
+}
+
+interface Usage {
+  readonly Nodes: number;
+  readonly Services: number;
+  readonly BillableServiceInstances: number;
+}
+
+async function usage(client: ConsulClient): Promise<void> {
+  const { Usage: all } = await client.json<{ readonly Usage: Readonly<Record<string, Usage>> }>("operator/usage");
+  for (const [datacenter, { Nodes, Services, BillableServiceInstances: instances }] of Object.entries(all)) {
+    out(`Billable Service Instances Total: ${instances}\n${datacenter} Billable Service Instances: ${instances}`);
+    out(`\nBillable Services\n${columns(["Services", "Service instances"], [[Services, instances]])}`);
+    out(`\nNodes\n${columns(["Datacenter", "Count"], [[datacenter, Nodes]])}`);
+  }
+}

@@ -1,0 +1,45 @@
+import { lookup } from "node:dns/promises";
+import { hostname, networkInterfaces } from "node:os";
+import { CommandFailed, type ConsulClient } from "../index.ts";
+import type { Words } from "./words.ts";
+
+/** An agent that a command will stop, change or take out. */
+export interface OwnAgent {
+  readonly node: string;
+  /** Whether a service with this address runs on the agent's machine. */
+  readonly has: (address: string) => Promise<boolean>;
+}
+
+interface Self {
+  readonly Config: { readonly NodeName: string };
+  readonly Member: { readonly Addr: string } | null;
+}
+
+/**
+ * The agent of this machine, or the one that `-http-addr` names. CONSUL_HTTP_ADDR often names a server that many
+ * machines share: what these commands do to "this agent" would hit all of them. @throws CommandFailed
+ */
+export async function ownAgent(words: Words, client: ConsulClient, deed: string): Promise<OwnAgent> {
+  const { Config, Member } = await client.json<Self>("agent/self");
+  const node = Config.NodeName;
+  const isHere = await isOfThisMachine(hostOf(client.base));
+  if (!isHere && words.one("http-addr") === undefined)
+    throw new CommandFailed(
+      `${deed} would mean ${node} at ${client.base}, which is not on this machine: if you mean it, name it with -http-addr`,
+    );
+  const has = async (address: string): Promise<boolean> =>
+    address === "" || address === Member?.Addr || (isHere && (await isOfThisMachine(address)));
+  return { node, has };
+}
+
+function hostOf(url: string): string {
+  if (url.startsWith("unix://")) return hostname();
+  return URL.canParse(url) ? new URL(url).hostname.replace(/^\[(.*)\]$/, "$1") : url;
+}
+
+async function isOfThisMachine(host: string): Promise<boolean> {
+  if (host === hostname()) return true;
+  const found = await lookup(host, { all: true }).catch(() => []);
+  const own = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
+  return found.some(({ address }) => address.startsWith("127.") || own.includes(address));
+}

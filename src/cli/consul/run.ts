@@ -1,0 +1,140 @@
+import { suggestion } from "../../config/index.ts";
+import { CommandFailed, UsageError } from "../index.ts";
+import { SettingsError } from "../../config/consul/index.ts";
+import { absence } from "./absent.ts";
+import { ACL_COMMANDS } from "./acl.ts";
+import { POLICY_COMMANDS } from "./acl-policy.ts";
+import { TOKEN_COMMANDS } from "./acl-token.ts";
+import { AGENT_COMMAND } from "./agent.ts";
+import { AGENT_COMMANDS } from "./agent-actions.ts";
+import { AUTOPILOT_COMMANDS } from "./autopilot.ts";
+import { CATALOG_COMMANDS } from "./catalog.ts";
+import { runCommand, type Command } from "./declaration.ts";
+import { DEBUG_COMMANDS } from "./debug.ts";
+import { EVENT_COMMANDS } from "./event.ts";
+import { helpOf, helpOfGroup } from "./help.ts";
+import { KV_COMMANDS } from "./kv.ts";
+import { KV_FILE_COMMANDS } from "./kv-files.ts";
+import { LOCK_COMMANDS } from "./lock.ts";
+import { MAINT_COMMANDS } from "./maint.ts";
+import { MEMBER_COMMANDS } from "./members.ts";
+import { OPERATOR_COMMANDS } from "./operator.ts";
+import { out, problem } from "./output.ts";
+import { SERVICE_COMMANDS } from "./services.ts";
+import { SNAPSHOT_COMMANDS } from "./snapshot.ts";
+import { TLS_COMMANDS } from "./tls.ts";
+import { VALIDATE_COMMAND } from "./validate.ts";
+import { PLAIN_COMMANDS } from "./version.ts";
+import { WATCH_COMMANDS } from "./watch.ts";
+
+/** Every command that works, by its name. */
+export const COMMANDS: readonly Command[] = [
+  ...ACL_COMMANDS,
+  ...POLICY_COMMANDS,
+  ...TOKEN_COMMANDS,
+  AGENT_COMMAND,
+  ...AGENT_COMMANDS,
+  ...CATALOG_COMMANDS,
+  ...DEBUG_COMMANDS,
+  ...EVENT_COMMANDS,
+  ...KV_COMMANDS,
+  ...KV_FILE_COMMANDS,
+  ...LOCK_COMMANDS,
+  ...MAINT_COMMANDS,
+  ...MEMBER_COMMANDS,
+  ...OPERATOR_COMMANDS,
+  ...AUTOPILOT_COMMANDS,
+  ...PLAIN_COMMANDS,
+  ...SERVICE_COMMANDS,
+  ...SNAPSHOT_COMMANDS,
+  ...TLS_COMMANDS,
+  VALIDATE_COMMAND,
+  ...WATCH_COMMANDS,
+].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+
+const HELP = /^--?h(?:elp)?$/;
+/** Consul's exit code for a command that does not exist. */
+const UNKNOWN = 127;
+
+/** Runs a command line of Consul; the exit code: 0, or another with a message. */
+export async function runConsul(given: readonly string[]): Promise<number> {
+  const argv = given[0] === "help" ? [...given.slice(1), "-help"] : [...given];
+  if (/^--?v(?:ersion)?$/.test(argv[0] ?? "")) argv[0] = "version";
+  const command = COMMANDS.find(({ name }) => name === argv.slice(0, name.split(" ").length).join(" "));
+  if (command === undefined) return withoutCommand(argv);
+  const words = argv.slice(command.name.split(" ").length);
+  if (asksForHelp(command, words)) {
+    out(helpOf(command));
+    return 0;
+  }
+  try {
+    return await runCommand(command, words);
+  } catch (cause) {
+    if (
+      !(
+        cause instanceof CommandFailed ||
+        cause instanceof UsageError ||
+        cause instanceof SettingsError ||
+        isOfSystem(cause)
+      )
+    )
+      throw cause;
+    problem(cause.message);
+    return 1;
+  }
+}
+
+/** Errors of the system name the file and the cause. */
+function isOfSystem(cause: unknown): cause is Error {
+  return cause instanceof Error && "syscall" in cause;
+}
+
+/** Behind the first argument, the words belong to the arguments: `consul lock backups df -h`. */
+function asksForHelp({ flags }: Command, words: readonly string[]): boolean {
+  for (let at = 0; at < words.length; at += 1) {
+    const word = words[at] ?? "";
+    if (HELP.test(word)) return true;
+    if (!word.startsWith("-") || word === "--" || word === "-") return false;
+    const flag = flags[word.replace(/^--?/, "")];
+    if (flag !== undefined && flag.kind !== "truth") at += 1;
+  }
+  return false;
+}
+
+/** No command has this name: shows those that there are, or why there is none. */
+function withoutCommand(argv: readonly string[]): number {
+  const words = argv.slice(0, argv.findIndex((word) => word.startsWith("-")) >>> 0);
+  const isAsked = argv.some((word) => HELP.test(word));
+  const absent = absence(words);
+  if (absent !== undefined) {
+    problem(`There is no consul ${absent.name} here. ${absent.why}`);
+    return absent.isUnknown ? UNKNOWN : 1;
+  }
+  const [first = ""] = argv;
+  if (first.startsWith("-") && !isAsked) {
+    problem(
+      /^--?autocomplete-/.test(first)
+        ? "Shells complete the commands of konsul alone: see konsul completion --help"
+        : `${first} stands before the command: put it behind, as in consul kv get ${first} KEY`,
+    );
+    return 1;
+  }
+  const groups = [2, 1, 0].map((length) => words.slice(0, length).join(" "));
+  const group = groups.find((one) => one === "" || COMMANDS.some(({ name }) => name.startsWith(`${one} `))) ?? "";
+  const rest = words.slice(group === "" ? 0 : group.split(" ").length);
+  const help = helpOfGroup(group, COMMANDS);
+  if (isAsked && rest.length === 0) {
+    out(help);
+    return 0;
+  }
+  const [unknown] = rest;
+  if (unknown !== undefined) {
+    const place = group === "" ? 0 : group.split(" ").length;
+    const known = [
+      ...new Set(COMMANDS.filter(({ name }) => name.startsWith(group)).map(({ name }) => name.split(" ")[place] ?? "")),
+    ];
+    problem(`There is no command ${[group, unknown].join(" ").trim()}${suggestion(unknown, known)}\n`);
+  }
+  problem(help);
+  return group === "" ? UNKNOWN : 1;
+}

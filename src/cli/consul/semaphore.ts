@@ -1,0 +1,103 @@
+import { posix } from "node:path";
+import { isObject } from "../../base/index.ts";
+import { CommandFailed, type ConsulClient, type KeptSession, keyPath, shaped, toRecord } from "../index.ts";
+import type { Pair } from "./kv.ts";
+import { ANSWER_MS, lockKey, refuseOthers, type Holding, type Seen } from "./mutex.ts";
+
+/** The flags by which Consul's lock libraries recognise the keys of semaphores. */
+const SEMAPHORE_FLAGS = "16210313421097356768";
+
+interface State {
+  readonly index: string;
+  /** Of the key that names the holders; 0: there is none. */
+  readonly modifyIndex: number;
+  readonly holders: readonly string[];
+}
+
+/**
+ * A lock with up to `limit` holders, in the form that Consul's clients share: one key lists the holders, and each
+ * contender has a key that goes with its session.
+ */
+export class Semaphore implements Holding {
+  readonly key: string;
+  readonly #client: ConsulClient;
+  readonly #session: KeptSession;
+  readonly #terms: { readonly prefix: string; readonly limit: number };
+  #last: State = { index: "0", modifyIndex: 0, holders: [] };
+
+  constructor(client: ConsulClient, session: KeptSession, terms: { readonly prefix: string; readonly limit: number }) {
+    [this.#client, this.#session, this.#terms] = [client, session, terms];
+    this.key = lockKey(terms.prefix);
+  }
+
+  get #own(): string {
+    return posix.join(this.#terms.prefix, this.#session.id);
+  }
+
+  /** Announces this contender: a holder without such a key counts as gone. @throws CommandFailed */
+  async announce(): Promise<void> {
+    const query = { acquire: this.#session.id, flags: SEMAPHORE_FLAGS };
+    const isMade = await this.#write(this.#own, query);
+    if (!isMade) throw new CommandFailed(`Cannot take part in ${this.key}: ${this.#own} was refused`);
+  }
+
+  async look(index: string, waitMs: number): Promise<Seen> {
+    const state = await this.#read({ index, wait: `${Math.ceil(waitMs)}ms` });
+    this.#last = state;
+    const isOurs = state.holders.includes(this.#session.id);
+    return { index: state.index, isOurs, isFree: state.holders.length < this.#terms.limit };
+  }
+
+  async take(): Promise<boolean> {
+    return this.#list(this.#last, [...this.#last.holders, this.#session.id]);
+  }
+
+  async release(): Promise<void> {
+    for (;;) {
+      const state = await this.#read({});
+      const others = state.holders.filter((holder) => holder !== this.#session.id);
+      if (others.length === state.holders.length || (await this.#list(state, others))) break;
+    }
+    await this.#client.done(keyPath(this.#own), { method: "DELETE", timeoutMs: ANSWER_MS });
+    const { holders, modifyIndex } = await this.#read({});
+    if (holders.length > 0 || modifyIndex === 0) return;
+    // Another holder may come just now: then the key has changed, and stays.
+    const query = { cas: String(modifyIndex) };
+    await this.#client.ask(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
+  }
+
+  async #read(query: Readonly<Record<string, string>>): Promise<State> {
+    const answer = await this.#client.ask(keyPath(this.#terms.prefix), {
+      query: { ...query, recurse: "", consistent: "" },
+      expected: [404],
+      timeoutMs: ANSWER_MS,
+    });
+    const pairs = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    const list = pairs.find(({ Key }) => Key === this.key);
+    const alive = new Set(pairs.map(({ Session }) => Session));
+    return {
+      index: answer.headers.get("x-consul-index") ?? "0",
+      modifyIndex: list?.ModifyIndex ?? 0,
+      holders: list === undefined ? [] : this.#holdersIn(list).filter((holder) => alive.has(holder)),
+    };
+  }
+
+  /** @throws CommandFailed */
+  #holdersIn(list: Pair): readonly string[] {
+    refuseOthers(list, SEMAPHORE_FLAGS, this.key);
+    const { Limit, Holders } = toRecord(Buffer.from(list.Value ?? "", "base64"));
+    if (Limit !== this.#terms.limit)
+      throw new CommandFailed(`The lock ${this.key} is used with -n=${String(Limit)}: all holders must say the same`);
+    return Object.keys(isObject(Holders) ? Holders : {});
+  }
+
+  /** False: the list has changed meanwhile. */
+  async #list({ modifyIndex }: State, holders: readonly string[]): Promise<boolean> {
+    const value = { Limit: this.#terms.limit, Holders: Object.fromEntries(holders.map((holder) => [holder, true])) };
+    return this.#write(this.key, { cas: String(modifyIndex), flags: SEMAPHORE_FLAGS }, JSON.stringify(value));
+  }
+
+  async #write(key: string, query: Readonly<Record<string, string>>, body = ""): Promise<boolean> {
+    return this.#client.json<boolean>(keyPath(key), { method: "PUT", query, body, timeoutMs: ANSWER_MS });
+  }
+}

@@ -1,0 +1,155 @@
+import { isObject, truthOf, messageOf } from "../../base/index.ts";
+import { type Answer, CommandFailed, keyPath, UsageError } from "../index.ts";
+import { text, texts, type Flags } from "./declaration.ts";
+import { keyNamed } from "./key.ts";
+import type { Words } from "./words.ts";
+
+/** What a watch is for: flags of `consul watch`, and settings of `watches`. */
+export const WATCH_FLAGS: Flags = {
+  type: text("key, keyprefix, services, nodes, service, checks or event"),
+  key: text("for key: its name"),
+  prefix: text("for keyprefix"),
+  service: text("for service and checks: the name of the service"),
+  tag: texts("for service: a tag that it has"),
+  passingonly: text("for service: true leaves out what does not pass its checks"),
+  state: text("for checks: passing, warning, critical or any"),
+  name: text("for event: its name"),
+  filter: text("an expression that keeps some rows"),
+};
+
+type Query = Readonly<Record<string, string | readonly string[]>>;
+
+/** What a type of watch asks for, and what its readers get. */
+export interface Watch {
+  readonly path: string;
+  readonly query?: Query;
+  readonly shape?: (value: unknown, before: unknown) => unknown;
+}
+
+type Ask = (words: Words) => Watch;
+
+const TYPES: ReadonlyMap<string, Ask> = new Map<string, Ask>([
+  ["key", (words) => ({ path: keyPath(keyNamed(needed(words, "key"))), shape: (value) => exact(value)[0] ?? null })],
+  [
+    "keyprefix",
+    (words) => ({
+      path: keyPath(keyNamed(needed(words, "prefix"))),
+      query: { recurse: "" },
+      shape: (value) => (value === undefined ? null : exact(value)),
+    }),
+  ],
+  ["services", (words) => ({ path: "catalog/services", query: filterOf(words) })],
+  ["nodes", (words) => ({ path: "catalog/nodes", query: filterOf(words) })],
+  ["service", ofService],
+  ["checks", ofChecks],
+  ["event", (words) => ({ path: "event/list", query: given(words, "name"), shape: newEvents })],
+]);
+
+function needed(words: Words, flag: string): string {
+  const value = words.one(flag) ?? "";
+  if (value === "") throw new UsageError(`Must specify a single ${flag} to watch: -${flag}`);
+  return value;
+}
+
+function given(words: Words, flag: string): Readonly<Record<string, string>> {
+  const value = words.one(flag) ?? "";
+  return value === "" ? {} : { [flag]: value };
+}
+
+const filterOf = (words: Words): Readonly<Record<string, string>> => given(words, "filter");
+
+function ofService(words: Words): Watch {
+  const passing = truthOf(words.one("passingonly") ?? "false");
+  if (passing === undefined) throw new UsageError("-passingonly must be true or false");
+  const tag = words.all("tag");
+  return {
+    path: `health/service/${encodeURIComponent(needed(words, "service"))}`,
+    query: { ...filterOf(words), tag, ...(passing ? { passing: "" } : {}) },
+  };
+}
+
+const STATES = ["any", "passing", "warning", "critical"];
+
+function ofChecks(words: Words): Watch {
+  const { service } = given(words, "service");
+  const { state } = given(words, "state");
+  if (service !== undefined && state !== undefined) throw new UsageError("Cannot specify service and state");
+  if (state !== undefined && !STATES.includes(state)) throw new UsageError(`Unsupported state: ${state}`);
+  return {
+    path: service === undefined ? `health/state/${state ?? "any"}` : `health/checks/${encodeURIComponent(service)}`,
+    query: filterOf(words),
+  };
+}
+
+/** Pairs with their flags as numbers, which may have more digits than JavaScript's. */
+function exact(value: unknown): readonly unknown[] {
+  return rowsOf(value).map((pair) => ({
+    ...pair,
+    Flags: JSON.rawJSON(String(pair["Flags"])),
+    Session: pair["Session"] ?? "",
+  }));
+}
+
+function rowsOf(value: unknown): readonly Readonly<Record<string, unknown>>[] {
+  return Array.isArray(value) ? value.filter((row) => isObject(row)) : [];
+}
+
+/** The events since the last one that was seen. */
+function newEvents(value: unknown, before: unknown): unknown {
+  const events = rowsOf(value);
+  const last = rowsOf(before).at(-1)?.["ID"];
+  return events.slice(events.findIndex(({ ID }) => ID === last) + 1);
+}
+
+/** @throws UsageError, also for a parameter of another type: its effect would be missed */
+export function watchOf(words: Words): Watch {
+  const ask = TYPES.get(words.one("type") ?? "");
+  if (ask === undefined) throw new UsageError(`Watch type must be specified: -type=${[...TYPES.keys()].join("|")}`);
+  const watch = ask(words);
+  const others = words.unasked.filter((name) => name in WATCH_FLAGS);
+  if (others.length > 0) throw new UsageError(`Invalid parameters: ${others.join(", ")}`);
+  return watch;
+}
+
+/** What a handler gets. */
+export interface News {
+  /** JSON. */
+  readonly data: string;
+  readonly index: string;
+}
+
+/** The data now, and after each change. `ask` may wait, and is called again after it has given nothing. */
+export async function* newsOf(
+  { path, query = {}, shape = (value: unknown) => value }: Watch,
+  ask: (path: string, query: Query) => Promise<Answer | undefined>,
+): AsyncGenerator<News> {
+  let [index, seen, before]: [string | undefined, string | undefined, unknown] = [undefined, undefined, undefined];
+  for (;;) {
+    const answer = await ask(path, { ...query, ...(index === undefined ? {} : { index, wait: "60s" }) });
+    if (answer === undefined) continue;
+    index = answer.headers.get("x-consul-index") ?? "0";
+    const old = answer.headers.get("x-konsul-last-old-event");
+    const data = JSON.stringify(shape(answer.value, before ?? (old === null ? undefined : [{ ID: old }])));
+    before = answer.value;
+    // After the first time, a list without new events is no news.
+    if (data === seen || (path === "event/list" && seen !== undefined && data === "[]")) continue;
+    seen = data;
+    yield { data, index };
+  }
+}
+
+/**
+ * Runs a command with the data on its standard input. Returns its exit code. `end` stops it early. @throws CommandFailed
+ */
+export async function runHandler(line: readonly string[], { data, index }: News, end?: AbortSignal): Promise<number> {
+  try {
+    const child = Bun.spawn([...line], {
+      env: { ...process.env, CONSUL_INDEX: index },
+      stdio: [new Blob([`${data}\n`]), "inherit", "inherit"],
+      ...(end === undefined ? {} : { signal: end }),
+    });
+    return await child.exited;
+  } catch (cause) {
+    throw new CommandFailed(`Error executing handler: ${messageOf(cause)}`);
+  }
+}

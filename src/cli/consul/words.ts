@@ -1,0 +1,79 @@
+import { assert, parseDuration, truthOf } from "../../base/index.ts";
+import { UsageError } from "../index.ts";
+
+/**
+ * The values of a flag: `truth` needs none, `number` and `duration` must be one, `text` has one, and `texts` one each
+ * time it is given.
+ */
+export type FlagKind = "truth" | "text" | "texts" | "number" | "duration";
+
+/** The flags and arguments of a command line. It knows which of the given flags have been asked for. */
+export class Words {
+  readonly positions: readonly string[];
+  readonly #kinds: Readonly<Record<string, FlagKind>>;
+  readonly #values: ReadonlyMap<string, readonly string[]>;
+  readonly #asked = new Set<string>();
+
+  constructor(
+    kinds: Readonly<Record<string, FlagKind>>,
+    values: ReadonlyMap<string, readonly string[]>,
+    positions: readonly string[],
+  ) {
+    [this.#kinds, this.#values, this.positions] = [kinds, values, positions];
+  }
+
+  /** The given flags that no code has asked for: they had no effect. */
+  get unasked(): readonly string[] {
+    return [...this.#values.keys()].filter((flag) => !this.#asked.has(flag));
+  }
+
+  has(flag: string): boolean {
+    return truthOf(this.one(flag) ?? "false") ?? true;
+  }
+
+  one(flag: string): string | undefined {
+    return this.all(flag).at(-1);
+  }
+
+  all(flag: string): readonly string[] {
+    assert(this.#kinds[flag] !== undefined, `-${flag} is not declared`);
+    this.#asked.add(flag);
+    return this.#values.get(flag) ?? [];
+  }
+}
+
+/**
+ * Reads a command line as Go's flags: one hyphen or two, `-x=v` or `-x v`; a truth value takes none, or `-x=false`. The
+ * first other word ends the flags. @throws UsageError
+ */
+export function readWords(argv: readonly string[], kinds: Readonly<Record<string, FlagKind>>): Words {
+  const values = new Map<string, readonly string[]>();
+  let at = 0;
+  for (; at < argv.length; at += 1) {
+    const word = argv[at] ?? "";
+    if (word === "--") return new Words(kinds, values, argv.slice(at + 1));
+    if (!word.startsWith("-") || word === "-") break;
+    const [, name = "", given] = /^--?([^-=][^=]*)(?:=([^]*))?$/.exec(word) ?? [];
+    if (name === "") throw new UsageError(`bad flag syntax: ${word}`);
+    const kind = Object.hasOwn(kinds, name) ? kinds[name] : undefined;
+    if (kind === undefined) throw new UsageError(`flag provided but not defined: -${name}`);
+    if (kind !== "truth" && given === undefined) at += 1;
+    const written = given ?? (kind === "truth" ? "true" : argv[at]);
+    if (written === undefined) throw new UsageError(`flag needs an argument: -${name}`);
+    refuseOther(kind, name, written);
+    const value = kind === "number" ? String(BigInt(written)) : written;
+    values.set(name, kind === "texts" ? [...(values.get(name) ?? []), value] : [value]);
+  }
+  return new Words(kinds, values, argv.slice(at));
+}
+
+/** @throws UsageError for a value that is not of this kind */
+function refuseOther(kind: FlagKind, name: string, value: string): void {
+  const isRight =
+    kind === "truth"
+      ? truthOf(value) !== undefined
+      : kind === "number"
+        ? /^(?:\d+|0x[\da-f]+)$/i.test(value)
+        : kind !== "duration" || parseDuration(value) !== undefined;
+  if (!isRight) throw new UsageError(`invalid value ${JSON.stringify(value)} for flag -${name}: it must be a ${kind}`);
+}

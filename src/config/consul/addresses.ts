@@ -1,0 +1,153 @@
+import { messageOf } from "../../base/index.ts";
+import { isIP } from "node:net";
+import { SettingsError } from "./settings-error.ts";
+import { fillIn } from "./address-template.ts";
+import { isLoopback, isPrivate, type OwnAddress } from "./own-addresses.ts";
+import type { Settings } from "./settings.ts";
+
+/** Consul's port for gossip. Others name it in `retry_join`, so calls there go on to the peer port. */
+const GOSSIP_PORT = 8301;
+const SERVER_PORT = 8300;
+
+/** Where this server listens for others, where they reach it, and whom it asks to join. */
+export interface PeerAddresses {
+  readonly bind: string;
+  readonly advertise: string;
+  readonly joins: readonly string[];
+  readonly gossip: GossipPort;
+}
+
+/** The port that others may name in `retry_join`. */
+export interface GossipPort {
+  readonly host: string;
+  readonly port: number;
+  /** The peer port. */
+  readonly to: { readonly host: string; readonly port: number };
+  /** The settings name it, so it must be free. */
+  readonly isNamed: boolean;
+}
+
+const EVERYWHERE: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
+
+/** A host as it stands before a port. */
+export function bracketed(host: string): string {
+  return host.includes(":") ? `[${host}]` : host;
+}
+
+function withoutBrackets(host: string): string {
+  return host.replace(/^\[(.*)\]$/, "$1");
+}
+
+/** The hosts of a setting that may hold several, and templates. @throws SettingsError */
+export function hostsIn(settings: Settings, name: string, own: readonly OwnAddress[]): readonly string[] {
+  return settings.texts(name).flatMap((text) => {
+    const hosts = filledIn(settings, name, { text, own }).split(/\s+/).map(withoutBrackets);
+    if (hosts.some((host) => host.startsWith("unix:")))
+      throw settings.wrong(name, "names a Unix socket, which Konsul does not open: name an address");
+    return hosts.filter((host) => host !== "");
+  });
+}
+
+function filledIn(
+  settings: Settings,
+  name: string,
+  { text, own }: { readonly text: string; readonly own: readonly OwnAddress[] },
+): string {
+  try {
+    return fillIn(text, own).trim();
+  } catch (cause) {
+    throw settings.wrong(name, messageOf(cause));
+  }
+}
+
+/** `isAlone`: this server begins a cluster without others. @throws SettingsError */
+export function peerAddresses(settings: Settings, own: readonly OwnAddress[], isAlone: boolean): PeerAddresses {
+  const port = serverPort(settings);
+  const single = (name: string): string | undefined => hostIn(settings, name, own);
+  const bind = single("bind_addr") ?? "0.0.0.0";
+  const advertised = single("advertise_addr") ?? (EVERYWHERE.has(bind) ? ownAddress(own, bind, isAlone) : bind);
+  if (EVERYWHERE.has(advertised)) throw settings.wrong("advertise_addr", `cannot be ${advertised}`);
+  return {
+    bind: `${bracketed(bind)}:${port}`,
+    advertise: `${bracketed(advertised)}:${port}`,
+    joins: joinsIn(settings, own),
+    gossip: {
+      host: single("serf_lan") ?? bind,
+      port: gossipPort(settings),
+      to: { host: bind, port },
+      isNamed: settings.has("ports.serf_lan"),
+    },
+  };
+}
+
+function hostIn(settings: Settings, name: string, own: readonly OwnAddress[]): string | undefined {
+  const [host, more] = hostsIn(settings, name, own);
+  if (more !== undefined) throw settings.wrong(name, `must be one address: this machine has ${host} and ${more}`);
+  return host;
+}
+
+/** Where others reach a machine that is no server; undefined: where its connections come from. @throws SettingsError */
+export function clientAddress(settings: Settings, own: readonly OwnAddress[]): string | undefined {
+  const address = hostIn(settings, "advertise_addr", own) ?? hostIn(settings, "bind_addr", own);
+  return address === undefined || EVERYWHERE.has(address) ? undefined : address;
+}
+
+function serverPort(settings: Settings): number {
+  return settings.number("ports.server") ?? SERVER_PORT;
+}
+
+function gossipPort(settings: Settings): number {
+  return settings.number("ports.serf_lan") ?? GOSSIP_PORT;
+}
+
+/** The peer ports of the servers that the settings name. @throws SettingsError */
+export function joinsIn(settings: Settings, own: readonly OwnAddress[]): readonly string[] {
+  const [port, gossip] = [serverPort(settings), gossipPort(settings)];
+  const all = ["retry_join", "start_join"].flatMap((name) =>
+    settings.texts(name).flatMap((text) => joinAddresses(settings, name, { text, own, port, gossip })),
+  );
+  return [...new Set(all)];
+}
+
+interface JoinText {
+  readonly text: string;
+  readonly own: readonly OwnAddress[];
+  readonly port: number;
+  readonly gossip: number;
+}
+
+/**
+ * HOST, HOST:PORT or [IPV6]:PORT. Consul means the port for gossip. Servers with the same one are taken to have the same
+ * peer port, too.
+ */
+function joinAddresses(settings: Settings, name: string, { text, own, port, gossip }: JoinText): readonly string[] {
+  if (/(?:^|\s)provider=/.test(text))
+    throw settings.wrong(name, `asks a cloud for the addresses ("${text}"), which Konsul does not: name the servers`);
+  return filledIn(settings, name, { text, own })
+    .split(/\s+/)
+    .map((address) => {
+      const [, host = address, given] =
+        isIP(address) === 6 ? [] : (/^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(address) ?? ["", ""]);
+      if (host === "") throw settings.wrong(name, `must hold HOST or HOST:PORT, not "${address}"`);
+      const wanted = given === undefined || Number(given) === gossip ? port : Number(given);
+      return `${bracketed(withoutBrackets(host))}:${wanted}`;
+    });
+}
+
+/** The address that others reach if the settings name none. Consul takes the only private one. @throws SettingsError */
+function ownAddress(own: readonly OwnAddress[], bind: string, isAlone: boolean): string {
+  const version = bind === "::" ? 6 : 4;
+  const reachable = own
+    .filter((one) => isIP(one.address) === version && !isLoopback(one))
+    .toSorted((a, b) => Number(b.isDefault) - Number(a.isDefault));
+  const found =
+    version === 4 ? reachable.filter(isPrivate) : reachable.filter((one) => !one.address.startsWith("fe80:"));
+  const [first, second] = found;
+  if (first !== undefined && (second === undefined || isAlone)) return first.address;
+  if (isAlone) return reachable[0]?.address ?? (version === 4 ? "127.0.0.1" : "::1");
+  const why =
+    first === undefined
+      ? `No private IPv${version} address found`
+      : `Multiple private IPv${version} addresses found (${found.map(({ address }) => address).join(", ")})`;
+  throw new SettingsError(`${why}. Please configure one with 'bind_addr' and/or 'advertise_addr'`);
+}

@@ -1,0 +1,161 @@
+import { SettingsError } from "./settings-error.ts";
+import { isPlainObject, type Plain, type PlainObject } from "../../base/index.ts";
+import { shaped, type ObjectShape } from "./shapes.ts";
+import type { Definition, Settings } from "./settings.ts";
+
+const CHECK = {
+  id: "text",
+  check_id: "text",
+  name: "text",
+  notes: "text",
+  service_id: "text",
+  token: "text",
+  status: "text",
+  args: "texts",
+  script_args: "texts",
+  http: "text",
+  header: "any",
+  method: "text",
+  body: "text",
+  disable_redirects: "truth",
+  output_max_size: "number",
+  tcp: "text",
+  tcp_use_tls: "truth",
+  udp: "text",
+  interval: "text",
+  docker_container_id: "text",
+  shell: "text",
+  grpc: "text",
+  grpc_use_tls: "truth",
+  tls_server_name: "text",
+  tls_skip_verify: "truth",
+  alias_node: "text",
+  alias_service: "text",
+  timeout: "text",
+  ttl: "text",
+  h2ping: "text",
+  h2ping_use_tls: "truth",
+  os_service: "text",
+  success_before_passing: "number",
+  failures_before_warning: "number",
+  failures_before_critical: "number",
+  deregister_critical_service_after: "text",
+  namespace: "text",
+  partition: "text",
+} as const satisfies ObjectShape;
+
+const SERVICE = {
+  kind: "text",
+  id: "text",
+  name: "text",
+  tags: "texts",
+  address: "text",
+  tagged_addresses: { "*": { address: "text", port: "number" } },
+  meta: "map",
+  port: "number",
+  ports: "any",
+  socket_path: "text",
+  check: CHECK,
+  checks: [CHECK],
+  token: "text",
+  weights: { passing: "number", warning: "number" },
+  enable_tag_override: "truth",
+  proxy: "any",
+  connect: "any",
+  locality: "any",
+  namespace: "text",
+  partition: "text",
+} as const satisfies ObjectShape;
+
+/** A service or check of a file, in the form in which the agent's API takes it. */
+export interface Registration {
+  readonly kind: "service" | "check";
+  readonly id: string;
+  readonly name: string;
+  /** Registers it; undefined: the file names none. */
+  readonly token: string | undefined;
+  readonly body: PlainObject;
+  /** For people: where it stands, and its name. */
+  readonly at: string;
+}
+
+/** Why every agent would refuse a registration; undefined: it would not. */
+export type RegistrationProblem = (kind: Registration["kind"], definition: object) => string | undefined;
+
+/**
+ * Reads the services and checks of the files. Every command reads them here, so all find the same mistakes. @throws
+ * SettingsError that names file, line, service and setting
+ */
+export function registrationsOf(settings: Settings, problemOf: RegistrationProblem): readonly Registration[] {
+  const found = [...settings.definitions("service"), ...settings.definitions("check")].map(registrationOf);
+  for (const { kind, body, at } of found) {
+    const problem = problemOf(kind, body);
+    if (problem !== undefined) throw new SettingsError(`${at}: ${problem}`);
+  }
+  refuseSameIds(found);
+  return found;
+}
+
+/** Of two services with one id, the agent would keep the second. @throws SettingsError */
+function refuseSameIds(found: readonly Registration[]): void {
+  for (const same of Map.groupBy(found, ({ kind, id }) => `${kind}/${id}`).values()) {
+    const [first, second] = new Map(same.map((one) => [JSON.stringify(one.body), one])).values();
+    if (first !== undefined && second !== undefined)
+      throw new SettingsError(`${second.at}: ${first.at} has the same id: give each an id of its own`);
+  }
+}
+
+function registrationOf(definition: Definition): Registration {
+  const { body, file, line } = definition;
+  const kind = definition.kind === "service" ? "service" : "check";
+  const name = body.entries.find((entry) => entry.name.toLowerCase() === "name")?.value;
+  const what = typeof name === "string" ? `${kind} ${JSON.stringify(name)}` : kind;
+  let read: PlainObject;
+  try {
+    read = shaped(body, kind === "service" ? SERVICE : CHECK);
+  } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
+    throw new SettingsError(`Error parsing ${file}: ${cause.message} (${what})`);
+  }
+  const text = (field: string): string | undefined => {
+    const value = read[field];
+    return typeof value === "string" && value !== "" ? value : undefined;
+  };
+  const id = text("id") ?? text("check_id") ?? text("name") ?? "";
+  // In a file, unlike in the API, a check may have an id alone.
+  const named = kind === "check" && text("name") === undefined ? { ...read, name: id } : read;
+  return {
+    kind,
+    id,
+    name: text("name") ?? "",
+    token: text("token"),
+    body: named,
+    at: `${file} line ${line}: ${what}`,
+  };
+}
+
+/** The commands of the script checks in this machine's files, each as JSON of its words. @throws SettingsError */
+export function scriptsOf(settings: Settings): readonly string[] {
+  return [...settings.definitions("service"), ...settings.definitions("check")].map(registrationOf).flatMap(commandsOf);
+}
+
+/** Why the scripts of these checks would not run; undefined: they would, or there are none. */
+export function scriptProblem(settings: Settings, registrations: readonly Registration[]): string | undefined {
+  if (settings.truth("enable_script_checks") === true || settings.truth("enable_local_script_checks") === true)
+    return undefined;
+  const first = registrations.find((one) => commandsOf(one).length > 0);
+  return first === undefined
+    ? undefined
+    : `${first.at}: its check runs a script (args), which needs enable_local_script_checks = true`;
+}
+
+function commandsOf({ kind, body }: Registration): readonly string[] {
+  const checks = kind === "check" ? [body] : [body["check"] ?? [], body["checks"] ?? []].flat();
+  return checks.flatMap(commandOf);
+}
+
+function commandOf(check: Plain): readonly string[] {
+  if (!isPlainObject(check)) return [];
+  const words = [check["args"] ?? [], check["script_args"] ?? []].flat();
+  return words.length === 0 ? [] : [JSON.stringify(words)];
+}

@@ -1,0 +1,59 @@
+import { parseDuration, type Plain } from "../../base/index.ts";
+
+/** A setting that protects something which Konsul cannot protect so: with it, the agent does not start. */
+export interface Guard {
+  /** Whether this value protects nothing, or no more than Konsul does anyway. */
+  readonly isMet: (value: Plain) => boolean;
+  /** The way out. */
+  readonly instead: string;
+}
+
+const isOff = (value: Plain): boolean => value === false || value === "false" || value === 0 || value === "";
+const isEmpty = (value: Plain): boolean => Array.isArray(value) && value.length === 0;
+const from =
+  (least: number) =>
+  (value: Plain): boolean =>
+    Number(value) >= least || Number(value) <= 0;
+const fromSeconds =
+  (least: number) =>
+  (value: Plain): boolean =>
+    (parseDuration(typeof value === "string" ? value : "") ?? 0) >= least * 1000;
+
+const LEFT_OUT = "leave it out";
+const PROXY = "have a proxy before the API do it, and leave it out here";
+const LIST_POLICY: Guard = {
+  isMet: isOff,
+  instead: "policies here need read for a recursive read as well: check them, and leave it out",
+};
+
+/** Consul's own defaults are the limits that count as no protection. */
+export const GUARDS: Readonly<Record<string, Guard>> = {
+  "acl.enable_key_list_policy": LIST_POLICY,
+  acl_enable_key_list_policy: LIST_POLICY,
+  "acl.msp_disable_bootstrap": { isMet: isOff, instead: "set acl.tokens.initial_management, and leave it out" },
+  "http_config.allow_write_http_from": {
+    isMet: (value) => isEmpty(value) || (Array.isArray(value) && value.includes("0.0.0.0/0")),
+    instead: "turn on access control (acl.enabled), or a firewall, and leave it out",
+  },
+  "http_config.block_endpoints": {
+    isMet: isEmpty,
+    instead: "turn on access control (acl.enabled), or block the paths in a proxy, and leave it out",
+  },
+  "http_config.idle_timeout": { isMet: isOff, instead: PROXY },
+  "http_config.max_header_bytes": { isMet: from(16_384), instead: PROXY },
+  "http_config.read_header_timeout": { isMet: isOff, instead: PROXY },
+  "http_config.read_timeout": { isMet: isOff, instead: PROXY },
+  "http_config.write_timeout": { isMet: isOff, instead: PROXY },
+  "limits.http_max_conns_per_client": { isMet: from(200), instead: "have a firewall limit the connections" },
+  "limits.https_handshake_timeout": { isMet: fromSeconds(5), instead: PROXY },
+  "limits.request_limits.mode": {
+    isMet: (value) => value !== "enforcing",
+    instead: 'set it to "permissive", or limit the requests in a proxy',
+  },
+  "limits.rpc_handshake_timeout": { isMet: fromSeconds(5), instead: LEFT_OUT },
+  "limits.rpc_max_conns_per_client": { isMet: from(100), instead: "have a firewall limit the connections" },
+  serf_lan_allowed_cidrs: {
+    isMet: isEmpty,
+    instead: "set encrypt, or tls.internal_rpc with verify_incoming, or have a firewall guard ports.server",
+  },
+};

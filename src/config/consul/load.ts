@@ -1,0 +1,51 @@
+import { loadConfig, type Config, type Mistake } from "../index.ts";
+import { SettingsError } from "./settings-error.ts";
+import type { PeerAddresses } from "./addresses.ts";
+import { KEPT } from "./kept.ts";
+import { ownAddresses } from "./own-addresses.ts";
+import type { Settings } from "./settings.ts";
+import { FATES } from "./table.ts";
+import { tlsSource } from "./tls.ts";
+import { toKonsul, type Role } from "./to-konsul.ts";
+
+/** A setting that protects something counts on it. @throws SettingsError if Konsul cannot protect it so */
+export function refuseGuards(settings: Settings): void {
+  for (const name of settings.names) {
+    const fate = FATES.get(name);
+    const value = settings.value(name);
+    if (fate?.kind === "guard" && value !== undefined && !fate.isMet(value))
+      throw settings.wrong(name, `protects something that Konsul cannot protect so: ${fate.instead}`);
+  }
+}
+
+export interface Loaded {
+  readonly config: Config;
+  /** Undefined: this server has no peer port. */
+  readonly peers: PeerAddresses | undefined;
+}
+
+/** The settings as Konsul has them. @throws SettingsError with a line for each mistake */
+export function loadSettings(settings: Settings, role: Role): Loaded {
+  const { isDev } = role;
+  const { values, peers } = toKonsul(settings, { ...role, own: ownAddresses() });
+  const file = { name: "consul", text: JSON.stringify(values) };
+  const config = loadConfig({ flags: new Map(), environment: {}, isDev, file, arePeersFound: true });
+  if (config.ok) return { config: config.value, peers };
+  throw new SettingsError(config.error.map((mistake) => inWordsOfConsul(settings, mistake)).join("\n"));
+}
+
+/** The settings of Consul behind each of Konsul's. */
+const SOURCES = Map.groupBy(Object.keys(KEPT), (name) => KEPT[name] ?? "");
+
+function inWordsOfConsul(settings: Settings, { source, message }: Mistake): string {
+  const named = (key: string): string | undefined => {
+    const ofTls = tlsSource(settings, key);
+    if (ofTls !== undefined) return ofTls;
+    const names = SOURCES.get(key) ?? [];
+    return names.find((name) => settings.has(name)) ?? names[0];
+  };
+  const key = source.replace(/^consul: /, "");
+  const own = named(key);
+  const told = message.replaceAll(/\b[a-z]+(?:\.[a-z_]+)+\b/g, (one) => named(one)?.replace(/\.\*$/, "") ?? one);
+  return `${own === undefined ? key : settings.named(own)} ${told}`;
+}

@@ -1,9 +1,0 @@
-export { DnsRights } from "./acl/dns-rights.ts";
-export { hasNativeRight, reachOf } from "./acl/native-right.ts";
-export { CONSUL_API } from "./api.ts";
-export { readArchive, type ArchiveSummary } from "./archive/read-archive.ts";
-export { Pattern } from "./filter/pattern.ts";
-export { registrationDenial } from "./registry/registration-denial.ts";
-export { readDeclaration, registrationProblem } from "./registry/read-declaration.ts";
-export { ReceivedEvents } from "./received-events.ts";
-export { CONSUL_ROUTES } from "./routes.ts";
