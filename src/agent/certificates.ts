@@ -1,5 +1,5 @@
 import type { Listening } from "../api/http/index.ts";
-import type { Context } from "../app/index.ts";
+import type { ServerContext } from "../app/index.ts";
 import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
@@ -36,7 +36,7 @@ export function openTlsFiles({ config, clock, logger }: CertificateOptions): Res
   return peer.ok ? ok({ metrics, http: http.value, peer: peer.value }) : peer;
 }
 
-export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<Context["certificateEnds"]> {
+export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<ServerContext["certificateEnds"]> {
   return Object.entries({ http, peer }).flatMap(([use, files]) => (files === undefined ? [] : { use, ...files.end }));
 }
 

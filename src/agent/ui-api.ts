@@ -5,10 +5,11 @@ import { pageAnswer } from "../ui/index.ts";
 export const UI_API: Api = {
   name: "The page",
   prefix: "/ui/",
-  isUnlimited: true,
   addRoutes: (routes) =>
     routes.add("GET", "/ui/*", {
-      answer: (_, { request, url, requestId, caller }) => {
+      atClient: "process",
+      isUnlimited: true,
+      handle: (_, { request, url, requestId, caller }) => {
         caller.open();
         const response = pageAnswer(request, url.pathname);
         response.headers.set("X-Request-Id", requestId);

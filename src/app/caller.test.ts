@@ -15,7 +15,7 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
   const claim = { ...frozen.moment, stateHash: fsm.stateHash(), hashVersion: frozen.hashVersion };
   const parts: Uint8Array[] = [];
   for (let part = frozen.next(1000); part !== undefined; part = frozen.next(1000)) parts.push(part);
-  const deps = {
+  const context = {
     replica: {
       fsm,
       leadingTerm: () => undefined,
@@ -33,12 +33,10 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
       isAllowedByDefault: false,
       staleMsMax: 1000,
       initialManagementToken: "",
-      hasRight: ({ policies }, need) => isAllowed(fsm.acl.rulesOf(policies), need),
-      reachOf: ({ policies }) => ({ beginnings: [""], may: (need) => isAllowed(fsm.acl.rulesOf(policies), need) }),
     },
   };
   const needs: readonly AclNeed[] = [{ resource: "kv", capability: "read", scope: { exact: "k" } }];
-  const [stream, caller] = [new Caller(deps, "s"), new Caller(deps, "s")];
+  const [stream, caller] = [new Caller(context, "s"), new Caller(context, "s")];
   await stream.demand(needs);
   write({ kind: "acl-policy-set", name: "p", description: "", rules: [] });
   fsm.restoreStart();
@@ -47,7 +45,7 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
   expect(caller.actor).toBe("a");
 
   fsm.restoreStart();
-  const anonymous = new Caller(deps, undefined);
+  const anonymous = new Caller(context, undefined);
   await anonymous.demand(needs);
   expect(anonymous.actor).toBe("anonymous");
 });
@@ -56,7 +54,7 @@ test("a new leader that has not applied all entries of the last one denies no to
   const fsm = createKonsulFsm();
   const core = { role: "leader", leader: "a", term: 2, appliedTerm: 1 };
   let asked = 0;
-  const deps = {
+  const context = {
     replica: {
       fsm,
       leadingTerm: () => core.term,
@@ -74,17 +72,15 @@ test("a new leader that has not applied all entries of the last one denies no to
     },
     clock: { wall: () => 0 },
     access: {
-      reachOf: ({ policies }) => ({ beginnings: [""], may: (need) => isAllowed(fsm.acl.rulesOf(policies), need) }),
       isEnabled: true,
       isAllowedByDefault: false,
       initialManagementToken: "",
-      hasRight: () => true,
     },
   };
   const event = encodeCommand({ kind: "acl-token-update", accessor: "anonymous", description: "", policies: [] });
   fsm.apply({ kind: "command", index: 1, time: 0, data: event });
-  await new Caller(deps, "s").demand([]);
+  await new Caller(context, "s").demand([]);
   expect(asked).toBe(1);
-  expect(() => new Caller(deps, "another").demand([])).toThrow("not known");
+  expect(() => new Caller(context, "another").demand([])).toThrow("not known");
   expect(asked).toBe(1);
 });

@@ -1,4 +1,4 @@
-import type { Reach } from "../acl/index.ts";
+import { hasPermission, reachOf, type Reach, type TokenPolicies } from "../acl/index.ts";
 import { pause, type Clock } from "../base/index.ts";
 import {
   ANONYMOUS,
@@ -13,7 +13,7 @@ import type { Replica } from "../replica/index.ts";
 import { ApiError, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
 
-export interface AccessTerms {
+export interface AclOptions {
   readonly isEnabled: boolean;
   /** Whether a request is allowed if no rule covers it. Rights over access control itself always need a rule. */
   readonly isAllowedByDefault: boolean;
@@ -25,15 +25,12 @@ export interface AccessTerms {
   readonly isMetricsPublic: boolean;
   /** Not empty: the first leader makes a token with this secret. */
   readonly initialManagementToken: string;
-  /** Whether the policies of a token allow it, or the cluster's default where no rule says anything. */
-  readonly hasRight: (token: Pick<AclIdentity, "accessor" | "policies">, need: AclNeed) => boolean;
-  readonly reachOf: (token: Pick<AclIdentity, "accessor" | "policies">, resource: "kv" | "service") => Reach;
 }
 
-export interface AccessDeps {
+export interface CallerContext {
   readonly replica: Replica & { readonly fsm: KonsulFsm };
   readonly clock: Clock;
-  readonly access: AccessTerms;
+  readonly access: AclOptions;
 }
 
 interface Check {
@@ -55,7 +52,7 @@ const ASK_AGAIN_MS = 50;
  * allowed to do. While access control is off, any token is accepted and ignored, because many clients always send one.
  */
 export class Caller {
-  readonly #deps: AccessDeps;
+  readonly #context: CallerContext;
   /** Undefined: the request has no token, or none is needed. */
   readonly secret: string | undefined;
   readonly #secretHash: string | undefined;
@@ -75,35 +72,30 @@ export class Caller {
   #viewer: Caller | undefined;
 
   /** `secretHash`: of a token whose secret is not known. */
-  constructor(deps: AccessDeps, secret: string | undefined, secretHash = hashSecret(secret)) {
-    this.#deps = deps;
-    this.secret = deps.access.isEnabled ? secret : undefined;
-    this.#secretHash = deps.access.isEnabled ? secretHash : undefined;
+  constructor(context: CallerContext, secret: string | undefined, secretHash = hashSecret(secret)) {
+    this.#context = context;
+    this.secret = context.access.isEnabled ? secret : undefined;
+    this.#secretHash = context.access.isEnabled ? secretHash : undefined;
   }
 
   /** Another token in place of this one, for a look at what it sees. @throws ApiError unless this one manages tokens */
   seenAs(accessor: string): Caller {
     const decide = (identity: AclIdentity): void => {
-      if (!this.#deps.access.hasRight(identity, MANAGEMENT)) throw denied(MANAGEMENT, this.isAnonymous);
+      if (!this.allows(identity, MANAGEMENT)) throw denied(MANAGEMENT, this.isAnonymous);
     };
     this.grant({ decide, isOfCluster: false });
-    const token = this.#deps.replica.fsm.acl.token(accessor);
+    const token = this.#context.replica.fsm.acl.token(accessor);
     if (token === undefined && accessor !== ANONYMOUS)
       throw new ApiError("permission_denied", "There is no such token");
     const hash = token?.secretHash ?? "";
-    const seen = new Caller(this.#deps, undefined, hash === "" ? undefined : hash);
+    const seen = new Caller(this.#context, undefined, hash === "" ? undefined : hash);
     seen.#viewer = this;
     return seen;
   }
 
-  /** The request only looks at what the token sees, and must change nothing. */
-  get isSeen(): boolean {
-    return this.#viewer !== undefined;
-  }
-
   /** Access control is off: every request is allowed. */
   get isOff(): boolean {
-    return !this.#deps.access.isEnabled;
+    return !this.#context.access.isEnabled;
   }
 
   /** Whether the rights have been checked. An answer without a check is a bug in this program. */
@@ -128,7 +120,7 @@ export class Caller {
 
   /** Undefined: the token is not known here. */
   get identity(): AclIdentity | undefined {
-    const { acl } = this.#deps.replica.fsm;
+    const { acl } = this.#context.replica.fsm;
     return this.#secretHash === undefined ? acl.anonymous() : acl.identify(this.#secretHash);
   }
 
@@ -148,7 +140,7 @@ export class Caller {
       return work();
     } catch (cause) {
       if (!isDenial(cause)) throw cause;
-      const { core } = this.#deps.replica.status();
+      const { core } = this.#context.replica.status();
       // A follower may not know a right that was just given, nor may a new leader before it has applied its own entry.
       const isUpToDate = core.role === "leader" && core.appliedTerm === core.term;
       if (isUpToDate || core.leader === undefined) throw cause;
@@ -176,7 +168,7 @@ export class Caller {
   /** Checks these rights. Undefined: they were checked at once. @throws ApiError (or rejects with one) */
   demand(needs: readonly AclNeed[]): undefined | Promise<undefined> {
     const decide = (identity: AclIdentity): void => {
-      const missing = needs.find((need) => !this.#deps.access.hasRight(identity, need));
+      const missing = needs.find((need) => !this.allows(identity, need));
       if (missing !== undefined) throw denied(missing, this.isAnonymous);
     };
     const isOfCluster = needs.every(({ resource }) => resource === "cluster");
@@ -196,16 +188,27 @@ export class Caller {
     this.#isDecided = false;
     const { accessor = "", rules = [] } = this.identity ?? {};
     // A token of Consul's API may have rights by an identity, without a policy.
-    const isOfConsul = this.#deps.replica.fsm.acl.detail("token", accessor) !== undefined;
+    const isOfConsul = this.#context.replica.fsm.acl.detail("token", accessor) !== undefined;
     const hasSome = isOfConsul || rules.some(({ resource }) => resource === kind.resource);
-    if (this.#deps.access.isAllowedByDefault || hasSome) return;
+    if (this.#context.access.isAllowedByDefault || hasSome) return;
     throw denied(kind, this.isAnonymous);
+  }
+
+  /** Whether the policies of any token allow it, or the cluster's default where no rule matches. */
+  allows(token: TokenPolicies, need: AclNeed): boolean {
+    const { replica, access } = this.#context;
+    return hasPermission(replica.fsm.acl, token, { need, isAllowedByDefault: access.isAllowedByDefault });
+  }
+
+  reachOf(token: TokenPolicies, resource: "kv" | "service"): Reach {
+    const { replica, access } = this.#context;
+    return reachOf(replica.fsm.acl, token, { resource, isAllowedByDefault: access.isAllowedByDefault });
   }
 
   /** Whether the client also has this right. Call `demand` first. */
   may(need: AclNeed): boolean {
     const { identity } = this;
-    return this.isOff || (identity !== undefined && this.#deps.access.hasRight(identity, need));
+    return this.isOff || (identity !== undefined && this.allows(identity, need));
   }
 
   /**
@@ -239,7 +242,7 @@ export class Caller {
     const { identity } = this;
     if (this.isOff) return { rules: "", beginnings: [""], may: () => true };
     if (identity === undefined) return { rules: "", beginnings: [], may: () => false };
-    return this.#deps.access.reachOf(identity, resource);
+    return this.reachOf(identity, resource);
   }
 
   /**
@@ -247,7 +250,7 @@ export class Caller {
    * @throws ApiError
    */
   refuseNobody(): void {
-    const { access, replica } = this.#deps;
+    const { access, replica } = this.#context;
     if (this.isOff || !this.isAnonymous || access.isAllowedByDefault) return;
     if (replica.fsm.acl.anonymous().rules.length === 0) throw new ApiError("unauthenticated", "This needs a token");
   }
@@ -256,15 +259,15 @@ export class Caller {
   confirm(): void {
     this.#viewer?.confirm();
     if (this.isOff || this.#granted.length === 0) return;
-    const isExpired = this.#expiresAt > 0 && this.#expiresAt <= this.#deps.clock.wall();
-    const isSame = !isExpired && this.#version === this.#deps.replica.fsm.acl.version;
+    const isExpired = this.#expiresAt > 0 && this.#expiresAt <= this.#context.clock.wall();
+    const isSame = !isExpired && this.#version === this.#context.replica.fsm.acl.version;
     if (!isSame || this.#staleness() !== undefined) this.#decide(this.#granted);
   }
 
   /** Why a stream must end; undefined: its rights still hold. */
   denial(): ApiError | undefined {
     // A snapshot is taking the place of the state. Streams send nothing meanwhile.
-    if (this.#deps.replica.fsm.stateIndex === 0) return undefined;
+    if (this.#context.replica.fsm.stateIndex === 0) return undefined;
     try {
       this.confirm();
       return undefined;
@@ -284,18 +287,18 @@ export class Caller {
     if (identity === undefined) {
       throw new ApiError("unauthenticated", "The token is not known: it was deleted, or is mistyped");
     }
-    if (identity.expiresAt > 0 && identity.expiresAt <= this.#deps.clock.wall()) {
+    if (identity.expiresAt > 0 && identity.expiresAt <= this.#context.clock.wall()) {
       throw new ApiError("unauthenticated", "The token has expired: ask for a new one");
     }
     const stale = isOfCluster ? undefined : this.#staleness();
-    if (stale !== undefined && !this.#deps.access.hasRight(identity, MANAGEMENT)) throw stale;
+    if (stale !== undefined && !this.allows(identity, MANAGEMENT)) throw stale;
     return identity;
   }
 
   /** Undefined: the token can be judged now. After its start, this node knows the rights of long ago. */
   #prepare(): undefined | Promise<undefined> {
     if (this.isOff) return undefined;
-    const { replica } = this.#deps;
+    const { replica } = this.#context;
     const isKnown = !this.#isFirstTokenDue() && (this.identity !== undefined || replica.leadingTerm() !== undefined);
     // At index 0 a snapshot is taking the place of the state, which holds no rights yet.
     return isKnown && replica.fsm.stateIndex > 0 && replica.hasCaughtUp() ? undefined : this.#catchUp();
@@ -305,29 +308,29 @@ export class Caller {
     let identity: AclIdentity | undefined;
     for (const { decide, isOfCluster } of checks) {
       identity = this.judged(isOfCluster);
-      this.#version = this.#deps.replica.fsm.acl.version;
+      this.#version = this.#context.replica.fsm.acl.version;
       this.#expiresAt = identity.expiresAt;
       decide(identity);
     }
-    this.#allowing = identity && this.#deps.access.reachOf(identity, "kv");
+    this.#allowing = identity && this.reachOf(identity, "kv");
   }
 
   /** Why this node cannot know what is still allowed; undefined: it knows. */
   #staleness(): ApiError | undefined {
-    const { hasLeader, lastContactMs } = this.#deps.replica.freshness();
-    if (hasLeader || lastContactMs <= this.#deps.access.staleMsMax) return this.#unheard;
+    const { hasLeader, lastContactMs } = this.#context.replica.freshness();
+    if (hasLeader || lastContactMs <= this.#context.access.staleMsMax) return this.#unheard;
     return alone("stale", "This node has not heard a leader for longer than acl.max_stale");
   }
 
   /** Whether this cluster is about to make its first token, with the secret of the settings. */
   #isFirstTokenDue(): boolean {
-    const { access, replica } = this.#deps;
+    const { access, replica } = this.#context;
     const isAwaited = this.#secretHash !== undefined && access.initialManagementToken !== "";
     return isAwaited && replica.fsm.acl.bootstrapIndex === undefined;
   }
 
   async #catchUp(): Promise<undefined> {
-    const { replica, clock } = this.#deps;
+    const { replica, clock } = this.#context;
     const failure = await replica.prepareRead({ isConsistent: true });
     if (failure?.kind === "no-leader") {
       this.#unheard = alone("no_leader", "No node leads at the moment");

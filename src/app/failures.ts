@@ -94,6 +94,14 @@ export function refuseIfUntrusted(replica: Pick<Replica, "refusal">): void {
   if (reason !== undefined) throw untrusted(reason);
 }
 
+/**
+ * A client that has given up may have sent a newer write since, which this one must not overwrite. Nobody reads the
+ * response. @throws ApiError
+ */
+export function refuseIfCancelled({ signal }: Request): void {
+  if (signal.aborted) throw new ApiError("bad_request", "The client cancelled the request: nothing was done");
+}
+
 /** The one mapping of a read that cannot be answered, for all APIs. */
 export function readFailure(failure: ReadFailure): ApiError {
   switch (failure.kind) {

@@ -4,17 +4,19 @@ export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
 export { damaged, inWords, leftOutCounts, restore } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
-export { Caller, hashSecret, type AccessDeps } from "./caller.ts";
+export { Caller, hashSecret, type CallerContext } from "./caller.ts";
 export { AUTOPILOT_BODY, mergeAutopilot, showAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";
 export { admitMember, findMember, finish, moveLead, notLeading, removeMember } from "./cluster/members.ts";
 export { isUnreachable, isWorking } from "./contact.ts";
-export type { Context, ServiceDefaults } from "./context.ts";
+export { isServer, type Context, type Forwarder, type ServerContext, type ServiceDefaults } from "./context.ts";
 export { DURATION, durationOf, formatDuration } from "./duration.ts";
 export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
-export { isHeard, NotLeading, readFailure, refuseIfUntrusted, writeFailure } from "./failures.ts";
-export { answerForwarded, fieldsIn, forwarded, handedBack, isForwardable, leadersAnswer } from "./forward/forward.ts";
+export { isHeard, NotLeading, readFailure, refuseIfCancelled, refuseIfUntrusted, writeFailure } from "./failures.ts";
+export { askServer } from "./forward/ask-server.ts";
+export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
+export { fieldsIn, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { fullSession } from "./full-session.ts";
 export { refuseKey } from "./idempotency.ts";
 export { keyOf, type Cause } from "./insight/common-cause.ts";
@@ -47,7 +49,15 @@ export { revertKeys, RevertReport } from "./past/revert.ts";
 export { otherDifferences } from "./past/service-differences.ts";
 export { needOf, tell } from "./past/told-change.ts";
 export { notReady } from "./readiness.ts";
-export type { RequestContext, RequestUrl } from "./request-context.ts";
+export {
+  FROM_CLIENT,
+  FROM_PEER,
+  localNode,
+  type Effect,
+  type Origin,
+  type RequestContext,
+  type RequestUrl,
+} from "./request-context.ts";
 export { isWithoutLeader, retryWithoutLeader } from "./retry.ts";
 export {
   duration,
@@ -70,3 +80,4 @@ export {
   writeOptionsOf,
   type WriteCall,
 } from "./write.ts";
+export type { LeftOut } from "../fsm/index.ts";

@@ -1,6 +1,22 @@
 import type { Caller } from "./caller.ts";
+import type { Context } from "./context.ts";
 
-/** A request on its way to its route. */
+/**
+ * What a request does. A `heartbeat` keeps a service, session or lease alive: it is safe to retry, exempt from the rate
+ * limit, and audited only if it fails.
+ */
+export type Effect = "read" | "write" | "heartbeat";
+
+/** Who sent a request to this node. A request from a `peer`, another server, is never forwarded again. */
+export type Origin = { readonly kind: "client" | "peer" } | { readonly kind: "client-agent"; readonly node: string };
+
+export const FROM_CLIENT: Origin = { kind: "client" };
+export const FROM_PEER: Origin = { kind: "peer" };
+
+/** The parts of a request's URL that routes use. */
+export type RequestUrl = Pick<URL, "href" | "pathname" | "search" | "searchParams">;
+
+/** One request, as the handlers of all APIs get it. */
 export interface RequestContext {
   /** By this node's clock. */
   readonly startedAt: number;
@@ -8,12 +24,16 @@ export interface RequestContext {
   /** A copy of `request.method`, which would call into the runtime each time. */
   readonly method: string;
   readonly url: RequestUrl;
-  /** The client's own, if it sent a usable one. Each answer has it as `X-Request-Id`. */
+  readonly effect: Effect;
+  readonly origin: Origin;
+  /** The client's own, if it sent a usable one. Each response has it as `X-Request-Id`. */
   readonly requestId: string;
   /** The name in the path, still percent-encoded; empty: the route has none. */
   readonly rawName: string;
   readonly caller: Caller;
 }
 
-/** The parts of a request's URL that routes look at. */
-export type RequestUrl = Pick<URL, "href" | "pathname" | "search" | "searchParams">;
+/** The catalog name of the agent that the client called: the default node of its sessions and services. */
+export function localNode(context: Pick<Context, "ownNodeName">, { origin }: Pick<RequestContext, "origin">): string {
+  return origin.kind === "client-agent" ? origin.node : context.ownNodeName();
+}

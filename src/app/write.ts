@@ -1,23 +1,26 @@
 import type { Command, FsmResult, ResultOf } from "../fsm/index.ts";
-import type { WriteOutcome, WriteTerms } from "../replica/index.ts";
+import type { WriteOptions, WriteOutcome } from "../replica/index.ts";
 import { AuditTrail } from "./audit/trail.ts";
 import type { Context } from "./context.ts";
 import { ApiError } from "./errors.ts";
-import { writeFailure } from "./failures.ts";
+import { refuseIfCancelled, writeFailure } from "./failures.ts";
 import { checkRepetition, onceKeyOf } from "./idempotency.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The parts of a request that every write needs. */
-export type WriteCall = Pick<RequestContext, "request" | "caller">;
+export interface WriteCall extends Pick<RequestContext, "request" | "caller" | "origin"> {
+  /** The write completes or cleans up earlier ones, so it is proposed even if the client has disconnected. */
+  readonly isUncancellable?: true;
+}
 
 /** Writes a command and gives its result. @throws ApiError if the write did not happen, or may not have happened */
 export async function write<C extends Command>(
-  deps: Context,
+  context: Context,
   call: WriteCall,
   command: C,
-  terms = writeOptionsOf(deps, call),
+  options = writeOptionsOf(context, call),
 ): Promise<ResultOf<C>> {
-  return resultOf(await deps.replica.write(command, terms));
+  return resultOf(await context.replica.write(command, options));
 }
 
 /** The result of a write. @throws ApiError if it did not happen, or may not have happened */
@@ -33,27 +36,35 @@ export function unexpected({ kind }: FsmResult): ApiError {
 }
 
 /**
- * Whether a follower hands this write to the leader instead of sending the client there. For a page it always does:
- * after a redirect the browser no longer says which page it is, and the leader refuses it.
+ * Whether a follower forwards this write to the leader instead of redirecting the client. For a browser it always does:
+ * after a redirect the origin is `null`, which the leader rejects.
  */
-export function forwardsWrites({ handsOver }: Context, request: Request): boolean {
-  return handsOver() || request.headers.has("origin");
+export function forwardsWrites(
+  { forwarder }: Context,
+  { request, origin }: Pick<WriteCall, "request" | "origin">,
+): boolean {
+  // The clients of a client agent cannot reach a server.
+  if (origin.kind !== "client") return origin.kind === "client-agent";
+  return forwarder?.forwardsWrites() === true || request.headers.has("origin");
 }
 
 /**
- * The terms on which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
+ * The options with which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
  */
-export function writeOptionsOf(deps: Context, call: WriteCall): WriteTerms {
-  return { ...withoutIdempotency(deps, call), onceKey: onceKeyOf(call) };
+export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions {
+  return { ...withoutIdempotency(context, call), onceKey: onceKeyOf(call) };
 }
 
-/** The same terms for a write that ignores the `Idempotency-Key`. */
-export function withoutIdempotency(deps: Context, { request, caller }: WriteCall): WriteTerms {
+export function withoutIdempotency(context: Context, call: WriteCall): WriteOptions {
+  const { request, caller } = call;
   return {
-    handsOver: () => forwardsWrites(deps, request),
+    forwards: () => forwardsWrites(context, call),
     by: caller.accessor,
     secret: caller.secret ?? "",
-    confirm: () => caller.confirm(),
-    onWrite: AuditTrail.of(request)?.noteFor(deps.replica.fsm, caller),
+    confirm: () => {
+      if (call.isUncancellable !== true) refuseIfCancelled(request);
+      caller.confirm();
+    },
+    onWrite: AuditTrail.of(request)?.noteFor(context.replica.fsm, caller),
   };
 }

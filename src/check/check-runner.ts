@@ -10,7 +10,7 @@ import {
   type KonsulFsm,
   type RegistryChange,
 } from "../fsm/index.ts";
-import { CheckBatches, toReport, type CheckChange, type WriteOutcome, type WriteTerms } from "../replica/index.ts";
+import { CheckBatches, toReport, type CheckChange, type WriteOptions, type WriteOutcome } from "../replica/index.ts";
 import { aliasResult } from "./alias.ts";
 import { Budget } from "./budget.ts";
 import type { ProbeResult } from "./probe-result.ts";
@@ -28,7 +28,7 @@ export interface CheckRunnerOptions {
   readonly isInContact: () => boolean;
   /** The name of this server's node. */
   readonly ownNode: () => string;
-  readonly write: (command: Command, terms?: WriteTerms) => Promise<WriteOutcome>;
+  readonly write: (command: Command, terms?: WriteOptions) => Promise<WriteOutcome>;
   readonly probe: Probe;
   readonly random: () => number;
   readonly onRun?: (status: ProbeResult["status"]) => void;
@@ -273,7 +273,7 @@ export class CheckRunner {
     this.#changed = this.#changed.slice(UPDATES_MAX);
     try {
       const commands = toReport(this.#options.fsm, changes);
-      await Promise.all(commands.map(async (command) => this.#options.write(command, { handsOver: true })));
+      await Promise.all(commands.map(async (command) => this.#options.write(command, { forwards: true })));
     } finally {
       this.#isWriting = false;
     }

@@ -1,13 +1,13 @@
 import type { MemberKey, Term } from "../base/index.ts";
-import type { Command, ResultOf, KonsulFsm } from "../fsm/index.ts";
+import type { Command, KonsulFsm, ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
+import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
 import { Reads, type ReadTerms } from "./reads.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { retryChange } from "./retry-change.ts";
-import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import { SharedLists } from "./shared-lists.ts";
-import { Writes, type WriteTerms } from "./writes.ts";
+import { Writes, type WriteOptions } from "./writes.ts";
 
 /**
  * The replicated state as the HTTP API and the other modules use it: write, read, wait for changes, change the members.
@@ -110,8 +110,8 @@ export class Replica {
     return this.#writes.whereToWrite();
   }
 
-  /** Writes a command. A follower refuses, unless `handsOver` is set: then it hands the command to the leader. */
-  write<C extends Command>(command: C, terms: WriteTerms = {}): Promise<WriteOutcome<ResultOf<C>>> {
+  /** Writes a command. A follower refuses, unless `forwards` is set: then it hands the command to the leader. */
+  write<C extends Command>(command: C, terms: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
     const reason = this.refusal();
     if (reason !== undefined) return Promise.resolve({ kind: "refused", refusal: { kind: "untrusted", reason } });
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the state machine gives each command to its domain

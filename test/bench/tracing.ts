@@ -20,8 +20,8 @@ const repeat = (what: string): string => `for (let again = 0; again < ${TIMES}; 
 export const HUNDREDFOLD: readonly Patch[] = [
   {
     file: "src/api/http/dispatch.ts",
-    line: "answer = deps.tracing === undefined ?",
-    broken: `${repeat("const once = () => work(deps, target, asked); globalThis.hooked = deps.tracing === undefined ? once : undefined;")} answer = deps.tracing === undefined ?`,
+    line: "response = context.tracing === undefined ?",
+    broken: `${repeat("const once = () => work(routed, incoming); globalThis.hooked = context.tracing === undefined ? once : undefined;")} response = context.tracing === undefined ?`,
   },
   {
     file: "src/replica/writes.ts",

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { forwardToServer } from "./forward.ts";
 
+const [READ, WRITE] = ["read", "write"].map((effect) => ({ headers: [], effect }));
 const answer = () => ({ kind: "answer", index: 1, response: new Response("found") });
 
 /** Servers of which each does with a request what its function says. */
@@ -18,15 +19,15 @@ const lostAfter = (ms) => (pass) => {
 };
 
 test("a read that has waited for long is asked again where its server dies, and a write is not", async () => {
-  const read = await forwardToServer(begin(lostAfter(60_000), answer), new Request("http://m/kv/a?wait=5m"), []);
+  const read = await forwardToServer(begin(lostAfter(60_000), answer), new Request("http://m/kv/a?wait=5m"), READ);
   expect(read.kind).toBe("answer");
   const write = new Request("http://m/kv/a", { method: "PUT" });
-  expect((await forwardToServer(begin(lostAfter(60_000), answer), write, [])).kind).toBe("lost");
+  expect((await forwardToServer(begin(lostAfter(60_000), answer), write, WRITE)).kind).toBe("lost");
 });
 
 test("a read that every server loses at once has an end", async () => {
   const all = Array.from({ length: 100 }, () => lostAfter(100));
-  expect((await forwardToServer(begin(...all), new Request("http://m/kv/a"), [])).kind).toBe("none");
+  expect((await forwardToServer(begin(...all), new Request("http://m/kv/a"), READ)).kind).toBe("none");
 });
 
 test("the connection for a long body ends with its client", async () => {
@@ -36,7 +37,7 @@ test("the connection for a long body ends with its client", async () => {
   const headers = { "transfer-encoding": "chunked" };
   const request = new Request("http://m/kv/a", { method: "PUT", body: "long", headers, signal: client.signal });
   const parts = { clock: { now: () => 0 }, link: { dialOnce: async () => server }, leader: () => "a:1" };
-  expect((await forwardToServer(parts, request, [])).kind).toBe("answer");
+  expect((await forwardToServer(parts, request, WRITE)).kind).toBe("answer");
   expect(isClosed).toBe(false);
   client.abort();
   expect(isClosed).toBe(true);

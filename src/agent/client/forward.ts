@@ -1,3 +1,5 @@
+import type { RouteTraits } from "../../api/http/index.ts";
+import type { Effect } from "../../app/index.ts";
 import { EMPTY_BYTES, type Clock } from "../../base/index.ts";
 import type { StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
@@ -21,45 +23,51 @@ export interface ForwardOptions {
   readonly leader: () => string | undefined;
 }
 
+export interface Forwarded extends Pick<RouteTraits, "isStream"> {
+  readonly headers: StreamHeaders;
+  readonly effect: Effect;
+}
+
 /**
- * Hands a client's request to a server. A read is sent again to the next server where one fails. A write is sent again
- * only if it certainly never left.
+ * Forwards a client's request to a server. If that server fails, a read or a heartbeat is retried on the next one. A
+ * write is retried only if it was certainly never sent.
  */
 export async function forwardToServer(
   { clock, link, leader }: ForwardOptions,
   request: Request,
-  headers: StreamHeaders,
+  { headers, effect, isStream }: Forwarded,
 ): Promise<ForwardOutcome> {
-  const handed = await keep(request, headers);
+  const kept = await keep(request, headers);
+  // A streamed body can be read only once.
+  const outgoing = { ...kept, isRetriable: effect !== "write" && kept.rest === undefined };
   let end = clock.now() + (link.isLongAlone ? PATIENCE_ALONE_MS : PATIENCE_MS);
-  if (handed.rest !== undefined) return handStream(link, handed, leader());
+  if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
   for (;;) {
     const server = await link.serverUntil(end);
     if (server === undefined) return { kind: "none" };
     const unwatch = link.watch(server);
-    const askedAt = clock.now();
-    const outcome = await server.asking.ask(handed);
+    const sentAt = clock.now();
+    const outcome = await server.asking.ask(outgoing);
     unwatch();
     if (outcome.kind === "answer") return outcome;
-    const mayBeDone = outcome.kind === "lost" && !isRead(request);
-    if (mayBeDone || request.signal.aborted) return outcome.kind === "lost" ? outcome : { kind: "none" };
-    // It may have waited for a change. The next server gets as much time as the first.
-    if (clock.now() - askedAt >= PATIENCE_MS) end = clock.now() + PATIENCE_MS;
-    if (clock.now() >= end) return { kind: "none" };
+    if (outcome.kind === "lost" && !outgoing.isRetriable) return effect === "read" ? { kind: "none" } : outcome;
+    // It may have been a blocking query. The next server gets as much time as the first.
+    if (clock.now() - sentAt >= PATIENCE_MS) end = clock.now() + PATIENCE_MS;
+    if (request.signal.aborted || clock.now() >= end) return { kind: "none" };
   }
 }
 
-/** Only the leader takes long bodies, and nobody can send them twice. */
-async function handStream(
+/** A large body goes to the leader, which alone accepts it, on a connection of its own. */
+async function upload(
   link: ForwardOptions["link"],
-  handed: OutgoingRequest,
+  outgoing: OutgoingRequest,
   leader: string | undefined,
 ): Promise<ForwardOutcome> {
   const server: ServerConnection | undefined = leader === undefined ? undefined : await link.dialOnce(leader);
   if (server === undefined) return { kind: "none" };
   // A client that goes away reads no answer to its end.
-  handed.signal.addEventListener("abort", () => server.close());
-  const outcome = await server.asking.ask(handed);
+  outgoing.signal.addEventListener("abort", () => server.close());
+  const outcome = await server.asking.ask(outgoing);
   if (outcome.kind === "answer") return { ...outcome, response: closingAtEnd(outcome.response, server) };
   server.close();
   return outcome.kind === "not-sent" ? { kind: "none" } : outcome;
@@ -72,16 +80,12 @@ function closingAtEnd(response: Response, server: ServerConnection): Response {
   return new Response(rest ?? null, { status, headers });
 }
 
-function isRead({ method }: Request): boolean {
-  return method === "GET" || method === "HEAD";
-}
-
-async function keep(request: Request, headers: StreamHeaders): Promise<OutgoingRequest> {
+async function keep(request: Request, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
   const { method, url, signal } = request;
   const path = url.slice(url.indexOf("/", url.indexOf("://") + 3));
   const length = request.headers.get("content-length");
   const isLong = length === null ? request.headers.has("transfer-encoding") : Number(length) > KEPT_BYTES_MAX;
-  const handed = { method, path, headers, signal };
-  if (isLong && request.body !== null) return { ...handed, body: EMPTY_BYTES, rest: request.body };
-  return { ...handed, body: request.body === null ? EMPTY_BYTES : await request.bytes() };
+  const outgoing = { method, path, headers, signal };
+  if (isLong && request.body !== null) return { ...outgoing, body: EMPTY_BYTES, rest: request.body };
+  return { ...outgoing, body: request.body === null ? EMPTY_BYTES : await request.bytes() };
 }

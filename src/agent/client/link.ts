@@ -290,7 +290,7 @@ export class Link {
     logger.info("This machine leaves its server", { why });
     this.#forgetMain();
     server.send({ kind: "left" });
-    server.asking.endSome(why, ({ method }) => method === "GET" || method === "HEAD");
+    server.asking.endSome(why, ({ isRetriable }) => isRetriable);
     this.#closeLater(server);
     this.#connect();
   }

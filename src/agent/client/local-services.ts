@@ -19,7 +19,7 @@ import {
   type ServiceRegister,
   type ServiceWrite,
 } from "../../fsm/index.ts";
-import { Replica, type ReplicaOptions, type WriteOutcome, type WriteTerms } from "../../replica/index.ts";
+import { Replica, type ReplicaOptions, type WriteOptions, type WriteOutcome } from "../../replica/index.ts";
 import type { Declared } from "../declared-services.ts";
 import {
   indexOfService,
@@ -105,7 +105,7 @@ export class LocalServices extends Replica {
     this.#endLooks = repeat(clock, COMPARE_MS, async () => this.#inTurn(async () => this.#look()));
   }
 
-  override async write<C extends Command>(command: C, terms: WriteTerms = {}): Promise<WriteOutcome<ResultOf<C>>> {
+  override async write<C extends Command>(command: C, terms: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
     return this.#inTurn(async () => {
       this.#touched.clear();
       const outcome = await super.write(this.#withOwnIndex(command), terms);

@@ -10,6 +10,8 @@ export interface OutgoingRequest {
   readonly body: Uint8Array;
   /** What follows `body`. It can be sent once. */
   readonly rest?: ReadableStream<Uint8Array> | undefined;
+  /** It may be sent to another server if this one does not respond. */
+  readonly isRetriable: boolean;
   /** Aborted when the client goes away. */
   readonly signal: AbortSignal;
 }

@@ -1,4 +1,4 @@
-import type { Endpoint } from "../../api/http/index.ts";
+import type { AtClient, Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   AUDIT_HEADER,
@@ -6,12 +6,12 @@ import {
   Caller,
   Failure,
   hashSecret,
+  type Context,
   type RequestContext,
 } from "../../app/index.ts";
 import { commandSince } from "../../fsm/index.ts";
 import type { ClusterInfo } from "../cluster-info.ts";
 import type { AclCache } from "./acl-cache.ts";
-import type { AnswerOf } from "./compose-app.ts";
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
 import type { RegistryCache } from "./registry-cache.ts";
 import type { MachineServices } from "./service-host.ts";
@@ -24,21 +24,13 @@ export interface RequestRouterOptions extends ForwardOptions {
   readonly clusterVersion: () => number;
 }
 
-/** Routes that this process answers for itself: a server has no better answer, or would take itself for the one that is meant. */
-const OF_PROCESS =
-  /^\/(?:ui\/|health\/live$|metrics$|leave$|v1\/agent\/(?:self|host|version|metrics|monitor|reload|leave|token\/.*)$)/;
-/** Reads whose answers follow from the registry, by the patterns of their paths. */
-const OF_COPY = /^\/(?:v1\/(?:catalog|health|status)\/|v1\/agent\/members$|services\/|health\/(?:service\/|checks$))/;
-/** What is asked of this machine's own services. */
-const OF_MACHINE = /^\/(?:v1\/agent\/(?:services?|checks?|health|maintenance)(?:\/|$)|register$)/;
-/** The same, but any server knows these as well: they may be about a service of the cluster. */
-const OF_SERVICE = /^\/(?:deregister|heartbeat|services|health\/check)\//;
-/** Parameters that only a server can meet. */
-const FOR_SERVERS = /[?&](?:consistent|max_stale|detail)(?:[=&]|$)/;
+/** Parameters that the cache cannot satisfy. */
+const FOR_SERVERS = ["consistent", "max_stale", "detail"];
 
-type Deps = Parameters<Endpoint["answer"]>[0];
+/** A route that a client agent may handle itself. */
+type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 
-/** Decides who answers a request of this machine's clients: this process, its copy of the registry, or a server. */
+/** Handles a request where its route's `atClient` says, or forwards it to a server. */
 export class RequestRouter {
   readonly #options: RequestRouterOptions;
   /** Clients of this machine have changed the registry, up to this index. */
@@ -54,80 +46,94 @@ export class RequestRouter {
     this.#options.services.own.writtenTo = 0;
   }
 
-  readonly answerOf: AnswerOf = (method, path, endpoint) => {
-    if (OF_PROCESS.test(path)) return async (deps, asked) => this.#byProcess(endpoint, deps, asked);
-    if (OF_MACHINE.test(path)) return async (deps, asked) => this.#byMachine(endpoint, deps, asked);
-    if (method !== "GET" && OF_SERVICE.test(path))
-      return async (deps, asked) => this.#byMachineOrServer(endpoint, deps, asked);
-    if (method === "GET" && OF_COPY.test(path)) return async (deps, asked) => this.#byCopy(endpoint, deps, asked);
-    return async (_, asked) => this.#byServer(asked);
-  };
-
-  async #byProcess(endpoint: Endpoint, deps: Deps, asked: RequestContext): Promise<Response> {
-    const { rights, access } = this.#options;
-    if (access.isEnabled) await rights.know(hashSecret(asked.caller.secret) ?? "");
-    return endpoint.answer(deps, asked);
+  /** @throws Failure */
+  async execute(endpoint: Endpoint, context: Context, incoming: RequestContext): Promise<Response> {
+    switch (endpoint.atClient) {
+      case "process":
+        return this.#inProcess(endpoint, context, incoming);
+      case "local":
+        return this.#locally(endpoint, context, incoming);
+      case "local-or-server":
+        return this.#locallyOrForward(endpoint, context, incoming);
+      case "cache":
+        return this.#fromCache(endpoint, context, incoming);
+      case undefined:
+      default:
+        return this.#forward(endpoint, incoming);
+    }
   }
 
-  async #byMachine(endpoint: Endpoint, deps: Deps, asked: RequestContext): Promise<Response> {
+  async #inProcess(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
+    const { rights, access } = this.#options;
+    if (access.isEnabled) await rights.know(hashSecret(incoming.caller.secret) ?? "");
+    return endpoint.handle(context, incoming);
+  }
+
+  async #locally(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { copy, rights, access, services, link, clusterVersion } = this.#options;
     // Before that, the cluster knows no machines, and the services of this one are those of its servers.
-    if (link.server !== undefined && clusterVersion() < commandSince("registry-machine")) return this.#byServer(asked);
-    const isKnown = !access.isEnabled || (await rights.know(hashSecret(asked.caller.secret) ?? ""));
+    if (link.server !== undefined && clusterVersion() < commandSince("registry-machine"))
+      return this.#forward(endpoint, incoming);
+    const isKnown = !access.isEnabled || (await rights.know(hashSecret(incoming.caller.secret) ?? ""));
     if (!isKnown && link.server === undefined) throw alone();
-    const parts = { ...deps, ...services.parts };
-    const response = await endpoint.answer(parts, copy.isThere ? asked : judgedBy(parts, asked));
+    const parts = { ...context, ...services.parts };
+    const response = await endpoint.handle(parts, copy.isThere ? incoming : judgedBy(parts, incoming));
     const { own } = services;
     this.#writtenTo = Math.max(this.#writtenTo, own.writtenTo);
-    if (asked.method !== "GET" && own.isPending) response.headers.set("X-Konsul-Pending", "true");
+    if (incoming.effect !== "read" && own.isPending) response.headers.set("X-Konsul-Pending", "true");
     return response;
   }
 
   /** A service that this machine does not know may be one of the cluster. */
-  async #byMachineOrServer(endpoint: Endpoint, deps: Deps, asked: RequestContext): Promise<Response> {
-    const { request, url } = asked;
+  async #locallyOrForward(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
+    const { request, url } = incoming;
     const { method, headers } = request;
     const body = await request.bytes();
     const again = (): RequestContext => {
       const given = body.length === 0 ? {} : { body };
       const copy = new Request(request.url, { method, headers, ...given });
       AuditTrail.of(request)?.follow(copy);
-      return { ...asked, request: copy };
+      return { ...incoming, request: copy };
     };
     // Without an id, all instances of the name are meant: here and elsewhere. The servers come first, as a refusal says
     // that nothing was done.
     const isForAll = method === "DELETE" && !/[?&]id=/.test(url.search);
-    const others = isForAll ? await this.#byServer(again()) : undefined;
+    const others = isForAll ? await this.#forward(endpoint, again()) : undefined;
     if (others !== undefined && !others.ok && others.status !== 404) return others;
-    const own = await this.#byMachine(endpoint, deps, again()).catch((cause: unknown) => {
+    const own = await this.#locally(endpoint, context, again()).catch((cause: unknown) => {
       if (cause instanceof Failure && cause.status === 404) return undefined;
       throw cause;
     });
-    if (others === undefined) return own ?? this.#byServer(again());
+    if (others === undefined) return own ?? this.#forward(endpoint, again());
     return others.ok ? others : (own ?? others);
   }
 
-  async #byCopy(endpoint: Endpoint, deps: Deps, asked: RequestContext): Promise<Response> {
+  async #fromCache(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { copy, rights, access } = this.#options;
-    if (!copy.isThere || FOR_SERVERS.test(asked.url.search)) return this.#byServer(asked);
+    if (!copy.isThere || FOR_SERVERS.some((name) => incoming.url.searchParams.has(name)))
+      return this.#forward(endpoint, incoming);
     // A program must find what it has just registered. If no server can say it, an old answer is better than none.
     if (copy.index < this.#writtenTo) {
-      const answer = await this.#byServer(asked).catch(() => undefined);
+      const answer = await this.#forward(endpoint, incoming).catch(() => undefined);
       if (answer !== undefined && answer.status < 500) return answer;
     }
-    const isKnown = !access.isEnabled || (await rights.know(hashSecret(asked.caller.secret) ?? ""));
-    return isKnown ? endpoint.answer(deps, ofCopy(asked)) : this.#byServer(asked);
+    const isKnown = !access.isEnabled || (await rights.know(hashSecret(incoming.caller.secret) ?? ""));
+    return isKnown ? endpoint.handle(context, incoming) : this.#forward(endpoint, incoming);
   }
 
   /** @throws ApiError */
-  async #byServer({ request, requestId, caller }: RequestContext): Promise<Response> {
+  async #forward({ isStream }: Endpoint, { request, requestId, effect, caller }: RequestContext): Promise<Response> {
     // The server decides about the client's rights.
     caller.open();
     const headers = [...request.headers].filter(([name]) => name !== "x-request-id" && name !== AUDIT_HEADER);
     if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
-    const outcome = await forwardToServer(this.#options, request, [...headers, ["x-request-id", requestId]]);
+    const outcome = await forwardToServer(this.#options, request, {
+      headers: [...headers, ["x-request-id", requestId]],
+      effect,
+      isStream,
+    });
     if (outcome.kind === "answer") {
-      if (request.method !== "GET") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
+      if (effect !== "read") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
       return outcome.response;
     }
     if (outcome.kind === "none") throw alone();
@@ -139,22 +145,14 @@ export class RequestRouter {
 }
 
 /** Before there is a copy of the cluster, the state of this machine's own services knows the rights of their owners. */
-function judgedBy(deps: Deps, asked: RequestContext): RequestContext {
-  const { caller } = asked;
+function judgedBy(context: Context, incoming: RequestContext): RequestContext {
+  const { caller } = incoming;
   caller.open();
-  return { ...asked, caller: new Caller(deps, caller.secret) };
+  return { ...incoming, caller: new Caller(context, caller.secret) };
 }
 
 function alone(): ApiError {
   return new ApiError("no_leader", "No server can be reached from this machine: nothing was done, try again", {
     headers: { "Retry-After": "1" },
   });
-}
-
-/** Without these words, Consul's API would promise the leader's state. */
-function ofCopy(asked: RequestContext): RequestContext {
-  if (!asked.url.pathname.startsWith("/v1/")) return asked;
-  const url = new URL(asked.url.href);
-  url.searchParams.set("stale", "");
-  return { ...asked, url };
 }

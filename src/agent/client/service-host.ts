@@ -72,14 +72,13 @@ export class MachineServices {
   }
 
   /** The parts of the node for routes about these services. */
-  get parts(): Pick<Context, "replica" | "registry" | "services" | "refuseDefinition" | "unrunChecks"> {
+  get parts(): Pick<Context, "replica" | "registry" | "services" | "refuseDefinition"> {
     const { services } = this.#options.config;
     return {
       replica: this.own,
       registry: this.#keeper,
       services: { ...services, refuseCheck: this.#checks.refuse.bind(this.#checks) },
       refuseDefinition: this.#checks.refuseCheck.bind(this.#checks),
-      unrunChecks: () => this.#checks.unrun,
     };
   }
 

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { RequestMetrics, type HttpServer } from "../../api/http/index.ts";
+import { createApp, RequestMetrics, RouteTable, type HttpServer } from "../../api/http/index.ts";
 import { ok, VERSION, type Result } from "../../base/index.ts";
 import { createKonsulFsm } from "../../fsm/index.ts";
 import { Replica } from "../../replica/index.ts";
@@ -8,15 +8,15 @@ import { Announcement } from "../announcement.ts";
 import { AuditFile } from "../audit-file.ts";
 import type { CertificateFiles } from "../certificates.ts";
 import { learnTerms, termsOf, type ClusterInfo } from "../cluster-info.ts";
+import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import { STREAM_PROTOCOL, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
 import type { Agent } from "../running-agent.ts";
 import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
 import { AclCache } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
-import { composeForMachine } from "./compose-app.ts";
 import { meetServers } from "./connect.ts";
-import { machineDeps } from "./context.ts";
+import { clientContext } from "./context.ts";
 import { FollowedNode } from "./followed-node.ts";
 import { leavesCluster } from "./leave-on-stop.ts";
 import { Link } from "./link.ts";
@@ -46,7 +46,7 @@ class Machine implements Agent {
   readonly #copy: RegistryCache;
   readonly #rights: AclCache;
   readonly #link: Link;
-  readonly #answers: RequestRouter;
+  readonly #router: RequestRouter;
   readonly #services: MachineServices;
   /** What this machine cannot do, for operators. */
   #trouble = { problem: "", text: "" };
@@ -113,7 +113,7 @@ class Machine implements Agent {
       logger.warn("This machine cannot remember the rights of its clients over a restart", { why }),
     );
     this.#rights = new AclCache({ states: [fsm, this.#services.own.fsm], link: this.#link, file });
-    this.#answers = new RequestRouter({
+    this.#router = new RequestRouter({
       clock,
       link: this.#link,
       leader: () => this.#node.leaderAddress,
@@ -175,12 +175,18 @@ class Machine implements Agent {
       this.#isAskedToLeave = true;
       this.#stopRequest.tell(undefined);
     };
-    const parts = { options: this.#options, files: this.#files, replica: this.#replica, stopNode };
-    const { answerOf } = this.#answers;
-    const audit = this.#audit?.write.bind(this.#audit);
-    this.#server.serve(
-      composeForMachine(machineDeps(parts, this.#cluster), { config, requests: this.#requests, audit, answerOf }),
-    );
+    const { metrics } = this.#files;
+    const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services, stopNode };
+    const context = clientContext(parts, this.#cluster);
+    const apis = apisOf(config);
+    const app = createApp(context, {
+      table: new RouteTable(apis, this.#requests),
+      requests: this.#requests,
+      execute: async (endpoint, incoming) => this.#router.execute(endpoint, context, incoming),
+      guards: guardsOf(config, context.clock),
+      audit: this.#audit?.write.bind(this.#audit),
+    });
+    this.#server.serve(forOwnHosts(app, apis, config));
   }
 
   #onMessage(message: StreamMessage): void {
@@ -212,7 +218,7 @@ class Machine implements Agent {
   }
 
   #onWelcome(welcome: MessageOf<"welcome">): void {
-    if (this.#copy.begin(welcome)) this.#answers.forgetWrites();
+    if (this.#copy.begin(welcome)) this.#router.forgetWrites();
     const isOther = learnTerms(this.#cluster, welcome);
     this.#closedMark.set(welcome.hasAccessControl);
     this.#learnRights();

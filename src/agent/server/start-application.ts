@@ -1,9 +1,16 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { hasPermission, reachOf } from "../../acl/index.ts";
 import { ReceivedEvents } from "../../api/consul/index.ts";
 import { RequestMetrics } from "../../api/http/index.ts";
-import { bindKvCounters, Insight, KvMoments, lastBackup, notReady, type Context } from "../../app/index.ts";
+import {
+  bindKvCounters,
+  Insight,
+  KvMoments,
+  lastBackup,
+  notReady,
+  type Forwarder,
+  type ServerContext,
+} from "../../app/index.ts";
 import { COMMIT, EMPTY_BYTES, VERSION } from "../../base/index.ts";
 import type { FullDisks, ServerClocks } from "../../cluster/index.ts";
 import { redact } from "../../config/index.ts";
@@ -23,6 +30,7 @@ import { holdMachines, type HeldMachines } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
 import { exhaustedDisk, fullDisk, lostQuorum, unreached, wrongClocks } from "./conditions.ts";
 import { noteStandstills } from "./event-loop-stall.ts";
+import { followerWrites } from "./follower-writes.ts";
 import { giveSpaceBack } from "./full-disk.ts";
 import { startKeepers, type Keepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
@@ -107,7 +115,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const file = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
   const audit = file?.write.bind(file);
   const serve = (): void =>
-    server.serve(composeHttp(httpDeps(parts, keepers, lasting), { config, peers, machines, requests, audit }));
+    server.serve(composeHttp(serverContext(parts, keepers, lasting), { config, peers, machines, requests, audit }));
   serve();
   node.start();
   // Without a snapshot, the next restart would replay the whole restore.
@@ -210,9 +218,9 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
   };
 }
 
-type Remembered = Pick<Context, "machines" | "kvMoments" | "events" | "ownNodeName">;
+type Remembered = Pick<ServerContext, "machines" | "kvMoments" | "events" | "ownNodeName">;
 /** The parts that stay the same over a reload of the settings. */
-type Lasting = Remembered & Pick<Context, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
+type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
 function rememberForClients(
   { options: { clock, config }, replica }: ApplicationParts,
@@ -230,13 +238,14 @@ function rememberForClients(
   };
 }
 
-function httpDeps(
+function serverContext(
   { options, replica, history, identity, peers, tracing }: ApplicationParts,
   { registry, sessions, leases, autopilot, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
   lasting: Lasting,
-): Omit<Context, "handsOver"> {
+): ServerContext {
   const { config, clock, logger, files, recentLines } = options;
   return {
+    role: "server",
     ...lasting,
     replica,
     ...(history === undefined ? {} : { history }),
@@ -248,13 +257,11 @@ function httpDeps(
     certificateEnds: () => certificateEnds(files),
     refuseDefinition,
     services: { ...config.services, refuseCheck },
-    access: {
-      ...config.acl,
-      hasRight: (token, need) => hasPermission(replica.fsm.acl, token, { need, ...config.acl }),
-      reachOf: (token, resource) => reachOf(replica.fsm.acl, token, { resource, ...config.acl }),
-    },
+    access: config.acl,
     aclReset: aclResetFile(config.dataDir),
-    ...(peers === undefined ? {} : { invite: peers.invite.bind(peers) }),
+    ...(peers === undefined
+      ? {}
+      : { invite: peers.invite.bind(peers), forwarder: forwarderOf(peers, options, replica) }),
     reload: options.reloadSettings,
     metrics: files.metrics,
     kvCounters: bindKvCounters(files.metrics),
@@ -274,6 +281,14 @@ function httpDeps(
   };
 }
 
+function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, replica: Replica): Forwarder {
+  return {
+    toLeader: forwarding.forward.bind(forwarding),
+    toServer: forwarding.ask.bind(forwarding),
+    forwardsWrites: followerWrites({ config, logger, status: replica.status.bind(replica) }),
+  };
+}
+
 /** Collects garbage in this thread and in the Workers, as each thread has its own heap. */
 async function collectGarbage(): Promise<void> {
   Bun.gc(true);
@@ -281,7 +296,7 @@ async function collectGarbage(): Promise<void> {
 }
 
 /** An operator with write access to the leader's data folder may ask for a new first token by this file. */
-function aclResetFile(dataDir: string): Context["aclReset"] {
+function aclResetFile(dataDir: string): ServerContext["aclReset"] {
   const file = join(dataDir, "acl-bootstrap-reset");
   return {
     file,

@@ -16,12 +16,12 @@ const ALL_RIGHTS: Rights = { name: "", allows: () => true };
 
 /** What a caller may do and see, by Consul's rules. */
 export class Access {
-  readonly #deps: Pick<Context, "access" | "replica">;
+  readonly #context: Pick<Context, "access" | "replica">;
   readonly #caller: Caller;
   #isFiltered = false;
 
-  constructor(deps: Pick<Context, "access" | "replica">, caller: Caller) {
-    this.#deps = deps;
+  constructor(context: Pick<Context, "access" | "replica">, caller: Caller) {
+    this.#context = context;
     this.#caller = caller;
   }
 
@@ -80,7 +80,7 @@ export class Access {
   }
 
   #rightsOf(identity: TokenPolicies): Rights {
-    const { access, replica } = this.#deps;
+    const { access, replica } = this.#context;
     const rules = tokenRulesOf(replica.fsm.acl).of(identity);
     return {
       get name() {

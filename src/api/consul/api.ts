@@ -1,5 +1,5 @@
 import { OutputGate, type KvRow } from "../../fsm/index.ts";
-import type { Api, Shown } from "../http/index.ts";
+import type { Api, Placement, Shown } from "../http/index.ts";
 import { secretOf } from "./access.ts";
 import { json } from "./answer.ts";
 import { describe } from "./describe.ts";
@@ -12,6 +12,8 @@ import { CONSUL_ROUTES } from "./routes.ts";
 import { runRoute } from "./run-route.ts";
 
 const PREFIX = "/v1/";
+/** The parameters that make a read a blocking query. */
+const BLOCKING = ["index", "hash"];
 const JOIN = /^\/v1\/agent\/join\/((?:[^/%]|%[\da-f]{2})+)$/i;
 
 /** Consul's API, as its clients know it. */
@@ -20,12 +22,9 @@ export const CONSUL_API: Api = {
   prefix: PREFIX,
   addRoutes: (routes) => {
     for (const route of CONSUL_ROUTES) {
-      const { method, path, takesLong } = route;
-      const endpoint = {
-        answer: runRoute.bind(undefined, route),
-        isOperatorAction: isOperatorAction(route),
-        takesLong,
-      };
+      const { method, path, effect, takesLong } = route;
+      const waits = method === "GET" ? BLOCKING : undefined;
+      const endpoint = { ...placementOf(route), effect, waits, takesLong, isOperatorAction: isOperatorAction(route) };
       routes.add(method, PREFIX + path, endpoint, describe(route));
     }
   },
@@ -42,15 +41,21 @@ export const CONSUL_API: Api = {
   },
 };
 
+function placementOf(route: Route): Placement {
+  return route.atClient === undefined
+    ? { handle: (context, incoming) => runRoute(route, context, incoming) }
+    : { atClient: route.atClient, handle: (context, incoming) => runRoute(route, context, incoming) };
+}
+
 /** Undefined: this server does not lead, or the answer needs more than the row. */
-function show(name: string, row: KvRow, { deps, request, requestId }: Shown): Response | undefined {
-  const { replica } = deps;
+function show(name: string, row: KvRow, { context, request, requestId }: Shown): Response | undefined {
+  const { replica } = context;
   const { headers } = request;
   if (headers.has("x-consul-namespace") || headers.has("x-consul-partition")) return undefined;
   // At cluster version 1 keys have no index of their own.
   if (!replica.isSettledLeader() || !replica.fsm.registry.isConverted) return undefined;
   const state = { index: row.modifyIndex, consistency: "leader" } as const;
-  return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, deps });
+  return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, context });
 }
 
 /** An address has no letters beyond ASCII, and what is no address is refused later. */

@@ -30,7 +30,7 @@ export interface ListLook {
 
 /** Answers a list, at the consistency that the client asks for and once it has changed since the client's `index`. */
 export async function readList(call: Call, look: ListLook): Promise<Answer> {
-  const { fsm } = call.deps.replica;
+  const { fsm } = call.context.replica;
   const consistency = consistencyOf(call);
   const known = knownIndexOf(call);
   const end = known === 0 ? 0 : endOf(call);
@@ -60,13 +60,13 @@ interface ListAnswer {
 }
 
 async function listAnswer(call: Call, look: ListLook): Promise<ListAnswer> {
-  const { access, caller, deps, request } = call;
+  const { access, caller, context, request } = call;
   let [found, rights]: [FoundList | undefined, Rights | undefined] = [undefined, undefined];
   // A right may be taken away while the list is made.
   while (found === undefined || rights?.name !== access.rights().name) {
     caller.confirm();
     rights = access.rights();
-    found = await deps.replica.lists.get(orderOf(call, look, rights));
+    found = await context.replica.lists.get(orderOf(call, look, rights));
   }
   const { text, stateIndex } = found;
   const { index = 1, isFiltered, isEmpty, status = 200 } = text.note;
@@ -81,7 +81,7 @@ async function listAnswer(call: Call, look: ListLook): Promise<ListAnswer> {
 }
 
 function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListLook, rights: Rights) {
-  const { fsm } = call.deps.replica;
+  const { fsm } = call.context.replica;
   const gate = call.caller.gateOfRules;
   const isPretty = call.query.has("pretty");
   return {

@@ -23,7 +23,7 @@ export async function members(call: Call): Promise<Answer> {
   const fits = filterOf(call, MEMBER);
   const show = (sees: Sees, { name, fields }: Member): object | undefined => {
     if (!sees({ resource: "node", level: "read", name })) return undefined;
-    const shown = call.query.has("wan") ? { ...fields, Name: `${name}.${call.deps.datacenter}` } : fields;
+    const shown = call.query.has("wan") ? { ...fields, Name: `${name}.${call.context.datacenter}` } : fields;
     return fits(shown) ? shown : undefined;
   };
   return localList(call, {
@@ -46,18 +46,18 @@ export async function members(call: Call): Promise<Answer> {
 export function memberNamed(call: Call, wanted: string): Member | undefined {
   const found = servers(call).find(({ name, server }) => name === wanted || server?.id === wanted);
   if (found !== undefined) return found;
-  const node = call.deps.replica.fsm.registry.node(wanted);
+  const node = call.context.replica.fsm.registry.node(wanted);
   return node?.kind === "machine" && node.name === wanted ? memberOf(call, node) : undefined;
 }
 
 function servers(call: Call): readonly Member[] {
-  const { core } = call.deps.replica.status();
+  const { core } = call.context.replica.status();
   const names = serverNodeNames(core.membership.members);
   return [...core.membership.members].map(([key, server]) => {
     const name = names.get(key) ?? server.id;
     return memberOf(
       call,
-      call.deps.replica.fsm.registry.node(name) ?? { name, id: "", address: hostOf(server) },
+      call.context.replica.fsm.registry.node(name) ?? { name, id: "", address: hostOf(server) },
       server,
     );
   });
@@ -72,13 +72,13 @@ const VERSIONS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 
 /** Consul's agents talk to each other there. */
 const GOSSIP_PORT = 8301;
 
-function memberOf({ deps }: Call, node: Pick<NodeRow, "name" | "id" | "address">, server?: Server): Member {
+function memberOf({ context }: Call, node: Pick<NodeRow, "name" | "id" | "address">, server?: Server): Member {
   const { name, id, address } = node;
-  const isAlive = deps.replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status !== "critical";
-  const ofServers = { port: "8300", acls: deps.access.isEnabled ? "1" : "0", raft_vsn: "3" };
+  const isAlive = context.replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status !== "critical";
+  const ofServers = { port: "8300", acls: context.access.isEnabled ? "1" : "0", raft_vsn: "3" };
   const tags = {
     role: server === undefined ? "node" : "consul",
-    dc: deps.datacenter,
+    dc: context.datacenter,
     id,
     build: `${CONSUL_VERSION}:${COMMIT}`,
     segment: "",

@@ -26,7 +26,7 @@ export interface Look {
  * knows.
  */
 export function read(call: Call, look: Look): Answer | Promise<Answer> {
-  const { fsm } = call.deps.replica;
+  const { fsm } = call.context.replica;
   const consistency = consistencyOf(call);
   const answer = (): Answer | Promise<Answer> => {
     call.caller.confirm();
@@ -42,14 +42,14 @@ export function read(call: Call, look: Look): Answer | Promise<Answer> {
 
 /** Undefined: this server's state may answer now. */
 export function prepare(call: Call, consistency = consistencyOf(call)): undefined | Promise<undefined> {
-  const { replica, clock } = call.deps;
+  const { replica, clock } = call.context;
   if (isLocal(call, consistency) && replica.canReadAtOnce()) return undefined;
   return retryWithoutLeader(clock, async () => untilReadable(replica, { isConsistent: !isLocal(call, consistency) }));
 }
 
 /** Whether this server's state may answer without asking the leader. */
 function isLocal(call: Call, consistency: SeenState["consistency"]): boolean {
-  const { replica } = call.deps;
+  const { replica } = call.context;
   if (consistency === "leader") return replica.isSettledLeader();
   return consistency === "stale" && replica.freshness().lastContactMs <= maxStaleOf(call);
 }
@@ -64,7 +64,7 @@ export function knownIndexOf({ query }: Call): LogIndex {
  * tells the client so.
  */
 export function isForeign(call: Call, known: LogIndex): boolean {
-  return known > call.deps.replica.fsm.stateIndex && consistencyOf(call) !== "stale";
+  return known > call.context.replica.fsm.stateIndex && consistencyOf(call) !== "stale";
 }
 
 /** Waits until the condition holds, as long as the client asks for; it may become true with changes in the scope. */
@@ -82,17 +82,17 @@ export async function readUntil(
 
 /** When a waiting read ends without a change. */
 export function endOf(call: Call): number {
-  const { clock, random } = call.deps;
+  const { clock, random } = call.context;
   return clock.now() + waitOf(call) * (1 + random() * JITTER);
 }
 
-export function isOver({ deps, request }: Call, end: number): boolean {
-  return deps.clock.now() >= end || request.signal.aborted;
+export function isOver({ context, request }: Call, end: number): boolean {
+  return context.clock.now() >= end || request.signal.aborted;
 }
 
 /** Waits for a change in the scope, from the present state on. */
 export async function nextChange(call: Call, scope: StateScope, end: number): Promise<void> {
-  const { replica, clock } = call.deps;
+  const { replica, clock } = call.context;
   const { signal } = call.request;
   const blocking = { scope, index: replica.fsm.stateIndex, waitMs: end - clock.now() };
   await untilReadable(replica, { isConsistent: false, signal, blocking });

@@ -33,8 +33,8 @@ const WORDS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => Co
   // Clients of Consul follow no redirect, so its Location would lead nowhere.
   not_leader: () => serverError("No cluster leader"),
   outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),
-  unauthenticated: (_, { deps }) =>
-    new ConsulError(403, deps?.replica.fsm.acl.tokenCount === 0 ? NO_TOKENS : "ACL not found"),
+  unauthenticated: (_, { context }) =>
+    new ConsulError(403, context?.replica.fsm.acl.tokenCount === 0 ? NO_TOKENS : "ACL not found"),
   permission_denied: () => new ConsulError(403, "Permission denied"),
   rate_limited: ({ headers }) => new ConsulError(429, "Your IP is issuing too many requests", headers),
   overloaded: ({ message, headers }) => new ConsulError(429, message, headers),

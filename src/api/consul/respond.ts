@@ -17,7 +17,7 @@ export interface Answered {
   /** Rows were left out that the caller may not see. */
   readonly isFiltered?: boolean;
   /** Missing: no node runs yet, or it was not asked. */
-  readonly deps?: Pick<Context, "replica" | "access">;
+  readonly context?: Pick<Context, "replica" | "access">;
 }
 
 const OF_ALL = { "Content-Type": "application/json", Vary: "Accept-Encoding" };
@@ -26,11 +26,11 @@ const OF_STATE = new CommonHeaders(OF_ALL);
 OF_STATE.write("X-Consul-Query-Backend", "blocking-query");
 
 /** Makes the response, with the headers that Consul's clients read. */
-export function respond(answer: Answer, { request, requestId, query, isFiltered, deps }: Answered): Response {
+export function respond(answer: Answer, { request, requestId, query, isFiltered, context }: Answered): Response {
   const { body, state, status = 200 } = answer;
   const [content, type] = contentOf(body, query?.has("pretty") === true);
-  const common = state === undefined || deps === undefined ? PLAIN : ofState(state, deps.replica.freshness());
-  const isAllowed = deps?.access.isEnabled !== true || deps.access.isAllowedByDefault;
+  const common = state === undefined || context === undefined ? PLAIN : ofState(state, context.replica.freshness());
+  const isAllowed = context?.access.isEnabled !== true || context.access.isAllowedByDefault;
   common.write("X-Consul-Default-Acl-Policy", isAllowed ? "allow" : "deny");
   common.headers.set("X-Request-Id", requestId);
   const isZipped = typeof content === "string" && content.length >= GZIP_BYTES_MIN && acceptsGzip(request);

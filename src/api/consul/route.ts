@@ -1,5 +1,6 @@
 import type { Level, Resource } from "../../acl/index.ts";
-import type { Context, RequestContext } from "../../app/index.ts";
+import type { Context, RequestContext, ServerContext } from "../../app/index.ts";
+import type { AtClient, RouteTraits } from "../http/index.ts";
 import type { Access } from "./access.ts";
 import type { Answer } from "./answer.ts";
 import type { ParameterTexts } from "./parameters.ts";
@@ -13,8 +14,14 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  */
 export type Needs = "nothing" | readonly [Resource, Level] | "asked-by-handler";
 
-/** The complete declaration of one route. */
-export interface Route {
+/** The complete declaration of one route. A handler that a client agent runs cannot use the parts of a server. */
+export type Route = RouteOptions &
+  (
+    | { readonly atClient: AtClient; readonly answer: (call: Call) => Answer | Promise<Answer> }
+    | { readonly atClient?: undefined; readonly answer: (call: ServerCall) => Answer | Promise<Answer> }
+  );
+
+export interface RouteOptions extends Pick<RouteTraits, "effect" | "takesLong"> {
   readonly method: Method;
   /**
    * The path below `/v1/`. A name in braces at the end matches the rest of the path, slashes included. If text follows,
@@ -24,22 +31,23 @@ export interface Route {
   readonly needs: Needs;
   /** The refusal of a path without its name; missing: the handler takes an empty one. */
   readonly unnamed?: string;
-  /** By its nature it may take minutes: its answers are never logged as slow. */
-  readonly takesLong?: true;
+  /** It does not use the replicated state, so a node that cannot trust its state still serves it. */
+  readonly isAboutServers?: true;
   /** For the OpenAPI document, like `query` and `body`. */
   readonly summary: string;
   /** The query parameters, besides those of every route. Any other parameter is ignored. */
   readonly query?: ParameterTexts;
   /** Describes the body; missing: the route takes none. */
   readonly body?: { readonly json: string } | { readonly bytes: string };
-  readonly answer: (call: Call) => Answer | Promise<Answer>;
 }
 
 /** One request, as handlers see it. */
-export interface Call extends RequestContext {
-  readonly deps: Context;
+export interface Call<C extends Context = Context> extends RequestContext {
+  readonly context: C;
   readonly query: Query;
   /** The name in the path, percent-decoded once. */
   readonly name: string;
   readonly access: Access;
 }
+
+export type ServerCall = Call<ServerContext>;

@@ -1,41 +1,50 @@
-import { refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
+import { isServer, localNode, refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
+import type { AtClient } from "../http/index.ts";
 import { Access } from "./access.ts";
 import type { Answer } from "./answer.ts";
 import { badRequest, serverError } from "./consul-error.ts";
 import { Query } from "./query.ts";
 import { respond } from "./respond.ts";
-import type { Call, Route } from "./route.ts";
+import type { Call, RouteOptions } from "./route.ts";
 
-/** Routes that answer without the replicated state. */
-const ABOUT_SERVERS = /^(agent\/(self|metrics|host|version|monitor|members|leave|reload)|status|operator)\b/;
+type Route<C extends Context> = RouteOptions & {
+  readonly atClient?: AtClient | undefined;
+  readonly answer: (call: Call<C>) => Answer | Promise<Answer>;
+};
 
 /** Runs a route of Consul's API. Without waiting there is no promise. @throws Failure (or rejects with one) */
-export function runRoute(route: Route, deps: Context, asked: RequestContext): Response | Promise<Response> {
-  const { request, requestId, url, caller, rawName } = asked;
-  const query = new Query(url.search.slice(1));
-  const access = new Access(deps, caller);
-  if (!ABOUT_SERVERS.test(route.path)) refuseIfUntrusted(deps.replica);
-  const call: Call = { ...asked, deps, query, access, name: decodeName(rawName) };
+export function runRoute<C extends Context>(
+  route: Route<C>,
+  context: C,
+  incoming: RequestContext,
+): Response | Promise<Response> {
+  const { request, requestId, url, caller, rawName } = incoming;
+  // Without `stale`, a response promises the leader's state, which a client agent's cache does not have.
+  const isCached = route.atClient === "cache" && !isServer(context);
+  const query = new Query(url.search.slice(1) + (isCached ? "&stale" : ""));
+  const access = new Access(context, caller);
+  if (route.isAboutServers !== true) refuseIfUntrusted(context.replica);
+  const call: Call<C> = { ...incoming, context, query, access, name: decodeName(rawName) };
   checkScope(call);
   if (call.name === "" && route.unnamed !== undefined) throw badRequest(route.unnamed);
   const made = (answer: Answer): Response =>
-    respond(answer, { request, requestId, deps, query, isFiltered: access.isFiltered });
+    respond(answer, { request, requestId, context, query, isFiltered: access.isFiltered });
   const answer = caller.whenKnown(() => answerNow(route, call));
   return answer instanceof Promise ? answer.then(made) : made(answer);
 }
 
 /** There is one data centre, one namespace and one partition. @throws ConsulError */
-function checkScope({ deps, request, query }: Call): void {
+function checkScope({ context, request, query }: Call): void {
   for (const [name, header, feature] of ENTERPRISE) {
-    const asked = request.headers.get(header) ?? "";
-    if (asked !== "" && asked !== "default") {
+    const incoming = request.headers.get(header) ?? "";
+    if (incoming !== "" && incoming !== "default") {
       throw badRequest(`Invalid header: "${header}" - ${feature} are a Consul Enterprise feature`);
     }
     const text = query.text(name) ?? "default";
     if (text !== "default")
       throw badRequest(`Invalid query parameter: "${name}" - ${feature} are a Consul Enterprise feature`);
   }
-  if ((query.text("dc") ?? deps.datacenter) !== deps.datacenter) throw serverError("No path to datacenter");
+  if ((query.text("dc") ?? context.datacenter) !== context.datacenter) throw serverError("No path to datacenter");
 }
 
 const ENTERPRISE = [
@@ -57,14 +66,14 @@ function decodeName(raw: string): string {
   return name;
 }
 
-function answerNow({ needs, answer }: Route, call: Call): Answer | Promise<Answer> {
-  const { access, caller, deps, name } = call;
+function answerNow<C extends Context>({ needs, answer }: Route<C>, call: Call<C>): Answer | Promise<Answer> {
+  const { access, caller, context, name } = call;
   if (needs === "nothing") caller.open();
   else if (needs !== "asked-by-handler") {
     const [resource, level] = needs;
     // These rights have no name. The right for an agent has the agent's name, whatever the path contains.
     const isNameless = resource === "acl" || resource === "operator";
-    access.demand({ resource, level, name: isNameless ? "" : resource === "agent" ? deps.ownNodeName() : name });
+    access.demand({ resource, level, name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name });
   }
   return answer(call);
 }

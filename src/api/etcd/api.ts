@@ -1,5 +1,5 @@
-import { readFailure, refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
-import { bearerOf, type Api, type Endpoint } from "../http/index.ts";
+import { readFailure, refuseIfUntrusted, type ServerContext, type RequestContext } from "../../app/index.ts";
+import { bearerOf, type Api, type Handler } from "../http/index.ts";
 import { isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
 import { VERSION } from "./cluster.ts";
@@ -16,16 +16,15 @@ export function etcdApi(terms: ApiTerms): Api {
     name: "etcd's API",
     prefix: PREFIX,
     addRoutes: (routes) => {
-      for (const { path, answer } of STREAMS)
-        routes.add("POST", PREFIX + path, { answer: answer.bind(undefined, terms), takesLong: true });
-      for (const method of METHODS)
-        for (const path of method.paths)
-          routes.add("POST", PREFIX + path, {
-            answer: answerCall.bind(undefined, { method, terms }),
-            takesLong: method.takesLong,
-          });
-      routes.add("GET", `${PREFIX}version`, { answer: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
-      routes.add("GET", `${PREFIX}health`, { answer: health });
+      for (const { path, answer, effect, waits } of STREAMS)
+        routes.add("POST", PREFIX + path, { handle: answer.bind(undefined, terms), effect, waits, isStream: true });
+      for (const method of METHODS) {
+        const { effect, waits } = method;
+        const handle = answerCall.bind(undefined, { method, terms });
+        for (const path of method.paths) routes.add("POST", PREFIX + path, { handle, effect, waits });
+      }
+      routes.add("GET", `${PREFIX}version`, { handle: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
+      routes.add("GET", `${PREFIX}health`, { handle: health });
     },
     secretOf: ({ headers }) => bearerOf(headers) ?? headers.get("authorization") ?? undefined,
     refuse: (failure, { request, requestId }) =>
@@ -36,7 +35,7 @@ export function etcdApi(terms: ApiTerms): Api {
   };
 }
 
-function open(json: object): Endpoint["answer"] {
+function open(json: object): Handler<ServerContext> {
   return (_, { caller }) => {
     caller.open();
     return Response.json(json);
@@ -44,9 +43,9 @@ function open(json: object): Endpoint["answer"] {
 }
 
 /** Healthy is a server that can read the latest state. */
-async function health(deps: Context, { caller }: RequestContext): Promise<Response> {
+async function health(context: ServerContext, { caller }: RequestContext): Promise<Response> {
   caller.open();
-  const failure = await deps.replica.prepareRead({ isConsistent: true });
+  const failure = await context.replica.prepareRead({ isConsistent: true });
   return failure === undefined
     ? Response.json({ health: "true", reason: "" })
     : Response.json({ health: "false", reason: readFailure(failure).message }, { status: 503 });
@@ -57,11 +56,15 @@ interface Answering {
   readonly terms: ApiTerms;
 }
 
-async function answerCall({ method, terms }: Answering, deps: Context, asked: RequestContext): Promise<Response> {
-  const { request, requestId } = asked;
-  refuseIfUntrusted(deps.replica);
-  const given = await readMessage(method.request, asked);
-  const call = new Call(deps, asked, terms);
+async function answerCall(
+  { method, terms }: Answering,
+  context: ServerContext,
+  incoming: RequestContext,
+): Promise<Response> {
+  const { request, requestId } = incoming;
+  refuseIfUntrusted(context.replica);
+  const given = await readMessage(method.request, incoming);
+  const call = new Call(context, incoming, terms);
   const body = writeMessage(request, method.response, await method.answer(call, given));
   const headers = isGrpc(request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
   return new Response(body, { headers: { "X-Request-Id": requestId, ...headers } });

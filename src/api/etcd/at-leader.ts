@@ -1,4 +1,5 @@
-import { ApiError, leadersAnswer } from "../../app/index.ts";
+import { atLeader as forward } from "../../app/index.ts";
+import type { ForwardedAnswer } from "../../cluster/index.ts";
 import { frame, GRPC, takeMessages } from "./body.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError, type Code } from "./errors.ts";
@@ -19,39 +20,26 @@ export async function atLeader<QV, QG, RV, RG>(
   { path, request, response, given }: AskedLeader<QV, QG, RV, RG>,
   answer: () => Promise<GivenOf<Message<RV, RG>>>,
 ): Promise<GivenOf<Message<RV, RG>> | ValueOf<Message<RV, RG>>> {
-  const { replica, askLeader } = call.deps;
-  return call.retryWithoutLeader(async () => {
-    if (replica.leadingTerm() !== undefined || askLeader === undefined) return answer();
-    // Whichever way the client speaks, the leader gets the same.
-    const sent = new Headers(call.request.headers);
-    sent.set("content-type", GRPC);
-    const url = new URL(`http://leader/v3/${path}`);
-    const handed = {
-      request: new Request(url.href, { headers: sent }),
-      method: "POST",
-      url,
-      requestId: call.requestId,
-    };
-    const theirs = await leadersAnswer(call.deps, handed, frame(encode(request, given))).catch(askAgain);
-    const headers = new Headers(theirs.headers.map(([name, value]): [string, string] => [name, value]));
-    const code = Number(headers.get("grpc-status") ?? CODE.unimplemented);
-    const text = decodeURI(headers.get("grpc-message") ?? "the leader does not know this call: upgrade it");
-    if (code !== CODE.ok) throw refusalOf(code, text);
-    const [message = new Uint8Array()] = takeMessages(theirs.body).messages;
-    return decode(response, message);
+  return forward<GivenOf<Message<RV, RG>> | ValueOf<Message<RV, RG>>>(call.context, call.incoming, {
+    here: answer,
+    // The leader gets gRPC, whichever format the client uses.
+    request: () => ({ path: `/v3/${path}`, headers: { "content-type": GRPC }, body: frame(encode(request, given)) }),
+    isNotLeader: (theirs) => statusOf(theirs).text === "etcdserver: no leader",
+    read: (theirs) => {
+      const { code, text } = statusOf(theirs);
+      // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the leader sends the codes of this program
+      if (code !== CODE.ok) throw new EtcdError(code as Code, text);
+      const [message = new Uint8Array()] = takeMessages(theirs.body).messages;
+      return decode(response, message);
+    },
+    deadline: call.leaderDeadline(),
   });
 }
 
-/** These requests may be done twice: so a leader that died with one of them did nothing. */
-function askAgain(cause: unknown): never {
-  throw cause instanceof ApiError && cause.code === "outcome_unknown"
-    ? new ApiError("no_leader", cause.message)
-    : cause;
-}
-
-function refusalOf(code: number, text: string): Error {
-  // It leads no more.
-  if (text === "etcdserver: no leader") return new ApiError("no_leader", text);
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the leader sends the codes of this program
-  return new EtcdError(code as Code, text);
+function statusOf({ headers }: ForwardedAnswer): { readonly code: number; readonly text: string } {
+  const valueOf = (wanted: string): string | undefined => headers.find(([name]) => name === wanted)?.[1];
+  return {
+    code: Number(valueOf("grpc-status") ?? CODE.unimplemented),
+    text: decodeURI(valueOf("grpc-message") ?? "the leader does not know this call: upgrade it"),
+  };
 }

@@ -11,7 +11,7 @@ export async function authenticate(
 ): Promise<GivenOf<typeof M.AuthenticateResponse>> {
   call.caller.open();
   if (call.caller.isOff) throw new EtcdError(CODE.failedPrecondition, "authentication is not enabled");
-  const caller = new Caller(call.deps, password);
+  const caller = new Caller(call.context, password);
   try {
     await caller.whenKnown(() => caller.judged());
   } catch (cause) {
@@ -23,6 +23,6 @@ export async function authenticate(
 
 export async function authStatus(call: Call): Promise<GivenOf<typeof M.AuthStatusResponse>> {
   call.caller.open();
-  const { access, replica } = call.deps;
+  const { access, replica } = call.context;
   return { header: call.header(), enabled: access.isEnabled, authRevision: replica.fsm.acl.changedIndex };
 }

@@ -5,7 +5,7 @@ import {
   untilReadable,
   withoutIdempotency,
   type Caller,
-  type Context,
+  type ServerContext,
   type RequestContext,
 } from "../../app/index.ts";
 import type { LogIndex } from "../../base/index.ts";
@@ -32,26 +32,30 @@ export const LEADERLESS_MS = 3000;
 
 /** A call of a client, whichever way it came. */
 export class Call {
-  readonly deps: Context;
+  readonly context: ServerContext;
+  readonly incoming: RequestContext;
   readonly caller: Caller;
   readonly request: Request;
   readonly requestId: string;
   readonly #terms: ApiTerms;
   readonly #demanded = new Set<string>();
+  #isCleaningUp = false;
 
-  constructor(deps: Context, { request, requestId, caller }: RequestContext, terms: ApiTerms) {
+  constructor(context: ServerContext, incoming: RequestContext, terms: ApiTerms) {
+    const { request, requestId, caller } = incoming;
+    this.incoming = incoming;
     this.#terms = terms;
-    this.deps = deps;
+    this.context = context;
     this.request = request;
     this.requestId = requestId;
     this.caller = caller;
   }
 
   /** What each answer begins with. Without `revision`: the present one. */
-  header(revision: LogIndex = this.deps.replica.fsm.keysChangedAt): GivenOf<typeof Header> {
-    const { core, self } = this.deps.replica.status();
+  header(revision: LogIndex = this.context.replica.fsm.keysChangedAt): GivenOf<typeof Header> {
+    const { core, self } = this.context.replica.status();
     return {
-      cluster_id: numberOf(this.deps.clusterId),
+      cluster_id: numberOf(this.context.clusterId),
       member_id: numberOf(self),
       revision,
       raft_term: core.term,
@@ -82,8 +86,13 @@ export class Call {
 
   /** Waits until this server's state may answer. @throws Failure */
   async readable(isConsistent: boolean): Promise<void> {
-    await this.retryWithoutLeader(async () => untilReadable(this.deps.replica, { isConsistent }));
+    await this.retryWithoutLeader(async () => untilReadable(this.context.replica, { isConsistent }));
     this.caller.confirm();
+  }
+
+  /** The client has disconnected. Further writes undo what the call has done, and are proposed all the same. */
+  beginCleanUp(): void {
+    this.#isCleaningUp = true;
   }
 
   /** Changes keys. @throws Failure if the write did not happen, or may not have happened */
@@ -93,15 +102,23 @@ export class Call {
 
   /** Writes any command. @throws Failure if the write did not happen, or may not have happened */
   async command<C extends Command>(command: C): Promise<ResultOf<C>> {
-    const { deps } = this;
-    const terms = { ...withoutIdempotency(deps, this), handsOver: true };
-    return this.retryWithoutLeader(async () => resultOf(await deps.replica.write(command, terms)));
+    const { context } = this;
+    const terms = {
+      ...withoutIdempotency(context, this.#isCleaningUp ? { ...this.incoming, isUncancellable: true } : this.incoming),
+      forwards: true,
+    };
+    return this.retryWithoutLeader(async () => resultOf(await context.replica.write(command, terms)));
+  }
+
+  /** Until when the call may wait for a leader. */
+  leaderDeadline(): number {
+    return this.isImpatient ? this.context.clock.now() + LEADERLESS_MS : Infinity;
   }
 
   /** As etcd does, a call waits for a new leader. Its client may want an error soon. */
   async retryWithoutLeader<T>(attempt: () => Promise<T>): Promise<T> {
-    const { clock } = this.deps;
-    const end = this.isImpatient ? clock.now() + LEADERLESS_MS : Infinity;
+    const { clock } = this.context;
+    const end = this.leaderDeadline();
     return retryWithoutLeader(clock, attempt, (cause) => isWithoutLeader(cause) && clock.now() < end);
   }
 }

@@ -15,7 +15,7 @@ export const VERSION = "3.6.0";
 export async function listMembers(call: Call): Promise<GivenOf<typeof M.MemberListResponse>> {
   call.caller.open();
   await call.readable(false);
-  const { members, voters } = call.deps.replica.status().core.membership;
+  const { members, voters } = call.context.replica.status().core.membership;
   return {
     header: call.header(),
     members: Array.from(members, ([key, { name, id, address, httpAddress }]) => ({
@@ -30,7 +30,7 @@ export async function listMembers(call: Call): Promise<GivenOf<typeof M.MemberLi
 
 export async function status(call: Call): Promise<GivenOf<typeof M.StatusResponse>> {
   call.caller.open();
-  const { replica } = call.deps;
+  const { replica } = call.context;
   const { core } = replica.status();
   const size = replica.fsm.stateBytes();
   return {
@@ -51,7 +51,7 @@ const NO_SPACE = 1;
 
 export async function alarms(call: Call): Promise<GivenOf<typeof M.AlarmResponse>> {
   call.caller.open();
-  const { replica } = call.deps;
+  const { replica } = call.context;
   const own = { memberID: numberOf(replica.status().self), alarm: NO_SPACE };
   return { header: call.header(), alarms: replica.isDiskFull() ? [own] : [] };
 }
@@ -71,10 +71,10 @@ export async function hashOfKeys(
 ): Promise<GivenOf<typeof M.HashKVResponse>> {
   await call.demand(...toSee(EVERYTHING));
   await call.readable(true);
-  const { fsm, lists } = call.deps.replica;
+  const { fsm, lists } = call.context.replica;
   checkRevision(call, revision);
   const at: LogIndex = revision > 0 ? revision : fsm.keysChangedAt;
-  const source = at === fsm.keysChangedAt ? fsm.kv.moment() : await keysAt(call.deps, at, {});
+  const source = at === fsm.keysChangedAt ? fsm.kv.moment() : await keysAt(call.context, at, {});
   const hash = await lists.run(hashInSteps(source));
   return { header: call.header(), hash, hash_revision: at, compact_revision: compactedAt(fsm) };
 }

@@ -30,7 +30,7 @@ export async function compact(
 ): Promise<GivenOf<typeof M.OnlyHeader>> {
   await call.demand({ resource: "kv", capability: "write", scope: { prefix: "" } });
   await call.readable(true);
-  const { fsm } = call.deps.replica;
+  const { fsm } = call.context.replica;
   if (revision <= compactedAt(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
   if (revision > fsm.keysChangedAt) throw future();
   const index = fsm.settingsRow(GROUP)?.modifyIndex ?? 0;

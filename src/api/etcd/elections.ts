@@ -84,7 +84,7 @@ export async function observe(
   let told: LogIndex = 0;
   while (!call.request.signal.aborted) {
     const found = await oldest(call, candidates);
-    const seenAt = call.deps.replica.fsm.stateIndex;
+    const seenAt = call.context.replica.fsm.stateIndex;
     if (found !== undefined && found.row.modifyIndex !== told) {
       told = found.row.modifyIndex;
       out.send({ header: call.header(), kv: toKeyValue(found, call.caller.gate) });
@@ -106,10 +106,11 @@ async function lead(call: Call, { name, lease: given, value }: ValueOf<typeof M.
   for (;;) {
     const found = await oldest(call, candidates);
     if (found !== undefined && compareBytes(found.key, key) === 0) return found;
-    const { kv, stateIndex } = call.deps.replica.fsm;
+    const { kv, stateIndex } = call.context.replica.fsm;
     if (kv.get(key) === undefined) throw new EtcdError(CODE.unknown, "mutex: session is expired");
     if (call.request.signal.aborted) {
       // Nobody would give it back.
+      call.beginCleanUp();
       await unlock(call, { key });
       throw new EtcdError(CODE.unavailable, "the client went away");
     }
@@ -130,13 +131,13 @@ async function oldest(call: Call, bounds: Bounds): Promise<KvPair | undefined> {
   const flags = { isCount: false, isNames: false, modified: any, created: any };
   const read = { ...bounds, limit: 1, order: "ascending", by: "created", ...flags } as const;
   const txn = { kind: "etcd-txn", comparisons: [], success: [{ kind: "read", read }], failure: [] } as const;
-  const [found] = doneOrThrow(call.deps.replica.fsm.look(txn)).found;
+  const [found] = doneOrThrow(call.context.replica.fsm.look(txn)).found;
   return found?.kind === "read" ? found.found.pairs[0] : undefined;
 }
 
 async function untilChanged(call: Call, { from }: Bounds, index: LogIndex): Promise<void> {
   const blocking = { scope: { prefix: from }, index, waitMs: LOOK_AGAIN_MS };
-  await untilReadable(call.deps.replica, { isConsistent: false, blocking, signal: call.request.signal });
+  await untilReadable(call.context.replica, { isConsistent: false, blocking, signal: call.request.signal });
 }
 
 /** Does this if the leader still has the key with which it won. */

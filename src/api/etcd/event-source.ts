@@ -1,4 +1,4 @@
-import { afterOf, historyOf, rowOf, unerased, whileKnown, type Context } from "../../app/index.ts";
+import { afterOf, historyOf, rowOf, unerased, whileKnown, type ServerContext } from "../../app/index.ts";
 import type { LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type KvRow } from "../../fsm/index.ts";
 import { commonPrefix } from "./past.ts";
@@ -32,14 +32,14 @@ export const PAGE = 1000;
 const PAGE_BYTES = 16 * 1024 * 1024;
 
 /** The next events of the past, in order. @throws ApiError if they are forgotten */
-export async function nextEvents(deps: Context, asked: PastEvents): Promise<EventPage> {
+export async function nextEvents(context: ServerContext, asked: PastEvents): Promise<EventPage> {
   // The history need not reach back to a revision after which no key changed.
-  if (asked.from > deps.replica.fsm.keysChangedAt) return { events: [], until: asked.until };
-  return (asked.wantsBefore ? undefined : recentEvents(deps, asked)) ?? fromHistory(deps, asked);
+  if (asked.from > context.replica.fsm.keysChangedAt) return { events: [], until: asked.until };
+  return (asked.wantsBefore ? undefined : recentEvents(context, asked)) ?? fromHistory(context, asked);
 }
 
 /** Undefined: the change feed does not reach back so far, or one revision is larger than a page. */
-function recentEvents({ replica }: Context, { bounds, from, until }: PastEvents): EventPage | undefined {
+function recentEvents({ replica }: ServerContext, { bounds, from, until }: PastEvents): EventPage | undefined {
   const prefix = commonPrefix(bounds.from, bounds.to);
   const recent = replica.fsm.changes.changesSince({ index: from - 1 }, PAGE, { table: "kv", prefix });
   if (recent.kind === "compacted") return undefined;
@@ -55,13 +55,16 @@ function withoutLastIndex<Change extends { readonly index: LogIndex }>(changes: 
   return changes.filter(({ index }) => index !== last);
 }
 
-async function fromHistory(deps: Context, { bounds, from, until, wantsBefore }: PastEvents): Promise<EventPage> {
+async function fromHistory(
+  context: ServerContext,
+  { bounds, from, until, wantsBefore }: PastEvents,
+): Promise<EventPage> {
   const [prefix, behind] = [commonPrefix(bounds.from, bounds.to), from - 1];
   // A revision that is larger than the page is read again as a whole.
   for (let times = 1; ; times *= 10) {
     const limits = { limit: PAGE * times, bytesMax: PAGE_BYTES * times };
     const query = { table: KEYS_TABLE, prefix, behind, until, ...limits };
-    const { changes, hasMore } = await whileKnown(deps, behind, async () => historyOf(deps).changes(query));
+    const { changes, hasMore } = await whileKnown(context, behind, async () => historyOf(context).changes(query));
     const whole = hasMore ? withoutLastIndex(changes) : changes;
     const end = hasMore ? whole.at(-1)?.index : until;
     if (end === undefined) continue;
@@ -69,7 +72,7 @@ async function fromHistory(deps: Context, { bounds, from, until, wantsBefore }: 
       .filter(({ key }) => isWithin(key, bounds))
       .map(async (change): Promise<KeyEvent> => {
         const { index, key } = change;
-        const row = unerased(await afterOf(deps, change));
+        const row = unerased(await afterOf(context, change));
         const before = wantsBefore ? unerased(rowOf(change.before)) : undefined;
         return { index, key, ...(row === undefined ? {} : { row }), ...(before === undefined ? {} : { before }) };
       });

@@ -17,8 +17,6 @@ const PATHS = new Map([
 ]);
 
 const STREAMED = new Set(STREAMS.map(({ name }) => name));
-/** They must hear that their client went away. */
-const WAITING = new Set([...STREAMED, ...METHODS.flatMap(({ name, takesLong }) => (takesLong ? [name] : []))]);
 
 /** Makes an HTTP request of a call, and sends the answer with the outcome behind it. */
 export async function answerGrpc(
@@ -37,14 +35,14 @@ export async function answerGrpc(
   const isStream = STREAMED.has(name);
   const body = isStream ? bodyOf(stream) : await readAll(stream, MESSAGE_BYTES_MAX + HEAD_BYTES);
   if (body === undefined) return refuse(stream, CODE.resourceExhausted, "grpc: received message larger than max");
-  const gone = WAITING.has(name) ? new AbortController() : undefined;
-  const leave = (): void => gone?.abort();
-  if (gone !== undefined) stream.on("close", leave);
+  const gone = new AbortController();
+  const leave = (): void => gone.abort();
+  stream.on("close", leave);
   const request = new Request(`http://localhost/v3/${path}`, {
     method: "POST",
     headers: requestHeaders(headers, body),
     body,
-    ...(gone === undefined ? {} : { signal: gone.signal }),
+    signal: gone.signal,
   });
   const requestIP = (): { address: string } => ({ address: stream.session?.socket.remoteAddress ?? "" });
   await send(stream, await fetch(request, { requestIP }), isStream);

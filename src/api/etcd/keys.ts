@@ -30,13 +30,13 @@ export async function range(call: Call, request: RangeRequest): Promise<GivenOf<
   const read = toRead(request);
   await call.demand(...toSee(read));
   await call.readable(!request.serializable);
-  const { replica, kvCounters } = call.deps;
+  const { replica, kvCounters } = call.context;
   kvCounters[request.range_end.length === 0 ? "get" : "list"].increase();
   const now = replica.fsm.keysChangedAt;
   checkRevision(call, request.revision);
   const source =
     request.revision > 0 && request.revision < now
-      ? await keysAt(call.deps, request.revision, read)
+      ? await keysAt(call.context, request.revision, read)
       : replica.fsm.kv.moment();
   const answer = await replica.lists.run(rangeInSteps(source, read, call.caller.gate));
   return { header: call.header(now), ...answer };
@@ -52,15 +52,15 @@ function* rangeInSteps(
 }
 
 /** @throws EtcdError if there is no such revision yet, or no more. 0 stands for the present one. */
-export function checkRevision({ deps: { replica } }: Call, revision: LogIndex): void {
+export function checkRevision({ context: { replica } }: Call, revision: LogIndex): void {
   if (revision <= 0) return;
   if (revision > replica.fsm.keysChangedAt) throw future();
   if (revision < compactedAt(replica.fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
 }
 
 export async function put(call: Call, request: PutRequest): Promise<GivenOf<typeof M.PutResponse>> {
-  call.deps.kvCounters.put.increase();
-  const [revision, found] = await writeOne(call, toPut(request, call.deps));
+  call.context.kvCounters.put.increase();
+  const [revision, found] = await writeOne(call, toPut(request, call.context));
   const before = found?.kind === "put" ? found.before : undefined;
   return {
     header: call.header(revision),
@@ -69,7 +69,7 @@ export async function put(call: Call, request: PutRequest): Promise<GivenOf<type
 }
 
 export async function deleteRange(call: Call, request: DeleteRequest): Promise<GivenOf<typeof M.DeleteRangeResponse>> {
-  call.deps.kvCounters[request.range_end.length === 0 ? "delete" : "delete-tree"].increase();
+  call.context.kvCounters[request.range_end.length === 0 ? "delete" : "delete-tree"].increase();
   const [revision, found] = await writeOne(call, toDelete(request));
   const { deleted, before } = found?.kind === "delete" ? found : { deleted: 0, before: [] };
   const { gate } = call.caller;
@@ -83,10 +83,10 @@ async function writeOne(call: Call, operation: EtcdOperation): Promise<readonly 
 }
 
 export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.TxnResponseGiven> {
-  const { fsm } = call.deps.replica;
-  const wanted = toTxn(request, { limits: call.deps.limits, revision: fsm.keysChangedAt });
+  const { fsm } = call.context.replica;
+  const wanted = toTxn(request, { limits: call.context.limits, revision: fsm.keysChangedAt });
   await call.demand(...toRun(wanted));
-  call.deps.kvCounters.txn.increase();
+  call.context.kvCounters.txn.increase();
   const isRead = ![...wanted.success, ...wanted.failure].some(mayWrite);
   if (isRead) await call.readable(true);
   const done = isRead ? doneOrThrow(fsm.look({ kind: "etcd-txn", ...wanted })) : await call.write(wanted);

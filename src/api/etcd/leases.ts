@@ -36,7 +36,7 @@ function randomId(): bigint {
 
 export async function revoke(call: Call, { ID }: ValueOf<typeof M.LeaseId>): Promise<GivenOf<typeof M.OnlyHeader>> {
   const id = String(ID);
-  const { fsm } = call.deps.replica;
+  const { fsm } = call.context.replica;
   await call.demand(HOLD);
   for (;;) {
     // A follower may not know yet which keys hang on it.
@@ -69,10 +69,10 @@ export async function keepAlive(
   const { ID } = request;
   const asked = { path: "lease/keepalive", request: M.LeaseId, response: M.LeaseKeepAliveResponse, given: request };
   const { TTL: seconds } = await atLeader(call, asked, async () => {
-    const outcome = await call.deps.leases.renew(String(ID));
+    const outcome = await call.context.leases.renew(String(ID));
     if (outcome.kind === "failed") throw readFailure(outcome.failure);
     if (outcome.kind === "not-leading")
-      throw writeFailure({ kind: "refused", refusal: call.deps.replica.whereToWrite() });
+      throw writeFailure({ kind: "refused", refusal: call.context.replica.whereToWrite() });
     return { TTL: outcome.kind === "not-found" ? 0 : Math.ceil(outcome.ttlMs / 1000) };
   });
   return { header: call.header(), ID, TTL: seconds ?? 0 };
@@ -93,8 +93,8 @@ export async function timeToLive(
   const found = await atLeader(call, asked, async () => {
     await call.readable(true);
     const id = String(ID);
-    const { leases } = call.deps.replica.fsm;
-    const leftMs = call.deps.leases.leftMs(id);
+    const { leases } = call.context.replica.fsm;
+    const leftMs = call.context.leases.leftMs(id);
     if (leftMs === undefined) return { TTL: -1 };
     const attached = keys ? leases.keysOf(id) : [];
     await call.demand(...onEach("read", attached));
@@ -112,6 +112,6 @@ export async function listLeases(call: Call): Promise<GivenOf<typeof M.LeaseLeas
   await call.demand(SEE);
   await call.readable(true);
   // A key that expires by itself has a lease that belongs to nobody else.
-  const own = call.deps.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey);
+  const own = call.context.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey);
   return { header: call.header(), leases: own.map(({ id }) => ({ ID: leaseNumber(id) })) };
 }

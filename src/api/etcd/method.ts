@@ -1,3 +1,4 @@
+import type { Effect } from "../../app/index.ts";
 import type { Call } from "./call.ts";
 import type { GivenOf, Message, ValueOf } from "./message.ts";
 
@@ -10,8 +11,10 @@ export interface Method {
   readonly request: Message<unknown, unknown>;
   readonly response: Message<unknown, unknown>;
   readonly answer: (call: Call, request: unknown) => Promise<unknown>;
-  /** It waits for others. */
-  readonly takesLong?: true;
+  /** Every call is a POST, so each must state it. */
+  readonly effect: Effect;
+  /** It blocks until a lock is free. */
+  readonly waits?: true;
 }
 
 export function method<Q, QG, R, RG>(
@@ -22,7 +25,7 @@ export function method<Q, QG, R, RG>(
     response,
     answer,
     ...terms
-  }: Pick<Method, "takesLong"> & {
+  }: Pick<Method, "effect" | "waits"> & {
     readonly request: Message<Q, QG>;
     readonly response: Message<R, RG>;
     readonly answer: (call: Call, request: ValueOf<Message<Q, QG>>) => Promise<GivenOf<Message<R, RG>>>;

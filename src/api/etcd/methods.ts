@@ -14,6 +14,8 @@ function refused(how: string, calls: Readonly<Record<string, string>>): readonly
     method(name, [path], {
       request: M.Empty,
       response: M.OnlyHeader,
+      // It changes nothing.
+      effect: "read",
       answer: async (call) => {
         call.caller.open();
         throw new EtcdError(CODE.unimplemented, how);
@@ -24,93 +26,129 @@ function refused(how: string, calls: Readonly<Record<string, string>>): readonly
 
 /** All calls with one answer. The paths are those of etcd's gateway. */
 export const METHODS: readonly Method[] = [
-  method("KV/Range", ["kv/range"], { request: M.RangeRequest, response: M.RangeResponse, answer: range }),
-  method("KV/Put", ["kv/put"], { request: M.PutRequest, response: M.PutResponse, answer: put }),
+  method("KV/Range", ["kv/range"], {
+    request: M.RangeRequest,
+    response: M.RangeResponse,
+    answer: range,
+    effect: "read",
+  }),
+  method("KV/Put", ["kv/put"], { request: M.PutRequest, response: M.PutResponse, answer: put, effect: "write" }),
   method("KV/DeleteRange", ["kv/deleterange"], {
     request: M.DeleteRangeRequest,
     response: M.DeleteRangeResponse,
     answer: deleteRange,
+    effect: "write",
   }),
-  method("KV/Txn", ["kv/txn"], { request: M.TxnRequest, response: M.TxnResponse, answer: txn }),
-  method("KV/Compact", ["kv/compaction"], { request: M.CompactionRequest, response: M.OnlyHeader, answer: compact }),
+  method("KV/Txn", ["kv/txn"], { request: M.TxnRequest, response: M.TxnResponse, answer: txn, effect: "write" }),
+  method("KV/Compact", ["kv/compaction"], {
+    request: M.CompactionRequest,
+    response: M.OnlyHeader,
+    answer: compact,
+    effect: "write",
+  }),
   method("Lease/LeaseGrant", ["lease/grant"], {
     request: M.LeaseGrantRequest,
     response: M.LeaseGrantResponse,
     answer: grant,
+    effect: "write",
   }),
   method("Lease/LeaseRevoke", ["lease/revoke", "kv/lease/revoke"], {
     request: M.LeaseId,
     response: M.OnlyHeader,
     answer: revoke,
+    effect: "write",
   }),
   method("Lease/LeaseTimeToLive", ["lease/timetolive", "kv/lease/timetolive"], {
     request: M.LeaseTimeToLiveRequest,
     response: M.LeaseTimeToLiveResponse,
     answer: timeToLive,
+    effect: "read",
   }),
   method("Lease/LeaseLeases", ["lease/leases", "kv/lease/leases"], {
     request: M.Empty,
     response: M.LeaseLeasesResponse,
     answer: listLeases,
+    effect: "read",
   }),
   method("Lock/Lock", ["lock/lock"], {
     request: M.LockRequest,
     response: M.LockResponse,
     answer: lock,
-    takesLong: true,
+    effect: "write",
+    waits: true,
   }),
-  method("Lock/Unlock", ["lock/unlock"], { request: M.UnlockRequest, response: M.OnlyHeader, answer: unlock }),
+  method("Lock/Unlock", ["lock/unlock"], {
+    request: M.UnlockRequest,
+    response: M.OnlyHeader,
+    answer: unlock,
+    effect: "write",
+  }),
   method("Election/Campaign", ["election/campaign"], {
     request: M.CampaignRequest,
     response: M.CampaignResponse,
     answer: campaign,
-    takesLong: true,
+    effect: "write",
+    waits: true,
   }),
   method("Election/Proclaim", ["election/proclaim"], {
     request: M.ProclaimRequest,
     response: M.OnlyHeader,
     answer: proclaim,
+    effect: "write",
   }),
   method("Election/Leader", ["election/leader"], {
     request: M.LeaderRequest,
     response: M.LeaderResponse,
     answer: leaderOf,
+    effect: "read",
   }),
-  method("Election/Resign", ["election/resign"], { request: M.ResignRequest, response: M.OnlyHeader, answer: resign }),
+  method("Election/Resign", ["election/resign"], {
+    request: M.ResignRequest,
+    response: M.OnlyHeader,
+    answer: resign,
+    effect: "write",
+  }),
   method("Cluster/MemberList", ["cluster/member/list"], {
     request: M.Empty,
     response: M.MemberListResponse,
     answer: listMembers,
+    effect: "read",
   }),
   method("Maintenance/Status", ["maintenance/status"], {
     request: M.Empty,
     response: M.StatusResponse,
     answer: status,
+    effect: "read",
   }),
   method("Maintenance/Alarm", ["maintenance/alarm"], {
     request: M.Empty,
     response: M.AlarmResponse,
     answer: alarms,
+    effect: "read",
   }),
   method("Maintenance/Defragment", ["maintenance/defragment"], {
     request: M.Empty,
     response: M.OnlyHeader,
     answer: nothing,
+    effect: "read",
   }),
   method("Maintenance/HashKV", ["maintenance/hash"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
     answer: hashOfKeys,
+    effect: "read",
   }),
   method("Auth/Authenticate", ["auth/authenticate"], {
     request: M.AuthenticateRequest,
     response: M.AuthenticateResponse,
     answer: authenticate,
+    effect: "read",
   }),
   method("Auth/AuthStatus", ["auth/status"], {
     request: M.Empty,
     response: M.AuthStatusResponse,
     answer: authStatus,
+    effect: "read",
   }),
   ...refused("Konsul's tokens give rights, and a token is the password here: use konsul acl", {
     "Auth/AuthEnable": "auth/enable",

@@ -12,7 +12,7 @@ const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The answers of one stream, until it ends. */
 export class Output<Value, Given> {
-  readonly #asked: RequestContext;
+  readonly #incoming: RequestContext;
   readonly #isGrpc: boolean;
   readonly #type: Message<Value, Given>;
   readonly #out: ReadableStreamDefaultController<Uint8Array>;
@@ -23,12 +23,12 @@ export class Output<Value, Given> {
   #onRoom: (() => void) | undefined;
 
   constructor(
-    asked: RequestContext,
+    incoming: RequestContext,
     type: Message<Value, Given>,
     { out, stop }: { readonly out: ReadableStreamDefaultController<Uint8Array>; readonly stop: () => void },
   ) {
-    this.#asked = asked;
-    this.#isGrpc = isGrpc(asked.request);
+    this.#incoming = incoming;
+    this.#isGrpc = isGrpc(incoming.request);
     this.#type = type;
     this.#out = out;
     this.#stop = stop;
@@ -73,7 +73,7 @@ export class Output<Value, Given> {
   readonly fail = (cause: unknown): void => {
     if (!this.#isOpen) return this.end();
     this.#flush();
-    const { request } = this.#asked;
+    const { request } = this.#incoming;
     const failure = cause instanceof Failure ? cause : new EtcdError(CODE.internal, String(cause));
     const error = toEtcdError(failure, !request.headers.has("authorization"));
     if (!this.#isGrpc) {

@@ -1,4 +1,4 @@
-import { historyOf, merged, rowOf, unerased, whileKnown, type Context } from "../../app/index.ts";
+import { historyOf, merged, rowOf, unerased, whileKnown, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type KeyRange, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type KeySource, type KvRow } from "../../fsm/index.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
@@ -10,14 +10,14 @@ const CHANGED_MAX = 100_000;
 const CHANGED_BYTES_MAX = 256 * 1024 * 1024;
 
 /** The keys in a range as they were at a revision. @throws ApiError if that is forgotten */
-export async function keysAt(deps: Context, revision: LogIndex, range: KeyRange): Promise<KeySource> {
-  const { fsm } = deps.replica;
+export async function keysAt(context: ServerContext, revision: LogIndex, range: KeyRange): Promise<KeySource> {
+  const { fsm } = context.replica;
   const { from = new Uint8Array(), to } = range;
   const query = { table: KEYS_TABLE, prefix: commonPrefix(from, to), from, limit: CHANGED_MAX, behind: revision };
-  const { now, found } = await whileKnown(deps, revision, async () => {
+  const { now, found } = await whileKnown(context, revision, async () => {
     // Both are of the same moment.
     const [moment, until] = [fsm.kv.moment(), fsm.stateIndex];
-    return { now: moment, found: await historyOf(deps).rows({ ...query, bytesMax: CHANGED_BYTES_MAX, until }) };
+    return { now: moment, found: await historyOf(context).rows({ ...query, bytesMax: CHANGED_BYTES_MAX, until }) };
   });
   if (found.next !== undefined && (to === undefined || compareBytes(found.next, to) < 0))
     throw new EtcdError(CODE.outOfRange, COMPACTED);

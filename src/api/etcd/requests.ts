@@ -1,5 +1,5 @@
 // Turns what clients send into operations of the replicated state, and refuses what etcd refuses.
-import { checkKey, checkWrittenKey, type Context } from "../../app/index.ts";
+import { checkKey, checkWrittenKey, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../../fsm/index.ts";
 import { CODE, EtcdError, invalid } from "./errors.ts";
@@ -50,7 +50,7 @@ function bound(revision: number): number {
 }
 
 /** @throws EtcdError, ApiError */
-export function toPut(request: PutRequest, { limits }: Pick<Context, "limits">): EtcdOperation {
+export function toPut(request: PutRequest, { limits }: Pick<ServerContext, "limits">): EtcdOperation {
   const { key, value, lease, prev_kv, ignore_value, ignore_lease } = request;
   checkPresent(key);
   if (ignore_value && value.length > 0) throw invalid("value is provided");
@@ -74,7 +74,7 @@ export function toDelete({ key, range_end, prev_kv }: DeleteRequest): EtcdOperat
   return { kind: "delete", deletion: { ...boundsOf(key, range_end), wantsBefore: prev_kv } };
 }
 
-interface TxnTerms extends Pick<Context, "limits"> {
+interface TxnTerms extends Pick<ServerContext, "limits"> {
   /** The present revision. */
   readonly revision: LogIndex;
 }

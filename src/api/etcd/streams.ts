@@ -1,4 +1,4 @@
-import { refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
+import { refuseIfUntrusted, type Effect, type RequestContext, type ServerContext } from "../../app/index.ts";
 import { parseJson, readBytes } from "../http/index.ts";
 import { decodeRequest, isGrpc, MESSAGE_BYTES_MAX, statusHeaders, takeMessages } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
@@ -23,7 +23,10 @@ export interface StreamMethod {
   readonly name: string;
   readonly path: string;
   readonly request: Message<unknown, unknown>;
-  readonly answer: (terms: ApiTerms, deps: Context, asked: RequestContext) => Response;
+  readonly effect: Effect;
+  /** It waits for changes. */
+  readonly waits?: true;
+  readonly answer: (terms: ApiTerms, context: ServerContext, incoming: RequestContext) => Response;
 }
 
 function stream<Q, QG, R, RG>(
@@ -34,7 +37,8 @@ function stream<Q, QG, R, RG>(
     response,
     endsWithRequests,
     start,
-  }: {
+    ...traits
+  }: Pick<StreamMethod, "effect" | "waits"> & {
     readonly request: Message<Q, QG>;
     readonly response: Message<R, RG>;
     /** The answers end when the client has asked everything. */
@@ -42,9 +46,9 @@ function stream<Q, QG, R, RG>(
     readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
   },
 ): StreamMethod {
-  const answer: StreamMethod["answer"] = (terms, deps, asked) => {
-    refuseIfUntrusted(deps.replica);
-    const call = new Call(deps, asked, terms);
+  const answer: StreamMethod["answer"] = (terms, context, incoming) => {
+    refuseIfUntrusted(context.replica);
+    const call = new Call(context, incoming, terms);
     // Each request asks for its own rights.
     call.caller.open();
     let stop: (() => void) | undefined;
@@ -52,26 +56,26 @@ function stream<Q, QG, R, RG>(
     const body = new ReadableStream<Uint8Array>(
       {
         start: (out) => {
-          const answers = new Output(asked, response, { out, stop: () => stop?.() });
+          const answers = new Output(incoming, response, { out, stop: () => stop?.() });
           output = answers;
           const running = start(call, answers);
           stop = running.stop;
           const work = async (): Promise<void> => {
-            for await (const one of requestsOf(asked.request, request)) await running.take(one);
+            for await (const one of requestsOf(incoming.request, request)) await running.take(one);
             if (endsWithRequests) answers.end();
           };
           work().catch((cause: unknown) => answers.fail(cause));
-          asked.request.signal.addEventListener("abort", () => answers.end());
+          incoming.request.signal.addEventListener("abort", () => answers.end());
         },
         pull: () => output?.onRoom(),
         cancel: () => output?.end(),
       },
       new ByteLengthQueuingStrategy({ highWaterMark: UNREAD_BYTES }),
     );
-    const headers = isGrpc(asked.request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
-    return new Response(body, { headers: { "X-Request-Id": asked.requestId, ...headers } });
+    const headers = isGrpc(incoming.request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
+    return new Response(body, { headers: { "X-Request-Id": incoming.requestId, ...headers } });
   };
-  return { name, path, request, answer };
+  return { name, path, request, answer, ...traits };
 }
 
 /** In JSON there is one request. @throws Failure */
@@ -93,18 +97,23 @@ export const STREAMS: readonly StreamMethod[] = [
   stream("KV/RangeStream", "kv/rangestream", {
     request: M.RangeRequest,
     response: M.RangeStreamResponse,
+    effect: "read",
     endsWithRequests: true,
     start: (call, out) => ({ take: async (request) => rangeStream(call, request, out) }),
   }),
   stream("Election/Observe", "election/observe", {
     request: M.LeaderRequest,
     response: M.LeaderResponse,
+    effect: "read",
+    waits: true,
     endsWithRequests: true,
     start: (call, out) => ({ take: async (request) => observe(call, request, out) }),
   }),
   stream("Watch/Watch", "watch", {
     request: M.WatchRequest,
     response: M.WatchResponse,
+    effect: "read",
+    waits: true,
     endsWithRequests: false,
     start: (call, out) => {
       const session = new WatchSession(call, out);
@@ -114,6 +123,7 @@ export const STREAMS: readonly StreamMethod[] = [
   stream("Lease/LeaseKeepAlive", "lease/keepalive", {
     request: M.LeaseId,
     response: M.LeaseKeepAliveResponse,
+    effect: "heartbeat",
     endsWithRequests: true,
     start: (call, out) => ({ take: async (request) => out.send(await keepAlive(call, request)) }),
   }),

@@ -15,7 +15,7 @@ function world() {
   const answers = [];
   const state = { hasRoom: true, rights: Promise.resolve() };
   const call = {
-    deps: {
+    context: {
       clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
       replica: { fsm },
       limits: { watchersMax: 9 },

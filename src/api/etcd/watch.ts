@@ -60,7 +60,7 @@ export class WatchSession {
   constructor(call: Call, out: WatchOutput) {
     this.#call = call;
     this.#out = out;
-    const { clock } = call.deps;
+    const { clock } = call.context;
     this.#leaderAt = clock.now();
     this.#stopListening = this.#listen(false);
     this.#stopLooking = repeat(clock, LOOK_MS, () => this.#look());
@@ -107,7 +107,7 @@ export class WatchSession {
     );
     this.#out.send({ header, watch_id: watcher.id, created: true });
     const { start_revision: from } = request;
-    const { fsm } = this.#call.deps.replica;
+    const { fsm } = this.#call.context.replica;
     if (from > 0 && from < watchableFrom(fsm)) return this.#endForgotten(watcher, watchableFrom(fsm));
     if (watcher.wantsBefore && !this.#hearsBefore) this.#hearReplaced();
     this.#watchers.set(watcher.id, watcher);
@@ -126,7 +126,7 @@ export class WatchSession {
     if (request.start_revision < 0) return `etcdserver: ${COMPACTED}`;
     if (this.#watchers.has(request.watch_id) && request.watch_id !== 0)
       return "mvcc: duplicate watch ID provided on the WatchStream";
-    if (this.#watchers.size >= this.#call.deps.limits.watchersMax)
+    if (this.#watchers.size >= this.#call.context.limits.watchersMax)
       return "etcdserver: this stream has as many watches as limits.max_watchers allows";
     try {
       await this.#call.demand(...toSee(bounds));
@@ -138,7 +138,7 @@ export class WatchSession {
   }
 
   #listen(wantsBefore: boolean): () => void {
-    return this.#call.deps.replica.fsm.changes.onChange((change) => this.#onChange(change), wantsBefore);
+    return this.#call.context.replica.fsm.changes.onChange((change) => this.#onChange(change), wantsBefore);
   }
 
   /** From now on, changes come with the rows that they replace, which costs each write a little. */
@@ -222,7 +222,7 @@ export class WatchSession {
       if (this.#behind.has(watcher)) await this.#readPage(watcher);
       // Others must not wait until all is read.
       await new Promise<void>((resolve) => {
-        this.#call.deps.clock.defer(resolve);
+        this.#call.context.clock.defer(resolve);
       });
     }
     this.#isCatchingUp = false;
@@ -232,10 +232,10 @@ export class WatchSession {
     const { bounds, wantsBefore, from } = watcher;
     // From here on, changes are newer than the page.
     this.#flush();
-    const until = this.#call.deps.replica.fsm.stateIndex;
+    const until = this.#call.context.replica.fsm.stateIndex;
     const reading: { watcher: Watcher; newer: readonly KeyEvent[] } = { watcher, newer: [] };
     this.#reading = reading;
-    const page = await nextEvents(this.#call.deps, { bounds, wantsBefore, from, until }).catch((cause: unknown) => {
+    const page = await nextEvents(this.#call.context, { bounds, wantsBefore, from, until }).catch((cause: unknown) => {
       if (cause instanceof ApiError && cause.code === "forgotten") return undefined;
       throw cause;
     });
@@ -256,7 +256,7 @@ export class WatchSession {
   }
 
   /** `from`: where a new watch can begin. Many clients do so at once, so it must not be forgotten as well. */
-  #endForgotten(watcher: Watcher, from = this.#call.deps.replica.fsm.keysChangedAt + 1): void {
+  #endForgotten(watcher: Watcher, from = this.#call.context.replica.fsm.keysChangedAt + 1): void {
     this.#drop(watcher);
     this.#out.send({ header: this.#call.header(0), watch_id: watcher.id, canceled: true, compact_revision: from });
     this.#answerProgress();
@@ -270,7 +270,7 @@ export class WatchSession {
   }
 
   #look(): void {
-    const { clock, replica } = this.#call.deps;
+    const { clock, replica } = this.#call.context;
     const denial = this.#call.caller.denial();
     if (denial !== undefined) return this.#out.fail(denial);
     if (replica.freshness().hasLeader) this.#leaderAt = clock.now();

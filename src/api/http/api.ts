@@ -1,11 +1,11 @@
-import type { Context, Failure, RequestUrl } from "../../app/index.ts";
+import type { Context, Failure, RequestUrl, ServerContext } from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
 import type { Described } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
-import type { Counted } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
-import type { RequestMetrics } from "./request-metrics.ts";
+import type { RequestMetrics, RouteMetrics } from "./request-metrics.ts";
+import type { Routed } from "./routed.ts";
 
 /**
  * An API of the agent: its routes, and how it speaks. All else is the same for every API: guards, the caller's
@@ -27,8 +27,8 @@ export interface Api {
   readonly keys?: KeyRoute;
   /** Takes paths without a name in them with and without a slash at the end. */
   readonly forgivesSlashes?: true;
-  /** Its requests count for no limit. */
-  readonly isUnlimited?: true;
+  /** Only other nodes may use it: they serve it to their clients, and this node does not. */
+  readonly isForwardedOnly?: true;
 }
 
 /** Takes the routes of an API. */
@@ -47,8 +47,10 @@ export interface DescribedRoute {
 }
 
 /** A path with its endpoints, and how its requests are counted. */
-export interface Target extends Counted {
-  takesLong: boolean;
+export interface Target {
+  /** The pattern of the paths; also its name in logs and metrics. */
+  readonly path: string;
+  readonly metrics: RouteMetrics;
   readonly api: Api;
   readonly endpoints: Partial<Record<Method, Endpoint>>;
   /** Number of characters before and after the name in the path; undefined: the path has no name in it. */
@@ -62,15 +64,15 @@ export interface KeyRoute {
   /** With ACLs disabled, answers a read of a key by its path alone, as the route would. Undefined: the route must. */
   readonly show: (name: string, row: KvRow, asked: Shown) => Response | undefined;
   /** Answers the simplest writes, as the route would. */
-  readonly writes?: (deps: Context, target: Target, requests: RequestMetrics) => Shortcut;
+  readonly writes?: (context: ServerContext, requests: RequestMetrics) => Shortcut;
 }
 
 /** Undefined: the route must answer the request. Nothing was done yet. */
-export type Shortcut = (request: Request, url: RequestUrl) => Promise<Response> | undefined;
+export type Shortcut = (routed: Routed) => Promise<Response> | undefined;
 
 /** A read of a key. */
 export interface Shown {
-  readonly deps: Context;
+  readonly context: Context;
   readonly request: Request;
   readonly requestId: string;
 }
@@ -82,7 +84,14 @@ export interface Refused {
   readonly pathname: string;
   readonly requestId: string;
   /** Missing: a guard refuses the request, or no node runs yet. */
-  readonly deps?: Pick<Context, "replica" | "access">;
+  readonly context?: Pick<Context, "replica" | "access">;
+}
+
+export function endpointOf({ endpoints }: Target, method: string): Endpoint | undefined {
+  if (method === "HEAD" || (method === "OPTIONS" && endpoints.GET?.takesOptions === true)) return endpoints.GET;
+  return method === "GET" || method === "PUT" || method === "POST" || method === "DELETE"
+    ? endpoints[method]
+    : undefined;
 }
 
 /** The API that a path belongs to: the one with the most specific prefix. */

@@ -1,47 +1,76 @@
-import type { Context } from "../../app/index.ts";
-import { createDispatch } from "./dispatch.ts";
+import { FROM_CLIENT, isServer, type Context, type Origin } from "../../app/index.ts";
+import { endpointOf, type Target } from "./api.ts";
+import { audited, type AuditLine } from "./audit.ts";
+import { createDispatch, type Execute } from "./dispatch.ts";
+import { effectOf, mayTakeLong } from "./endpoint.ts";
+import { guarded, type Guards } from "./guard/guard.ts";
 import { PlainReads } from "./plain-reads.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
-import { badHost, RequestUrls } from "./request-url.ts";
+import { badHost, INVALID_URL, RequestUrls } from "./request-url.ts";
 import type { RouteTable } from "./route-table.ts";
-
-/** Gives the client's address of a request. The HTTP server implements it. Call it only when needed, as it is slow. */
-export interface Clients {
-  requestIP(request: Request): { readonly address: string } | null;
-}
+import type { Listener, Routed, Stage } from "./routed.ts";
 
 export interface App {
-  /** `clients` is missing if the request comes from another node or from a test. */
-  readonly fetch: (request: Request, clients?: Clients) => Response | Promise<Response>;
+  /** Handles the request of a client. */
+  readonly fetch: (request: Request, listener?: Listener) => Response | Promise<Response>;
 }
 
-/** Answers the requests of all APIs in the table. Tests call it without a socket. */
-export function createApp(deps: Context, table: RouteTable, requests: RequestMetrics): App {
+export interface NodeApp extends App {
+  /** Handles a request that another node has forwarded, and has guarded already. */
+  readonly fetchForwarded: (request: Request, origin: Origin) => Response | Promise<Response>;
+}
+
+export interface AppOptions {
+  readonly table: RouteTable;
+  readonly requests: RequestMetrics;
+  readonly execute: Execute;
+  readonly guards?: Guards;
+  /** Undefined: no audit log is kept. */
+  readonly audit?: ((line: AuditLine) => void) | undefined;
+}
+
+/** The request pipeline of all APIs: find the route, then guards, audit log and dispatch. */
+export function createApp(context: Context, options: AppOptions): NodeApp {
+  const { table, guards, audit } = options;
   const urls = new RequestUrls();
-  const dispatch = createDispatch(deps, requests);
-  const keyRoutes = table.apis.flatMap(({ keys }) => {
-    if (keys === undefined) return [];
-    const target = table.target(keys.path);
-    const reads = new PlainReads(deps, target, keys.show);
-    return [{ target, matches: keys.matches, reads, writes: keys.writes?.(deps, target, requests) }];
-  });
-  const refuseHost = (request: Request): Response => {
-    const { api, metrics } = table.target("/*");
-    const refused = { request, pathname: "", requestId: requestId(request), deps };
-    const response = api.refuse(badHost(), refused);
-    metrics.answered(request.method, response.status, 0);
-    return response;
+  const unknown = table.target("/*");
+  const route = (request: Request, origin: Origin, listener: Listener | undefined): Routed => {
+    const url = urls.of(request.url) ?? INVALID_URL;
+    const found = url === INVALID_URL ? unknown : table.find(request, url.pathname);
+    const target = found.api.isForwardedOnly === true && origin === FROM_CLIENT ? unknown : found;
+    const { method } = request;
+    const endpoint = endpointOf(target, method);
+    return { request, method, url, target, endpoint, effect: effectOf(endpoint, method), origin, listener };
   };
+  const inner = audited(withShortcuts(context, options), context, audit);
+  const outer = guards === undefined ? inner : guarded(inner, guards);
   return {
-    fetch: (request) => {
-      const url = urls.of(request.url);
-      // The path is ambiguous then, so no route may answer.
-      if (url === undefined) return refuseHost(request);
-      for (const { target, matches, reads, writes } of keyRoutes)
-        if (matches(url.pathname))
-          return reads.answer(request, url) ?? writes?.(request, url) ?? dispatch(target, request, url);
-      return dispatch(table.find(request), request, url);
+    fetch: (request, listener) => {
+      const routed = route(request, FROM_CLIENT, listener);
+      const response = outer(routed);
+      if (response instanceof Response || !mayTakeLong(routed.endpoint, routed.url)) return response;
+      return listener?.keepOpen?.(request, response) ?? response;
     },
+    fetchForwarded: (request, origin) => inner(route(request, origin, undefined)),
+  };
+}
+
+/** Dispatch, and before it the shortcuts for single keys, which only a server has. */
+function withShortcuts(context: Context, { table, requests, execute }: AppOptions): Stage {
+  const dispatch = createDispatch(context, requests, execute);
+  const shortcuts = new Map<Target, Stage>();
+  for (const { keys } of table.apis) {
+    if (keys === undefined || !isServer(context)) continue;
+    const target = table.target(keys.path);
+    const [reads, write] = [new PlainReads(context, target, keys.show), keys.writes?.(context, requests)];
+    shortcuts.set(target, (routed) => reads.handle(routed) ?? write?.(routed) ?? dispatch(routed));
+  }
+  return (routed) => {
+    const { request, method, url, target } = routed;
+    if (url !== INVALID_URL) return (shortcuts.get(target) ?? dispatch)(routed);
+    const response = target.api.refuse(badHost(), { request, pathname: "", requestId: requestId(request), context });
+    target.metrics.answered(method, response.status, 0);
+    return response;
   };
 }

@@ -1,17 +1,66 @@
-import type { Context, RequestContext } from "../../app/index.ts";
-
-/** The route of one method of one path, in any API. */
-export interface Endpoint {
-  /** Asks whether the caller may do this, and does it. @throws Failure for every other outcome */
-  readonly answer: (deps: Context, asked: RequestContext) => Response | Promise<Response>;
-  /** The log has each of these with its actor and outcome. */
-  readonly isOperatorAction?: boolean;
-  /** Answers `OPTIONS` like `GET`, for load balancers that ask this way. */
-  readonly takesOptions?: true | undefined;
-  /** By its nature it may take minutes: its answers are never logged as slow. */
-  readonly takesLong?: true | undefined;
-  /** Machines poll it: it is traced only if the client sends a trace. */
-  readonly isPolled?: true | undefined;
-}
+import type { Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
+
+/**
+ * Where a client agent handles a route. Without it, the request is forwarded to a server.
+ *
+ * - `process`: in the agent's process, which the request is about.
+ * - `local`: against the services that are registered on this agent.
+ * - `local-or-server`: the same, or on a server if the agent does not have the service.
+ * - `cache`: from the agent's cache of the registry.
+ */
+export type AtClient = "process" | "local" | "local-or-server" | "cache";
+
+/** What a route declares about itself. Audit, limits, timeouts and retries read this, and never a path. */
+export interface RouteTraits {
+  /** Default: `read` for GET, otherwise `write`. */
+  readonly effect?: Effect | undefined;
+  /** It blocks until something changes: always, or if the query has one of these parameters. */
+  readonly waits?: true | readonly string[] | undefined;
+  /** Messages flow in both directions until one side ends the call. */
+  readonly isStream?: true | undefined;
+  /** It may take minutes without blocking, as a backup does. */
+  readonly takesLong?: true | undefined;
+  /** The rate limit does not apply. It never applies to heartbeats. */
+  readonly isUnlimited?: true | undefined;
+  /** Monitoring polls it: it is traced only if the client sends a trace. */
+  readonly isPolled?: true | undefined;
+  /** Handles `OPTIONS` like `GET`, for load balancers that probe this way. */
+  readonly takesOptions?: true | undefined;
+}
+
+/** Checks the caller's permissions, and does the work. @throws Failure for every outcome but success */
+export type Handler<C> = (context: C, incoming: RequestContext) => Response | Promise<Response>;
+
+/** A handler that a client agent runs cannot use the parts of a server. */
+export type Placement =
+  | { readonly atClient: AtClient; readonly handle: Handler<Context> }
+  | { readonly atClient?: undefined; readonly handle: Handler<ServerContext> };
+
+/** The route of one method of one path, in any API. */
+export type Endpoint = RouteTraits &
+  Placement & {
+    /** Each request is logged with its actor and outcome. */
+    readonly isOperatorAction?: boolean;
+  };
+
+export function hasBody(method: string): boolean {
+  return method !== "GET" && method !== "HEAD" && method !== "OPTIONS";
+}
+
+/** `endpoint` undefined: the path has no route for the method. */
+export function effectOf(endpoint: RouteTraits | undefined, method: string): Effect {
+  return endpoint?.effect ?? (hasBody(method) ? "write" : "read");
+}
+
+export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {
+  const waits = endpoint?.waits;
+  if (waits === undefined || waits === true) return waits === true;
+  return url.search !== "" && waits.some((name) => url.searchParams.has(name));
+}
+
+/** Such a request has no idle timeout, and is not logged as slow. */
+export function mayTakeLong(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {
+  return endpoint?.takesLong === true || endpoint?.isStream === true || mayWait(endpoint, url);
+}

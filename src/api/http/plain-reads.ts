@@ -1,7 +1,8 @@
-import { plainKey, type Context, type RequestUrl } from "../../app/index.ts";
+import { plainKey, type ServerContext } from "../../app/index.ts";
 import type { KeyRoute, Target } from "./api.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
+import type { Routed } from "./routed.ts";
 
 /**
  * Answers the most frequent request of an API at once: a key that exists, by its path alone, from this node's state. The
@@ -9,40 +10,39 @@ import { requestId } from "./request-id.ts";
  * which gives the same answers.
  */
 export class PlainReads {
-  readonly #deps: Context;
-  readonly #target: Target;
+  readonly #context: ServerContext;
   readonly #nameFrom: number;
   readonly #show: KeyRoute["show"];
   /** Access control and tracing are off. */
   readonly #isOn: boolean;
 
   /** `target`: the route of these paths. */
-  constructor(deps: Context, target: Target, show: KeyRoute["show"]) {
-    this.#deps = deps;
-    this.#target = target;
+  constructor(context: ServerContext, target: Target, show: KeyRoute["show"]) {
+    this.#context = context;
     this.#nameFrom = target.nameAt?.from ?? 0;
     this.#show = show;
-    this.#isOn = !deps.access.isEnabled && deps.tracing === undefined;
+    this.#isOn = !context.access.isEnabled && context.tracing === undefined;
   }
 
   /** Undefined: the route must answer the request. Nothing was done yet. */
-  answer(request: Request, url: RequestUrl): Response | undefined {
-    if (!this.#isOn || url.search !== "" || request.method !== "GET") return undefined;
+  handle(routed: Routed): Response | undefined {
+    const { request, method, url } = routed;
+    if (!this.#isOn || url.search !== "" || method !== "GET") return undefined;
     const name = url.pathname.slice(this.#nameFrom);
     const key = plainKey(name);
     if (key === undefined) return undefined;
-    const deps = this.#deps;
-    const { replica, clock, kvCounters } = deps;
+    const context = this.#context;
+    const { replica, clock, kvCounters } = context;
     const startedAt = clock.now();
     if (!replica.canReadAtOnce()) return undefined;
     const row = replica.fsm.kv.get(key);
     // The route also tells when the key expires.
     if (row === undefined || row.lease !== undefined) return undefined;
     const id = requestId(request);
-    const response = this.#show(name, row, { deps, request, requestId: id });
+    const response = this.#show(name, row, { context, request, requestId: id });
     if (response === undefined) return undefined;
     kvCounters.get.increase();
-    recordResponse(deps, this.#target, { startedAt, method: "GET", url, requestId: id }, 200);
+    recordResponse(context, routed, { startedAt, requestId: id }, 200);
     return response;
   }
 }

@@ -5,6 +5,9 @@ export function badHost(): ApiError {
   return badRequest("Host", "must be a host name or an address, with its port if there is one: nothing was done");
 }
 
+/** Stands for the URL of a request whose host is invalid. */
+export const INVALID_URL: RequestUrl = { href: "", pathname: "", search: "", searchParams: new URLSearchParams() };
+
 const SLASH = 0x2f;
 
 /**
@@ -30,7 +33,7 @@ export function withUsualUrl(request: Request): Request {
 export class RequestUrls {
   /** With the slash at its end. Of a URL that was parsed in full. */
   #origin: string | undefined;
-  /** A request is asked about twice: before anything looks for its path, and by its route. */
+  /** Clients that poll send the same URL again and again. */
   #last: RequestUrl | undefined;
 
   /** Undefined: the host is invalid. */

@@ -1,6 +1,6 @@
 import { Elysia } from "elysia";
 import { assert, defined } from "../../base/index.ts";
-import { apiOf, type Api, type DescribedRoute, type Routes, type Target } from "./api.ts";
+import { apiOf, type Api, type DescribedRoute, type KeyRoute, type Routes, type Target } from "./api.ts";
 import type { Described } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
@@ -18,6 +18,7 @@ export class RouteTable implements Routes {
   readonly #elysia = new Elysia({ strictPath: true });
   readonly #requests: RequestMetrics;
   readonly #targets = new Map<string, Target>();
+  readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], Target])[];
   #found: Target | undefined;
 
   constructor(apis: readonly Api[], requests: RequestMetrics) {
@@ -32,10 +33,12 @@ export class RouteTable implements Routes {
       const isFree = twin !== undefined && !this.#targets.has(twin) && apiOf(apis, twin) === target.api;
       if (isFree) this.#route(twin, target);
     }
+    this.#keyRoutes = apis.flatMap(({ keys }) => (keys === undefined ? [] : [[keys.matches, this.target(keys.path)]]));
   }
 
   /** The target of a request. Every path has one: that of an unknown path has no endpoints. */
-  find(request: Request): Target {
+  find(request: Request, pathname: string): Target {
+    for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
     // Elysia calls the function of the path before this returns.
     void this.#elysia.fetch(withLongHost(request));
     const found = this.#found;
@@ -47,7 +50,6 @@ export class RouteTable implements Routes {
     const target = this.target(path);
     assert(target.endpoints[method] === undefined, () => `${method} ${path} must not have two routes`);
     target.endpoints[method] = endpoint;
-    target.takesLong ||= endpoint.takesLong === true;
     if (described !== undefined) this.described.push({ api: target.api, method, path, described });
   }
 
@@ -61,7 +63,7 @@ export class RouteTable implements Routes {
     // Dashboards and alerts know these names: a segment at the end of a path is a star in them.
     const label = path.replace(/:\w+$/, "*");
     const metrics = this.#requests.ofRoute(label);
-    const target = { path: label, metrics, api: apiOf(this.apis, path), takesLong: false, endpoints: {}, nameAt };
+    const target = { path: label, metrics, api: apiOf(this.apis, path), endpoints: {}, nameAt };
     this.#targets.set(path, target);
     this.#route(path.replace(/\{\w+\}$/, "*").replace(/\{(\w+)\}/, ":$1"), target);
     return target;

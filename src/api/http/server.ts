@@ -1,5 +1,6 @@
 import type { App } from "./app.ts";
 import { withUsualUrl } from "./request-url.ts";
+import type { Listener } from "./routed.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
@@ -35,33 +36,33 @@ export interface Listening {
   readonly idleSeconds?: number;
 }
 
-/**
- * Whether a request may be idle for minutes: blocking reads, snapshots and restores. Plain reads of a single key are
- * excluded, as the check would cost them 3 %. So are writes, whose clients may stop sending.
- */
-function mayTakeMinutes({ method, url }: Request): boolean {
-  const isOfKey = url.includes("/kv/");
-  if (method === "GET" || method === "HEAD") return !isOfKey || url.includes("?");
-  return !isOfKey && url.includes("/snapshot");
+type Server = ReturnType<typeof Bun.serve>;
+
+function listenerOf(server: Server, idleSeconds: number, original?: Request): Listener {
+  return {
+    requestIP: (request) => server.requestIP(original ?? request),
+    keepOpen: async (request, response) => {
+      server.timeout(original ?? request, 0);
+      return response.finally(() => server.timeout(original ?? request, idleSeconds));
+    },
+  };
 }
 
 /** Listens. @throws Error when the address is taken */
 export function startHttpServer(first: App, listening: Listening): HttpServer {
   const { host, port, tls, idleSeconds = 255 } = listening;
   let app = first;
-  const listen = (at: number): ReturnType<typeof Bun.serve> =>
-    Bun.serve({
+  const listen = (at: number): Server => {
+    let listener: Listener | undefined;
+    return Bun.serve({
       ...(tls === undefined ? {} : { tls: tls() }),
       hostname: host,
       port: at,
       fetch: (request, own) => {
         const named = withUsualUrl(request);
-        // The server knows the client's address of its own request object, but not of a copy.
-        const clients = named === request ? own : { requestIP: () => own.requestIP(request) };
-        const answer = app.fetch(named, clients);
-        if (answer instanceof Response || !mayTakeMinutes(request)) return answer;
-        own.timeout(request, 0);
-        return answer.finally(() => own.timeout(request, idleSeconds));
+        // The server knows the connection of its own request object, but not that of a copy.
+        if (named !== request) return app.fetch(named, listenerOf(own, idleSeconds, request));
+        return app.fetch(request, (listener ??= listenerOf(own, idleSeconds)));
       },
       development: false,
       reusePort: false,
@@ -69,6 +70,7 @@ export function startHttpServer(first: App, listening: Listening): HttpServer {
       idleTimeout: idleSeconds,
       maxRequestBodySize: BODY_BYTES_MAX,
     });
+  };
   let server = listen(port);
   const listeningAt = server.port ?? port;
   /** Servers with an earlier certificate that still answer requests. The promise resolves when they have ended. */

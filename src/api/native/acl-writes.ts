@@ -18,15 +18,15 @@ export function requireEnabled({ access }: Context): void {
 }
 
 /** Changes tokens or policies, and returns the index of the change. @throws ApiError for every other outcome */
-export async function changeAcl(deps: Context, call: WriteCall, command: AclCommand): Promise<LogIndex> {
-  return indexOf(await write(deps, call, command));
+export async function changeAcl(context: Context, call: WriteCall, command: AclCommand): Promise<LogIndex> {
+  return indexOf(await write(context, call, command));
 }
 
 /** The same for changes that follow from the present state: see `editAcl`. @throws ApiError */
-export async function changeFrom(deps: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
+export async function changeFrom(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
   // No `Idempotency-Key`: a repetition computes other changes, and does no harm.
-  const terms = withoutIdempotency(deps, call);
-  return indexOf(await editAcl(deps, compute, async (command) => write(deps, call, command, terms)));
+  const terms = withoutIdempotency(context, call);
+  return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, terms)));
 }
 
 function indexOf(result: AclResult): LogIndex {

@@ -6,13 +6,13 @@ import { createApp, RequestMetrics, RouteTable, startHttpServer, type Api, type 
 import { nativeApi } from "./native-api.ts";
 
 /** An API that says little, beside the native one. */
-function apiWith(routes: Readonly<Record<string, Endpoint["answer"]>>): Api {
+function apiWith(routes: Readonly<Record<string, Endpoint["handle"]>>): Api {
   return {
     name: "Small",
     prefix: "/v3/",
     addRoutes: (table) => {
-      for (const [path, answer] of Object.entries(routes))
-        table.add("PUT", `/v3/${path}`, { answer, ...(path === "slow" ? { takesLong: true } : {}) });
+      for (const [path, handle] of Object.entries(routes))
+        table.add("PUT", `/v3/${path}`, { handle, waits: ["index"], ...(path === "slow" ? { takesLong: true } : {}) });
     },
     secretOf: () => undefined,
     refuse: ({ status, message }, { requestId }) =>
@@ -20,7 +20,7 @@ function apiWith(routes: Readonly<Record<string, Endpoint["answer"]>>): Api {
   };
 }
 
-function open(routes: Readonly<Record<string, Endpoint["answer"]>>, clock = { now: () => performance.now() }) {
+function open(routes: Readonly<Record<string, Endpoint["handle"]>>, clock = { now: () => performance.now() }) {
   const lines: string[] = [];
   const metrics = new Metrics();
   const logger = createLogger({ level: "info", format: "text", now: Date.now, write: (line) => lines.push(line) });
@@ -28,11 +28,12 @@ function open(routes: Readonly<Record<string, Endpoint["answer"]>>, clock = { no
   const native = nativeApi({ isMetricsPublic: false, hasSwagger: false, hasUi: false });
   const table = new RouteTable([native, apiWith(routes)], requests);
   const freshness = () => ({ stateIndex: 1, lineage: "", hasLeader: true, lastContactMs: 0 });
-  const deps = { clock, logger, metrics, replica: { freshness }, access: { isEnabled: false } };
-  return { app: createApp(deps, table, requests), lines, metrics };
+  const context = { clock, logger, metrics, replica: { freshness }, access: { isEnabled: false } };
+  const execute = (endpoint, incoming) => endpoint.handle(context, incoming);
+  return { app: createApp(context, { table, requests, execute }), lines, metrics };
 }
 
-const named: Endpoint["answer"] = (_, { rawName, requestId, caller }) => {
+const named: Endpoint["handle"] = (_, { rawName, requestId, caller }) => {
   caller.open();
   return Response.json([rawName, requestId]);
 };
@@ -97,18 +98,18 @@ describe("a request", () => {
 
   test("that takes long is logged, unless that is the nature of its route or the client asked to wait", async () => {
     let now = 0;
-    const answer: Endpoint["answer"] = (deps, asked) => {
+    const answer: Endpoint["handle"] = (context, asked) => {
       now += 2000;
-      return named(deps, asked);
+      return named(context, asked);
     };
     const { app, lines } = open({ slow: answer, quick: answer }, { now: () => now });
-    for (const path of ["slow", "quick", "quick?index=7", "quick?hash=1"]) await put(app, `/v3/${path}`);
+    for (const path of ["slow", "quick", "quick?index=7"]) await put(app, `/v3/${path}`);
     expect(lines).toEqual([expect.stringMatching(/A slow request.*\/v3\/quick/)]);
   });
 });
 
 test("a client that goes away in the middle of its body is no fault", async () => {
-  const read: Endpoint["answer"] = async (_, { request }) => new Response(await request.bytes());
+  const read: Endpoint["handle"] = async (_, { request }) => new Response(await request.bytes());
   const { app, metrics, lines } = open({ read });
   const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });
   const socket = await Bun.connect({ hostname: "127.0.0.1", port: server.port, socket: { data: () => undefined } });

@@ -1,5 +1,7 @@
 import type { ApiError } from "../../app/index.ts";
-import { WATCH_PATH } from "../http/index.ts";
+
+export const WATCH_PATH = "/watch";
+export const EVENTS = "text/event-stream; charset=utf-8";
 
 /** nginx gathers answers before it sends them on, and would hold back the events of a stream. */
 export const EVENT_HEADERS = { "X-Accel-Buffering": "no" } as const;

@@ -1,57 +1,43 @@
-import { fieldsIn, forwarded, refuseIfUntrusted, type Context } from "../../app/index.ts";
+import { askServer, canForward, fieldsIn, refuseIfUntrusted, type ServerContext } from "../../app/index.ts";
 import type { MemberKey } from "../../base/index.ts";
-import type { ForwardOutcome } from "../../cluster/index.ts";
 import type { Call, Handle } from "./route.ts";
 
-/** Longest wait for the leader. An operator needs a quick answer when the cluster is in trouble. */
-const PATIENCE_MS = 500;
+/** An operator needs a quick response when the cluster is in trouble. */
+const TIMEOUT_MS = 500;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A handler that answers with the leader's view. If no leader can be asked, it gives this node's own, as partial. */
-export function asLeaderSees(view: (deps: Context, call: Call) => Fields | Promise<Fields>): Handle {
-  return async (deps, call) => {
-    const seen = await leaderView(deps, call);
+/** A handler that responds with the leader's view. Without a leader it gives this node's own, marked as partial. */
+export function asLeaderSees(view: (context: ServerContext, call: Call) => Fields | Promise<Fields>): Handle {
+  return async (context, call) => {
+    const seen = await leaderView(context, call);
     if (seen !== undefined) return call.respond.json(seen);
-    const isLeading = deps.replica.status().core.role === "leader";
-    return call.respond.json({ ...(await view(deps, call)), ...(isLeading ? {} : { partial: true }) });
+    const isLeading = context.replica.status().core.role === "leader";
+    return call.respond.json({ ...(await view(context, call)), ...(isLeading ? {} : { partial: true }) });
   };
 }
 
 /**
- * Asks the leader the same question, because only the leader hears from all members. Undefined: this node leads, no
- * leader is known, or the leader does not answer in time. The caller then answers with this node's own view and marks
- * it as partial.
+ * Sends the same request to the leader, because only the leader hears from all members. Undefined: this node is the
+ * leader, none is known, or it does not respond in time.
  *
- * @throws ApiError if this node was removed from the cluster: its own view is an old one
+ * @throws ApiError if this node was removed from the cluster: its own view is outdated
  */
-export async function leaderView(deps: Context, { request, url }: Call): Promise<Fields | undefined> {
-  const { askLeader } = deps;
-  const { role } = deps.replica.status().core;
-  if (askLeader === undefined || role === "leader") return undefined;
-  const seen = await answerInTime(deps, askLeader(forwarded(request, url.pathname)));
-  if (seen === undefined && role === "removed") refuseIfUntrusted(deps.replica);
-  // It leads no more.
+export async function leaderView(context: ServerContext, call: Call): Promise<Fields | undefined> {
+  const { role } = context.replica.status().core;
+  if (!canForward(context, call) || role === "leader") return undefined;
+  const seen = await serverView(context, call, { path: call.url.pathname });
+  if (seen === undefined && role === "removed") refuseIfUntrusted(context.replica);
+  // It is no longer the leader.
   return seen?.["partial"] === true ? undefined : seen;
 }
 
-/** The answer of another server about itself. Undefined: it does not answer in time, or is too old to know. */
+/** The response of another server, by default the leader. Undefined: it is late, or its release lacks the route. */
 export async function serverView(
-  deps: Context,
-  server: MemberKey,
-  { request, path }: { readonly request: Request; readonly path: string },
+  context: ServerContext,
+  call: Call,
+  query: { readonly server?: MemberKey; readonly path: string },
 ): Promise<Fields | undefined> {
-  return answerInTime(deps, deps.askServer?.(server, forwarded(request, path)));
-}
-
-async function answerInTime(
-  { clock }: Pick<Context, "clock">,
-  asked: Promise<ForwardOutcome> | undefined,
-): Promise<Fields | undefined> {
-  const late = Promise.withResolvers<undefined>();
-  const timer = clock.at(clock.now() + PATIENCE_MS, () => late.resolve(undefined));
-  const outcome = await Promise.race([asked, late.promise]);
-  timer.cancel();
-  if (outcome?.kind !== "answer" || outcome.answer.status !== 200) return undefined;
-  return fieldsIn(outcome.answer);
+  const response = await askServer(context, call, { ...query, timeoutMs: TIMEOUT_MS });
+  return response?.status === 200 ? fieldsIn(response) : undefined;
 }

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { Caller, hashSecret } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
-import { beginningsIn, createKonsulFsm, encodeCommand, isAllowed, type Command } from "../../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, type Command } from "../../fsm/index.ts";
 import { SharedLists } from "../../replica/index.ts";
 import { keyList } from "./keys/key-list.ts";
 import { answerList } from "./lists.ts";
@@ -25,16 +25,7 @@ test("a token that gets more rights while its list is made shows them to no othe
 
   const clock = { now: () => 0, defer: setImmediate };
   const replica = { fsm, lists: new SharedLists(fsm, clock) };
-  const rulesOf = ({ policies }) => fsm.acl.rulesOf(policies);
-  const access = {
-    isEnabled: true,
-    hasRight: (identity, need) => isAllowed(rulesOf(identity), need),
-    reachOf: (identity, resource) => {
-      const rules = rulesOf(identity);
-      const may = (need) => isAllowed(rules, need);
-      return { rules: JSON.stringify(rules), beginnings: [...beginningsIn(rules, resource)], may };
-    },
-  };
+  const access = { isEnabled: true, isAllowedByDefault: false };
   const url = "http://localhost/kv/?readable&rows";
   const respond = { bytes: (body) => new Response(body) };
   const countFor = async (secret: string) => {

@@ -1,8 +1,8 @@
 import { ApiError, NotLeading, type Failure } from "../../app/index.ts";
 import { OutputGate } from "../../fsm/index.ts";
-import { bearerOf, EVENTS, type Api, type Refused } from "../http/index.ts";
+import { bearerOf, type Api, type Refused } from "../http/index.ts";
 import { addRoutes } from "./all-routes.ts";
-import { endInsteadOf, EVENT_HEADERS } from "./event-stream.ts";
+import { endInsteadOf, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
 import { keyFields } from "./keys/key-fields.ts";
 import { isKeyPath } from "./keys/key-path.ts";
 import { PlainWrites } from "./keys/plain-writes.ts";
@@ -36,11 +36,11 @@ export function nativeApi(terms: NativeApiTerms): Api {
     keys: {
       path: KEY_PATH,
       matches: isKeyPath,
-      show: (name, row, { deps, requestId }) =>
-        new Responder(deps.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
-      writes: (deps, target, requests) => {
-        const writes = new PlainWrites(deps, requests, target);
-        return (request, url) => writes.answer(request, url);
+      show: (name, row, { context, requestId }) =>
+        new Responder(context.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
+      writes: (context, requests) => {
+        const writes = new PlainWrites(context, requests);
+        return (routed) => writes.handle(routed);
       },
     },
   };
@@ -53,7 +53,7 @@ function secretOf({ headers }: Request): string | undefined {
 }
 
 /** JSON with the code of the error. */
-function refuse(failure: Failure, { request, pathname, requestId, deps }: Refused): Response {
+function refuse(failure: Failure, { request, pathname, requestId, context }: Refused): Response {
   const { message, status, headers } = failure;
   const error =
     failure instanceof NotLeading
@@ -62,8 +62,8 @@ function refuse(failure: Failure, { request, pathname, requestId, deps }: Refuse
         ? failure
         : new ApiError("internal", message, { status, headers });
   const end = endInsteadOf(error, request, pathname);
-  if (deps !== undefined) {
-    const respond = new Responder(deps.replica, requestId);
+  if (context !== undefined) {
+    const respond = new Responder(context.replica, requestId);
     return end === undefined ? respond.error(error) : respond.bytes(end, { type: EVENTS, headers: EVENT_HEADERS });
   }
   const own = { "X-Request-Id": requestId, "Cache-Control": "no-store" };

@@ -1,6 +1,6 @@
-import type { Context, RequestContext } from "../../app/index.ts";
+import type { RequestContext, ServerContext } from "../../app/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
-import type { Endpoint, QueryParameter, RequestBody } from "../http/index.ts";
+import type { QueryParameter, RequestBody, RouteTraits } from "../http/index.ts";
 import type { Query } from "./query.ts";
 import type { Responder } from "./respond.ts";
 
@@ -20,10 +20,10 @@ export type Needs =
   | ((call: Call) => readonly AclNeed[]);
 
 /** Parses the request, calls the replica, and answers. @throws ApiError for every other outcome */
-export type Handle = (deps: Context, call: Call, query: Query) => Response | Promise<Response>;
+export type Handle<C = ServerContext> = (context: C, call: Call, query: Query) => Response | Promise<Response>;
 
 /** Everything about a route besides its path and its handler. */
-export interface RouteOptions extends Pick<Endpoint, "takesOptions" | "takesLong" | "isPolled"> {
+export interface RouteOptions extends RouteTraits {
   readonly needs: Needs;
   readonly summary: string;
   /** Describes the parameter in the path. */
@@ -43,8 +43,8 @@ export interface RouteOptions extends Pick<Endpoint, "takesOptions" | "takesLong
 }
 
 /** The complete declaration of one route. */
-export interface Route extends RouteOptions {
-  readonly handle: Handle;
+export interface Route<C> extends RouteOptions {
+  readonly handle: Handle<C>;
   /** Accepted query parameters; undefined: any. */
   readonly parameters: readonly string[] | undefined;
 }

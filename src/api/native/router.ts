@@ -1,9 +1,14 @@
-import type { Method, Routes } from "../http/index.ts";
+import type { Context, ServerContext } from "../../app/index.ts";
+import type { AtClient, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
 import { isOperatorAction } from "./rights.ts";
 import type { Handle, RouteOptions } from "./route.ts";
 import { runRoute } from "./run-route.ts";
 
-/** Takes the routes of the native API. Each is one statement: path, handler, and its terms. */
+type ForAllAgents = readonly [handle: Handle<Context>, options: RouteOptions & { readonly atClient: AtClient }];
+type ForServers = readonly [handle: Handle<ServerContext>, options: RouteOptions & { readonly atClient?: undefined }];
+type Declaration = ForAllAgents | ForServers;
+
+/** Declares the routes of the native API. Each is one statement: path, handler and options. */
 export class Router {
   readonly #routes: Routes;
 
@@ -11,36 +16,49 @@ export class Router {
     this.#routes = routes;
   }
 
-  get(path: string, handle: Handle, terms: RouteOptions): this {
-    return this.#add("GET", path, handle, terms);
+  get(path: string, ...declaration: Declaration): this {
+    return this.#add("GET", path, declaration);
   }
 
-  put(path: string, handle: Handle, terms: RouteOptions): this {
-    return this.#add("PUT", path, handle, terms);
+  put(path: string, ...declaration: Declaration): this {
+    return this.#add("PUT", path, declaration);
   }
 
-  post(path: string, handle: Handle, terms: RouteOptions): this {
-    return this.#add("POST", path, handle, terms);
+  post(path: string, ...declaration: Declaration): this {
+    return this.#add("POST", path, declaration);
   }
 
-  delete(path: string, handle: Handle, terms: RouteOptions): this {
-    return this.#add("DELETE", path, handle, terms);
+  delete(path: string, ...declaration: Declaration): this {
+    return this.#add("DELETE", path, declaration);
   }
 
-  #add(method: Method, path: string, handle: Handle, terms: RouteOptions): this {
-    const { needs, query = [], takesOptions, takesLong, isPolled, isHidden } = terms;
+  #add(method: Method, path: string, declaration: Declaration): this {
+    const [, options] = declaration;
+    const { needs, query = [], isHidden } = options;
     const parameters = query === "any" ? undefined : query.map(({ name }) => name);
-    const route = { ...terms, handle, parameters };
-    const endpoint = {
-      answer: runRoute.bind(undefined, route),
-      isOperatorAction: isOperatorAction(needs),
-      takesOptions,
-      takesLong,
-      isPolled,
+    const handlerOf = <C extends Context>(handle: Handle<C>): Handler<C> => {
+      const route = { ...options, handle, parameters };
+      return (context, incoming) => runRoute(route, context, incoming);
     };
-    this.#routes.add(method, path, endpoint, isHidden === true ? undefined : { ...terms, answers: answersOf(terms) });
+    const placement: Placement = isForAllAgents(declaration)
+      ? { atClient: declaration[1].atClient, handle: handlerOf(declaration[0]) }
+      : { atClient: undefined, handle: handlerOf(declaration[0]) };
+    // A route that takes `index` is a blocking query.
+    const waits = options.waits ?? (parameters?.includes("index") === true ? ["index"] : undefined);
+    const traits: RouteTraits = options;
+    const endpoint = { ...traits, ...placement, waits, isOperatorAction: isOperatorAction(needs) };
+    this.#routes.add(
+      method,
+      path,
+      endpoint,
+      isHidden === true ? undefined : { ...options, answers: answersOf(options) },
+    );
     return this;
   }
+}
+
+function isForAllAgents(declaration: Declaration): declaration is ForAllAgents {
+  return declaration[1].atClient !== undefined;
 }
 
 /** All answers of a route, with those to callers without the right. */

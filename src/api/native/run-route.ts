@@ -1,56 +1,57 @@
 import {
+  canForward,
   forwardsWrites,
-  handedBack,
+  forwardToLeader,
   isForwardable,
-  leadersAnswer,
   NotLeading,
   refuseKey,
+  toResponse,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
-import { bodyOf, isRead } from "../http/index.ts";
+import { bodyOf } from "../http/index.ts";
 import { Query } from "./query.ts";
 import { Responder } from "./respond.ts";
 import type { Call, Route } from "./route.ts";
 
-/** Runs a route of the native API. Only a write may need the leader for that. @throws ApiError */
-export function runRoute(route: Route, deps: Context, asked: RequestContext): Response | Promise<Response> {
-  const { request, method, requestId } = asked;
-  const call: Call = { ...asked, respond: new Responder(deps.replica, requestId) };
-  return deps.askLeader === undefined || isRead(method) || !forwardsWrites(deps, request) || !isForwardable(request)
-    ? run(deps, route, call)
-    : runAnywhere(deps, route, call);
+/** Runs a route of the native API. @throws ApiError */
+export function runRoute<C extends Context>(
+  route: Route<C>,
+  context: C,
+  incoming: RequestContext,
+): Response | Promise<Response> {
+  const { request, effect, requestId } = incoming;
+  const call: Call = { ...incoming, respond: new Responder(context.replica, requestId) };
+  const mayForward =
+    effect !== "read" && canForward(context, call) && forwardsWrites(context, call) && isForwardable(request);
+  return mayForward ? runOrForward(route, context, call) : run(route, context, call);
 }
 
 /**
- * Answers a write on any server. It runs here first, so that bad input never reaches the leader. If only the leader can
- * go on, it is forwarded. The lead may have moved while the body came.
+ * A write runs here first, so that invalid input never reaches the leader. If only the leader can complete it, it is
+ * forwarded, once: clients of this API retry by themselves.
  */
-async function runAnywhere(deps: Context, route: Route, call: Call): Promise<Response> {
+async function runOrForward<C extends Context>(route: Route<C>, context: C, call: Call): Promise<Response> {
   try {
-    return await run(deps, route, call);
+    return await run(route, context, call);
   } catch (cause) {
     const body = cause instanceof NotLeading ? await bodyOf(call.request) : undefined;
     if (body === undefined) throw cause;
-    // The leader decides about the rights, too.
+    // The leader checks the permissions, too.
     call.caller.open();
-    return handedBack(await leadersAnswer(deps, call, body));
+    return toResponse(await forwardToLeader(context, call, { body }));
   }
 }
 
-/** Checks the rights, then runs the handler. @throws ApiError */
-function run(deps: Context, route: Route, call: Call): Response | Promise<Response> {
-  const { request, method } = call;
-  if (!isRead(method) && route.idempotencyKey === undefined) refuseKey(request);
+/** Checks the permissions, then runs the handler. @throws ApiError */
+function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
+  if (call.effect !== "read" && route.idempotencyKey === undefined) refuseKey(call.request);
   const late = demand(route, call);
-  return late === undefined ? handle(deps, route, call) : late.then(async () => handle(deps, route, call));
+  return late === undefined ? handle(route, context, call) : late.then(async () => handle(route, context, call));
 }
 
-/**
- * Checks the rights as far as they do not depend on the body. Undefined: allowed. @throws ApiError (or rejects with
- * one)
- */
-function demand({ needs }: Route, call: Call): undefined | Promise<undefined> {
+/** Checks the permissions that do not depend on the body. Undefined: allowed. @throws ApiError (or rejects with one) */
+function demand<C>({ needs }: Route<C>, call: Call): undefined | Promise<undefined> {
   const { caller } = call;
   if (needs === "open" || caller.isOff) {
     caller.open();
@@ -59,6 +60,6 @@ function demand({ needs }: Route, call: Call): undefined | Promise<undefined> {
   return typeof needs === "function" ? caller.demand(needs(call)) : caller.demandSome(needs.askedByHandler);
 }
 
-function handle(deps: Context, route: Route, call: Call): Response | Promise<Response> {
-  return route.handle(deps, call, new Query(call.url, route.parameters));
+function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
+  return route.handle(context, call, new Query(call.url, route.parameters));
 }

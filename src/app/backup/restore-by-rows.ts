@@ -43,12 +43,12 @@ interface Deps {
  * leader.
  */
 export class RestoreByRows {
-  readonly #deps: Deps;
+  readonly #context: Deps;
   readonly #id: string;
   #count = 0;
 
-  constructor(deps: Deps, id: string) {
-    this.#deps = deps;
+  constructor(context: Deps, id: string) {
+    this.#context = context;
     this.#id = id;
   }
 
@@ -61,7 +61,7 @@ export class RestoreByRows {
         ({ header } = part);
         // Random, so that two clusters which are made from one backup do not give one index to different writes.
         const lift = INDEX_MARGIN + randomInt(INDEX_MARGIN / 2);
-        const stamp = Math.max(this.#deps.replica.fsm.stateIndex, header.stateIndex) + lift;
+        const stamp = Math.max(this.#context.replica.fsm.stateIndex, header.stateIndex) + lift;
         await this.#write({ kind: "restore-stage", id, stamp }, () => this.#progress() === 0);
       } else if (part.kind === "data") await this.#add(rows.part(part.bytes));
       else if (header !== undefined) {
@@ -85,7 +85,7 @@ export class RestoreByRows {
 
   /** The limit holds for the state that the backup becomes. The present one, which it replaces, does not count. */
   #checkSize(): void {
-    const { replica, limits } = this.#deps;
+    const { replica, limits } = this.#context;
     const { stateBytesMax, txnBytesMax } = limits;
     const stateBytes = replica.fsm.stagedBytes();
     // The last write before a backup may have taken the state past the limit.
@@ -95,11 +95,11 @@ export class RestoreByRows {
 
   /** Tries until there is an outcome. `isDone` finds out from a state that is up to date. */
   async #write(command: RestoreCommand, isDone: () => boolean): Promise<RestoreResult> {
-    const { replica, clock, confirm } = this.#deps;
+    const { replica, clock, confirm } = this.#context;
     const deadline = clock.now() + (command.kind === "restore-stage" ? PATIENCE_AT_FIRST_MS : PATIENCE_MS);
     for (;;) {
       // The backup may have replaced the client's token, too.
-      const outcome = await replica.write(command, { handsOver: true, confirm: () => void (isDone() || confirm()) });
+      const outcome = await replica.write(command, { forwards: true, confirm: () => void (isDone() || confirm()) });
       if (outcome.kind === "done") return outcome.result;
       const isOver = clock.now() > deadline || (outcome.kind === "refused" && !isPassing(outcome.refusal.kind));
       if (isOver) throw new NotWritten(outcome);
@@ -112,19 +112,19 @@ export class RestoreByRows {
 
   /** The result of an entry whose answer was lost. */
   #found(): RestoreResult {
-    const { fsm } = this.#deps.replica;
+    const { fsm } = this.#context.replica;
     if (!this.#isRestored()) return { kind: "restore-staged" };
     const { modifyIndex = 0 } = fsm.settingsRow(LAST_RESTORE) ?? {};
     return { kind: "restore-done", modifyIndex, keys: fsm.keyCount(), services: fsm.services.count };
   }
 
   #isRestored(): boolean {
-    return this.#deps.replica.fsm.settings(LAST_RESTORE) === this.#id;
+    return this.#context.replica.fsm.settings(LAST_RESTORE) === this.#id;
   }
 
   /** Entries with rows that are there; -1: this restore is not under way. */
   #progress(): number {
-    const progress = this.#deps.replica.fsm.restoreProgress();
+    const progress = this.#context.replica.fsm.restoreProgress();
     return progress?.id === this.#id ? progress.parts : -1;
   }
 }

@@ -22,29 +22,29 @@ import { NotWritten, RestoreByRows } from "./restore-by-rows.ts";
  * present state. If anything fails before that entry, the state stays as it was. @throws ApiError
  */
 export async function restore(
-  deps: Context,
+  context: Context,
   { requestId, caller }: Pick<RequestContext, "requestId" | "caller">,
   body: ReadableStream<Uint8Array> | null,
 ): Promise<Extract<RestoreResult, { kind: "restore-done" }> & { readonly leftOut: LeftOut }> {
   if (body === null) throw damaged("there is no body");
-  if (deps.replica.takesOnlyDeletes())
+  if (context.replica.takesOnlyDeletes())
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
   const id = crypto.randomUUID();
   const confirm = (): void => caller.confirm();
-  const isByRows = deps.replica.clusterVersion() >= commandSince("restore-stage");
-  const rows = new BackupRows(readState, deps.replica.clusterVersion());
+  const isByRows = context.replica.clusterVersion() >= commandSince("restore-stage");
+  const rows = new BackupRows(readState, context.replica.clusterVersion());
   try {
     const result = isByRows
-      ? await new RestoreByRows({ ...deps, confirm }, id).run(body, rows)
-      : await restoreByParts(id, body, rows, async (command) => writePart(deps, command, confirm));
+      ? await new RestoreByRows({ ...context, confirm }, id).run(body, rows)
+      : await restoreByParts(id, body, rows, async (command) => writePart(context, command, confirm));
     if (result.kind === "restore-refused") throw refused(result);
     if (result.kind !== "restore-done") throw damaged("it holds nothing");
     const { leftOut } = rows;
     const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
-    deps.logger.warn("A backup took the place of the state", fields);
+    context.logger.warn("A backup took the place of the state", fields);
     return { ...result, leftOut };
   } catch (cause) {
-    await deps.replica.write({ kind: "restore-abort", id }, { handsOver: true });
+    await context.replica.write({ kind: "restore-abort", id }, { forwards: true });
     throw cause instanceof NotWritten ? writeFailure(cause.outcome) : inWords(cause);
   }
 }

@@ -1,14 +1,14 @@
 import type { Caller } from "../caller.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { noteBackup } from "../insight/noted.ts";
 import { writeBackup } from "./write-backup.ts";
 
 /** The whole state of this moment as a stream, and the index of the state. */
 export function takeBackup(
-  deps: Context,
+  context: ServerContext,
   { actor, accessor }: Pick<Caller, "actor" | "accessor">,
 ): { readonly stream: ReadableStream<Uint8Array>; readonly index: number } {
-  const { replica, clock, clusterId, version } = deps;
+  const { replica, clock, clusterId, version } = context;
   const { fsm } = replica;
   const index = fsm.stateIndex;
   const source = { clusterId, version, takenAt: new Date(clock.wall()).toISOString(), stateIndex: index };
@@ -16,7 +16,7 @@ export function takeBackup(
     fsm.freeze(),
     source,
     clock,
-    (sizeBytes) => void noteBackup(deps, { at: clock.wall(), index, sizeBytes, actor }, accessor),
+    (sizeBytes) => void noteBackup(context, { at: clock.wall(), index, sizeBytes, actor }, accessor),
   );
   return { stream, index };
 }

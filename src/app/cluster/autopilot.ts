@@ -1,6 +1,6 @@
 import type { LogIndex } from "../../base/index.ts";
 import { commandSince, type SettingsResult } from "../../fsm/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { retryOnConflict } from "../retry-on-conflict.ts";
 import { withoutIdempotency, write, type WriteCall } from "../write.ts";
 import { mergeAutopilot, showAutopilot } from "./autopilot-settings.ts";
@@ -10,13 +10,13 @@ import { mergeAutopilot, showAutopilot } from "./autopilot-settings.ts";
  * cluster's settings count, and no longer the agents' settings files. @throws ApiError
  */
 export async function changeAutopilot(
-  deps: Context,
+  context: ServerContext,
   call: WriteCall,
   { body, index }: { readonly body: Readonly<Record<string, unknown>>; readonly index: LogIndex | undefined },
 ): Promise<SettingsResult> {
-  const { replica, autopilot } = deps;
+  const { replica, autopilot } = context;
   // Only the leader knows which settings count now.
-  const terms = { ...withoutIdempotency(deps, call), handsOver: false };
+  const terms = { ...withoutIdempotency(context, call), forwards: false };
   return retryOnConflict(async () => {
     const present = replica.fsm.settingsRow("autopilot")?.modifyIndex ?? 0;
     const text = JSON.stringify(showAutopilot(mergeAutopilot(autopilot.settings(), body)));
@@ -26,7 +26,7 @@ export async function changeAutopilot(
       index === undefined && replica.clusterVersion() < commandSince("settings-swap")
         ? ({ kind: "settings-set", ...group } as const)
         : ({ kind: "settings-swap", ...group, index: index ?? present } as const);
-    const result = await write(deps, call, command, terms);
+    const result = await write(context, call, command, terms);
     return index === undefined && result.kind === "settings-stale" ? undefined : result;
   });
 }

@@ -1,8 +1,9 @@
 import { CLUSTER_ADMIN } from "../../acl/index.ts";
 import { pause, type MemberKey } from "../../base/index.ts";
-import type { Context } from "../context.ts";
+import { isServer, type Context, type ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
-import { failureIn, forwarded } from "../forward/forward.ts";
+import { forwardToLeader } from "../forward/at-leader.ts";
+import { failureIn } from "../forward/messages.ts";
 import type { RequestContext } from "../request-context.ts";
 import { refuseIfNeeded } from "./members.ts";
 
@@ -14,12 +15,12 @@ interface Left {
 }
 
 /** This node leaves the cluster, then stops. Its data folder belongs to no cluster any more. @throws ApiError */
-export async function leaveCluster(deps: Context, asked: RequestContext): Promise<Left> {
-  if (deps.isMachine === true) {
-    deps.stopNode();
-    return { message: "This machine leaves the cluster, and its agent stops", node_id: deps.ownNodeName() };
+export async function leaveCluster(context: Context, incoming: RequestContext): Promise<Left> {
+  if (!isServer(context)) {
+    context.stopNode();
+    return { message: "This machine leaves the cluster, and its agent stops", node_id: context.ownNodeName() };
   }
-  const { core, self } = deps.replica.status();
+  const { core, self } = context.replica.status();
   const own = core.membership.members.get(self);
   // A node that was removed may lack the entry that removed it, and finds no leader any more.
   if (own === undefined || core.role === "removed")
@@ -31,36 +32,41 @@ export async function leaveCluster(deps: Context, asked: RequestContext): Promis
     );
   }
   // The leader removes this node in the client's name. Without the right to that, leadership must not move either.
-  await asked.caller.demand(CLUSTER_ADMIN());
-  if (core.role === "leader") await handLeadOver(deps, self);
-  await askForRemoval(deps, asked, own.id);
-  deps.logger.info("This node left the cluster and stops", { node: own.id, request_id: asked.requestId });
-  deps.stopNode();
+  await incoming.caller.demand(CLUSTER_ADMIN());
+  if (core.role === "leader") await transferLeadership(context, self);
+  await askForRemoval(context, incoming, own.id);
+  context.logger.info("This node left the cluster and stops", { node: own.id, request_id: incoming.requestId });
+  context.stopNode();
   return { message: "Left the cluster; this node stops", node_id: own.id };
 }
 
-async function handLeadOver(deps: Context, self: MemberKey): Promise<void> {
-  await refuseIfNeeded(deps, self);
+async function transferLeadership(context: ServerContext, self: MemberKey): Promise<void> {
+  await refuseIfNeeded(context, self);
   // By now another node may lead, which can be asked at once.
-  if (deps.replica.status().core.role !== "leader") return;
-  const outcome = await deps.replica.transfer(undefined);
+  if (context.replica.status().core.role !== "leader") return;
+  const outcome = await context.replica.transfer(undefined);
   if (outcome.kind !== "done") throw new ApiError("no_leader", "Leadership could not be handed over: try again");
 }
 
 /** Asks the leader in the client's name to remove this node, until it has an answer. */
-async function askForRemoval(deps: Context, { request, caller }: RequestContext, id: string): Promise<void> {
-  const own = caller.secret === undefined ? {} : { "x-konsul-token": caller.secret };
-  const leaving = forwarded(request, `/cluster/leave/${encodeURIComponent(id)}`, { method: "DELETE", own });
+async function askForRemoval(context: Context, incoming: RequestContext, id: string): Promise<void> {
+  const { secret } = incoming.caller;
+  const headers = secret === undefined ? {} : { "x-konsul-token": secret };
+  const removal = { method: "DELETE", path: `/cluster/leave/${encodeURIComponent(id)}`, headers };
   // The client gives up after the whole time-out, and would not hear the reason.
-  const deadline = deps.clock.now() + deps.limits.requestTimeoutMs / 2;
+  const deadline = context.clock.now() + context.limits.requestTimeoutMs / 2;
   for (let mayHaveHappened = false; ;) {
-    const outcome = await deps.askLeader?.(leaving);
-    const answer = outcome?.kind === "answer" ? outcome.answer : undefined;
-    const status = answer?.status ?? 0;
-    if (status === 200 || (status === 404 && mayHaveHappened)) return;
-    mayHaveHappened ||= outcome?.kind === "lost" || status === 504;
-    if (answer !== undefined && status >= 400 && status < 500) throw failureIn(answer);
-    if (deps.clock.now() > deadline) {
+    const failure = await forwardToLeader(context, incoming, removal).then(
+      (response) => (response.status === 200 ? undefined : failureIn(response)),
+      (cause: unknown) => {
+        if (cause instanceof ApiError) return cause;
+        throw cause;
+      },
+    );
+    if (failure === undefined || (failure.status === 404 && mayHaveHappened)) return;
+    if (failure.status < 500) throw failure;
+    mayHaveHappened ||= failure.status === 504;
+    if (context.clock.now() > deadline) {
       throw mayHaveHappened
         ? new ApiError("outcome_unknown", "This node may or may not have left: look at the members on another node")
         : new ApiError(
@@ -69,6 +75,6 @@ async function askForRemoval(deps: Context, { request, caller }: RequestContext,
               "konsul cluster status shows the silent voters",
           );
     }
-    await pause(deps.clock, RETRY_MS);
+    await pause(context.clock, RETRY_MS);
   }
 }

@@ -8,7 +8,7 @@ const NEVER = -Infinity;
 /** A leader of three; `contacts`: when the two others were last heard, at each time that somebody looks. */
 function leaderOf(contacts: (now: number) => readonly [b: number, c: number], role = "leader"): Context {
   let now = 10_000;
-  const deps = {
+  const context = {
     health: { lastContactMsMax: 2_000 },
     hasFullDisk: () => false,
     clock: {
@@ -33,11 +33,11 @@ function leaderOf(contacts: (now: number) => readonly [b: number, c: number], ro
       },
     },
   };
-  return deps;
+  return context;
 }
 
-async function leaving(deps: Context): Promise<string> {
-  return refuseIfNeeded(deps, deps.replica.status().self).then(
+async function leaving(context: Context): Promise<string> {
+  return refuseIfNeeded(context, context.replica.status().self).then(
     () => "may leave",
     (cause: unknown) => String(cause),
   );

@@ -1,7 +1,7 @@
 import { pause, type MemberKey } from "../../base/index.ts";
 import { CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
 import { isWorking } from "../contact.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
@@ -19,7 +19,7 @@ const PORT_MAX = 65_535;
 
 /** Dials a node and lets it in. `id`: the one that it must have. @throws ApiError */
 export async function admitMember(
-  deps: Context,
+  context: ServerContext,
   { caller }: Pick<By, "caller">,
   { address, id }: { readonly address: unknown; readonly id?: unknown },
 ): Promise<{ readonly nodeId: string; readonly status: string }> {
@@ -28,20 +28,20 @@ export async function admitMember(
     throw badRequest("address", "must be HOST:PORT of the peer port of the node that is to join");
   }
   if (id !== undefined && typeof id !== "string") throw badRequest("node_id", "must be the id of a node");
-  if (deps.replica.status().core.role !== "leader") throw notLeading(deps);
+  if (context.replica.status().core.role !== "leader") throw notLeading(context);
   caller.confirm();
-  if (deps.invite === undefined) {
+  if (context.invite === undefined) {
     throw new ApiError(
       "conflict",
       "This node runs alone and has no peer port: start it with --raft before others join",
     );
   }
-  const outcome = await deps.invite(address, id);
+  const outcome = await context.invite(address, id);
   if (outcome.kind === "wrong-address") throw badRequest("address", `${address} is not the node: ${outcome.reason}`);
   if (outcome.kind === "turned-away") {
     throw new ApiError("conflict", `The node at ${address} was not let in: ${outcome.reason}`, { fields: { address } });
   }
-  if (outcome.kind === "not-leading") throw notLeading(deps);
+  if (outcome.kind === "not-leading") throw notLeading(context);
   if (outcome.kind === "refused") {
     throw new ApiError("conflict", `${outcome.nodeId} was not let in: ${outcome.reason}`, {
       fields: { node_id: outcome.nodeId },
@@ -54,33 +54,33 @@ export async function admitMember(
  * Removes a member. A leader that is to be removed first hands leadership over, and the new leader removes it.
  * @throws ApiError
  */
-export async function removeMember(deps: Context, { requestId }: By, id: string): Promise<void> {
-  const [key, member] = findMember(deps, id);
-  const { core, self } = deps.replica.status();
+export async function removeMember(context: ServerContext, { requestId }: By, id: string): Promise<void> {
+  const [key, member] = findMember(context, id);
+  const { core, self } = context.replica.status();
   if (core.role === "leader" && core.membership.voters.length === 1 && core.membership.voters[0] === key) {
     const why = `${id} is the last voter, so there is nothing that it could leave: stop it with SIGTERM`;
     throw new ApiError("conflict", why, { fields: { reason: "last-voter", node_id: id } });
   }
   if (key === self && core.role === "leader" && core.membership.voters.length > 1) {
-    await refuseIfNeeded(deps, key);
-    finish(await deps.replica.transfer(undefined), "Leadership could not be handed over before leaving");
+    await refuseIfNeeded(context, key);
+    finish(await context.replica.transfer(undefined), "Leadership could not be handed over before leaving");
     // Another node leads now. The client is redirected there, or the request is forwarded, as with any write.
   }
-  finish(await deps.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
-  deps.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
+  finish(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
+  context.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
 }
 
 /**
  * Hands leadership to a member; undefined: to the one that fits best. Returns false if that one leads already.
  * @throws ApiError
  */
-export async function moveLead(deps: Context, { requestId, caller }: By, to: string | undefined): Promise<boolean> {
+export async function moveLead(context: Context, { requestId, caller }: By, to: string | undefined): Promise<boolean> {
   caller.confirm();
-  const target = to === undefined ? undefined : findMember(deps, to)[0];
-  const { core, self } = deps.replica.status();
+  const target = to === undefined ? undefined : findMember(context, to)[0];
+  const { core, self } = context.replica.status();
   if (target === self && core.role === "leader") return false;
-  finish(await deps.replica.transfer(target), "Leadership was not handed over");
-  deps.logger.info("Leadership was handed over", { to, request_id: requestId });
+  finish(await context.replica.transfer(target), "Leadership was not handed over");
+  context.logger.info("Leadership was handed over", { to, request_id: requestId });
   return true;
 }
 
@@ -89,12 +89,12 @@ export async function moveLead(deps: Context, { requestId, caller }: By, to: str
  * has not heard from all voters yet, so this waits a moment. A node that no longer leads cannot decide this, and
  * refuses nothing. @throws ApiError
  */
-export async function refuseIfNeeded(deps: Context, key: MemberKey): Promise<void> {
-  const { replica, clock } = deps;
+export async function refuseIfNeeded(context: ServerContext, key: MemberKey): Promise<void> {
+  const { replica, clock } = context;
   for (const deadline = clock.now() + CONTACT_MS; ;) {
     const status = replica.status();
     const others = status.core.membership.voters.filter((voter) => voter !== key);
-    const answering = others.filter((voter) => isWorking(deps, status, voter));
+    const answering = others.filter((voter) => isWorking(context, status, voter));
     if (status.core.role !== "leader" || answering.length * 2 > others.length) return;
     if (clock.now() >= deadline) {
       const why = `This node cannot leave: only ${answering.length} of the ${others.length} voters that would be left answer and have space on their disks. ${QUORUM_ADVICE}`;
@@ -105,8 +105,8 @@ export async function refuseIfNeeded(deps: Context, key: MemberKey): Promise<voi
 }
 
 /** @throws ApiError not_found */
-export function findMember(deps: Context, id: string): Found {
-  const { members } = deps.replica.status().core.membership;
+export function findMember(context: Context, id: string): Found {
+  const { members } = context.replica.status().core.membership;
   const found = [...members].find(([, member]) => member.id === id);
   if (found !== undefined) return found;
   const known = [...members.values()].map((member) => member.id).join(", ");

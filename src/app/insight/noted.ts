@@ -1,6 +1,6 @@
 import { isObject, utf8 } from "../../base/index.ts";
 import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
 import type { Backup } from "./insight.ts";
 
 /**
@@ -11,11 +11,11 @@ export const LAST_BACKUP = "last-backup";
 
 const BACKUPS_MAX = 50;
 
-export async function noteBackup(deps: Context, backup: Backup, by: string | undefined): Promise<void> {
-  const { replica, logger, insight } = deps;
+export async function noteBackup(context: ServerContext, backup: Backup, by: string | undefined): Promise<void> {
+  const { replica, logger, insight } = context;
   insight.unnoted.add(backup);
   const command = { kind: "settings-set", name: LAST_BACKUP, text: JSON.stringify(backup) } as const;
-  const outcome = await replica.write(command, { handsOver: true, by });
+  const outcome = await replica.write(command, { forwards: true, by });
   insight.unnoted.delete(backup);
   if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not note its time");
 }
@@ -26,12 +26,12 @@ export function lastBackup({ replica }: Pick<Context, "replica">): Backup | unde
 }
 
 /** Newest first, as far as the history goes back. */
-export async function backups(deps: Context): Promise<readonly Backup[]> {
+export async function backups(context: ServerContext): Promise<readonly Backup[]> {
   // While the history is read, their notes may arrive.
-  const [unnoted, last] = [[...deps.insight.unnoted], lastBackup(deps)];
-  const { stateIndex: until } = deps.replica.fsm;
+  const [unnoted, last] = [[...context.insight.unnoted], lastBackup(context)];
+  const { stateIndex: until } = context.replica.fsm;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), behind: 0, until };
-  const found = await deps.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
+  const found = await context.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
   const earlier = (found?.changes ?? []).flatMap(
     ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
   );

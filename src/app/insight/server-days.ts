@@ -1,7 +1,7 @@
 import { isObject, parseMemberKey, utf8, type MemberKey } from "../../base/index.ts";
 import { commandSince, LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { Line, type Stretch } from "../past/line.ts";
 import type { Election } from "./insight.ts";
 
@@ -31,7 +31,7 @@ function isNoted(replica: Pick<Replica, "clusterVersion">): boolean {
 }
 
 /** Since when the present leader leads; undefined: nobody leads, or it has not written that down. */
-export function leadingSince({ replica, insight }: Pick<Context, "replica" | "insight">): number | undefined {
+export function leadingSince({ replica, insight }: Pick<ServerContext, "replica" | "insight">): number | undefined {
   const { leader } = replica.status().core;
   const note = isNoted(replica) ? noteOfLeader(replica) : insight.elections[0];
   return leader !== undefined && note?.server === parseMemberKey(leader).id ? note.at : undefined;
@@ -50,7 +50,7 @@ const ELECTIONS_MAX = 20;
 const CHANGES_MAX = 2000;
 
 /** Newest first, as far as the history goes back. */
-export async function elections({ history, replica, insight }: Context): Promise<readonly Election[]> {
+export async function elections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
   if (!isNoted(replica)) return insight.elections;
   const { fsm } = replica;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), behind: 0, until: fsm.stateIndex };
@@ -77,14 +77,14 @@ type Kind = "leads" | "follows" | "behind";
 
 /** The last 24 hours of servers, by their ids. A gap: it was silent, or no member. */
 export async function serverDays(
-  deps: Context,
+  context: ServerContext,
   servers: readonly ServerNow[],
 ): Promise<ReadonlyMap<string, readonly Stretch[]>> {
-  const { history, replica, insight, clock } = deps;
+  const { history, replica, insight, clock } = context;
   const { registry, stateIndex: until } = replica.fsm;
   const { behind, from } = await insight.day.get();
   const query = { services: [SERVERS], nodes: servers.map(({ node }) => node), behind, until, limit: CHANGES_MAX };
-  const elected = (await elections(deps)).filter(({ index }) => index > behind);
+  const elected = (await elections(context)).filter(({ index }) => index > behind);
   const { changes = [] } = (await history?.health(query)) ?? {};
   const { leader: key } = replica.status().core;
   let leader = key === undefined ? undefined : parseMemberKey(key).id;

@@ -1,7 +1,7 @@
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { DatedEntry } from "../../history/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { historyOf, whileKnown } from "./moments.ts";
 import { keyAt, PAGE_BYTES_MAX } from "./past-keys.ts";
 import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
@@ -32,21 +32,21 @@ export interface Between {
  * @throws ApiError if that is forgotten
  */
 export async function differences(
-  deps: Context,
+  context: ServerContext,
   { since, until, prefix, from = prefix, limit, wantsTtls = false }: Between,
 ): Promise<{ readonly found: readonly Difference[]; readonly next: Uint8Array | undefined }> {
-  const { fsm } = deps.replica;
+  const { fsm } = context.replica;
   const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
   const end = Math.min(until ?? now, now);
   const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: since, until: end };
-  const { rows, next } = await whileKnown(deps, since, async () => historyOf(deps).rows({ ...query, wantsTtls }));
+  const { rows, next } = await whileKnown(context, since, async () => historyOf(context).rows({ ...query, wantsTtls }));
   const found: Difference[] = [];
   let size = 0;
   for (const { key, row, last, ttlMs } of rows) {
     if (size >= PAGE_BYTES_MAX) return { found, next: key };
     const { after, ...change } = last;
     // A large value is not kept with its own change, and a restore gives rows new indexes without a change.
-    const late = end === now ? present.get(key) : after === "large" ? await keyAt(deps, key, end) : rowOf(after);
+    const late = end === now ? present.get(key) : after === "large" ? await keyAt(context, key, end) : rowOf(after);
     const one = { key, before: rowOf(row), after: late, ttlMs, ...change };
     if (isSame(one)) continue;
     found.push(one);

@@ -1,6 +1,6 @@
 import type { LogIndex, PointInTime } from "../../base/index.ts";
 import type { History, HistoryState } from "../../history/index.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 
 /**
@@ -10,7 +10,7 @@ import { ApiError } from "../errors.ts";
 export type Use = "state" | "difference" | "list";
 
 /** The changes of the last days. @throws ApiError if this server retains none */
-export function historyOf({ history }: Pick<Context, "history">): History {
+export function historyOf({ history }: Pick<ServerContext, "history">): History {
   if (history !== undefined) return history;
   throw new ApiError(
     "forgotten",
@@ -19,10 +19,10 @@ export function historyOf({ history }: Pick<Context, "history">): History {
 }
 
 /** The index of the state at a point in time. @throws ApiError if that is not known */
-export async function indexOf(deps: Context, point: PointInTime, use: Use = "state"): Promise<LogIndex> {
+export async function indexOf(context: ServerContext, point: PointInTime, use: Use = "state"): Promise<LogIndex> {
   if (point.kind === "index") return point.index;
-  const history = historyOf(deps);
-  if (point.agoMs === 0 || point.timeMs >= deps.clock.wall()) return deps.replica.fsm.stateIndex;
+  const history = historyOf(context);
+  if (point.agoMs === 0 || point.timeMs >= context.clock.wall()) return context.replica.fsm.stateIndex;
   const { index, isCertain } = await history.indexAt(point.timeMs);
   if (use === "list") return index ?? 0;
   const state = await history.state();
@@ -40,24 +40,28 @@ export function knownSince({ floor, gaps }: HistoryState): LogIndex {
 }
 
 /** @throws ApiError if this server has not applied the index yet */
-export function checkReached(deps: Context, index: LogIndex): void {
-  const now = deps.replica.fsm.stateIndex;
+export function checkReached(context: Context, index: LogIndex): void {
+  const now = context.replica.fsm.stateIndex;
   if (index > now) throw new ApiError("conflict", `Index ${index} is still to come: this server is at ${now}`);
 }
 
 /** Checks that all changes after this index are known here. `state`: an earlier one. @throws ApiError */
-export async function checkKnown(deps: Context, behind: LogIndex, state?: HistoryState): Promise<void> {
-  checkReached(deps, behind);
-  const known = state ?? (await historyOf(deps).state());
+export async function checkKnown(context: ServerContext, behind: LogIndex, state?: HistoryState): Promise<void> {
+  checkReached(context, behind);
+  const known = state ?? (await historyOf(context).state());
   if (behind < knownSince(known)) throw unknown(`the changes since index ${behind}`, known);
 }
 
 /** Searches changes after this index. All of them must be known from the beginning to the end. @throws ApiError */
-export async function whileKnown<Found>(deps: Context, behind: LogIndex, search: () => Promise<Found>): Promise<Found> {
-  await checkKnown(deps, behind);
+export async function whileKnown<Found>(
+  context: ServerContext,
+  behind: LogIndex,
+  search: () => Promise<Found>,
+): Promise<Found> {
+  await checkKnown(context, behind);
   const found = await search();
   // The oldest changes may expire at any time, and the search would take their keys for unchanged.
-  await checkKnown(deps, behind);
+  await checkKnown(context, behind);
   return found;
 }
 

@@ -1,7 +1,7 @@
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, prefixEnd, type KvRow } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { checkKnown, checkReached, historyOf, whileKnown } from "./moments.ts";
 import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
 
@@ -21,33 +21,33 @@ export interface PastPage {
 }
 
 /** A key as it was at an index. @throws ApiError if that is not known */
-export async function keyAt(deps: Context, key: Uint8Array, at: LogIndex): Promise<PastRow> {
-  const { fsm } = deps.replica;
-  const history = historyOf(deps);
-  checkReached(deps, at);
+export async function keyAt(context: ServerContext, key: Uint8Array, at: LogIndex): Promise<PastRow> {
+  const { fsm } = context.replica;
+  const history = historyOf(context);
+  checkReached(context, at);
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
   const before = await history.state();
   const [next] = (await history.changes({ table: KEYS_TABLE, key, behind: at, until, limit: 1 })).changes;
   const row = next === undefined ? now : rowOf(next.before);
   // A row that was written by then proves itself, also before the oldest retained change.
   if (typeof row === "object" && row.modifyIndex <= at) return row;
-  await Promise.all([checkKnown(deps, at, before), checkKnown(deps, at)]);
+  await Promise.all([checkKnown(context, at, before), checkKnown(context, at)]);
   return row;
 }
 
 /** Keys under a prefix as they were at an index, in byte order. @throws ApiError if that is forgotten */
 export async function keysAt(
-  deps: Context,
+  context: ServerContext,
   at: LogIndex,
   { prefix, after, limit }: { readonly prefix: Uint8Array; readonly after?: Uint8Array; readonly limit: number },
 ): Promise<PastPage> {
-  const { fsm } = deps.replica;
+  const { fsm } = context.replica;
   // The caller's permission covers the prefix alone, so a page never begins before it.
   const from = after === undefined || compareBytes(after, prefix) < 0 ? prefix : Uint8Array.of(...after, 0);
-  const { moment, old } = await whileKnown(deps, at, async () => {
+  const { moment, old } = await whileKnown(context, at, async () => {
     const [now, until] = [fsm.kv.moment(), fsm.stateIndex];
     const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: at, until };
-    return { moment: now, old: await historyOf(deps).rows(query) };
+    return { moment: now, old: await historyOf(context).rows(query) };
   });
   const to = old.next ?? prefixEnd(prefix);
   const rows = old.rows.map(({ key, row }) => [key, rowOf(row)] as const);
@@ -82,8 +82,8 @@ export function* merged<Row>(
 
 /** What a change made of a key. A large value is not kept with its own change. */
 export async function afterOf(
-  deps: Context,
+  context: ServerContext,
   { key, index, after }: Pick<RowChange, "key" | "index" | "after">,
 ): Promise<PastRow> {
-  return after === "large" ? keyAt(deps, key, index) : rowOf(after);
+  return after === "large" ? keyAt(context, key, index) : rowOf(after);
 }

@@ -1,7 +1,7 @@
 import type { LogIndex } from "../../base/index.ts";
 import { SERF_HEALTH } from "../../fsm/index.ts";
 import type { HealthChange } from "../../history/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { groupByCause, type Cause } from "../insight/common-cause.ts";
 import { firstLine } from "../insight/condition.ts";
 import { goBack } from "./go-back.ts";
@@ -38,18 +38,18 @@ const FAILURES_MAX = 8;
  * @throws ApiError if that is forgotten
  */
 export async function pastOutages(
-  deps: Context,
+  context: ServerContext,
   { since, until }: Span,
   isWanted: (service: string) => boolean,
 ): Promise<{ readonly outages: readonly PastOutage[]; readonly isWhole: boolean }> {
-  const { stateIndex: now } = deps.replica.fsm;
-  const back = new HealthBack(deps.replica);
+  const { stateIndex: now } = context.replica.fsm;
+  const back = new HealthBack(context.replica);
   await back.readFailing();
-  return whileKnown(deps, since, async () => {
+  return whileKnown(context, since, async () => {
     // When the first changes behind the two moments were made.
     const first = { since: Infinity, until: Infinity };
     let count = 0;
-    for await (const { index, time } of goBack(historyOf(deps), back, { behind: since, until: now })) {
+    for await (const { index, time } of goBack(historyOf(context), back, { behind: since, until: now })) {
       first.since = time;
       if (index > until) first.until = time;
       count += 1;
@@ -57,7 +57,7 @@ export async function pastOutages(
     }
     const isWhole = count <= ENTRIES_MAX;
     const services = [...back.services.values()].filter(({ name }) => isWanted(name));
-    if (isWhole) await findBeginnings(deps, back, { until: since, services });
+    if (isWhole) await findBeginnings(context, back, { until: since, services });
     const found = services
       .flatMap(outagesOf)
       .filter(({ from, to }) => from < first.until && (to === null || to >= first.since));
@@ -67,13 +67,13 @@ export async function pastOutages(
 
 /** Goes on for those that failed already at the first moment. */
 async function findBeginnings(
-  deps: Context,
+  context: ServerContext,
   back: HealthBack,
   { until, services }: { readonly until: LogIndex; readonly services: readonly PastService[] },
 ): Promise<void> {
   let open = services.filter(isFailing);
   if (open.length === 0) return;
-  const history = historyOf(deps);
+  const history = historyOf(context);
   const nodes = new Set(open.flatMap(({ instances }) => Array.from(instances.values(), ({ node }) => node.name)));
   const way = {
     behind: knownSince(await history.state()),

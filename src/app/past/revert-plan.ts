@@ -1,6 +1,6 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
 import { historyOf } from "./moments.ts";
 import type { PastRow } from "./past-row.ts";
 
@@ -25,13 +25,13 @@ export interface RevertedKey {
 }
 
 /** Decides how a key is reverted. A key that was to expire never becomes permanent, and no lock is brought back. */
-export function planRevert(deps: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
+export function planRevert(context: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
   if (old === undefined) return { kind: "delete" };
   if (old === "erased") return "erased";
   if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";
   const { lease } = old;
   if (lease === undefined) return { kind: "set", row: old };
-  const existing = deps.replica.fsm.leases.get(lease);
+  const existing = context.replica.fsm.leases.get(lease);
   const ownTtlMs = existing?.isOfKey === true ? existing.ttlMs : ttlMs;
   if (ownTtlMs !== undefined) return { kind: "set-with-ttl", row: old, ttlMs: ownTtlMs };
   if (existing === undefined) return "leased";
@@ -53,10 +53,10 @@ function holderOf(row: KvRow | undefined): string {
 }
 
 /** The TTL of one old version whose lease has ended. Undefined also where 0.3.0 wrote the history: it recorded no leases. */
-export async function ttlOf(deps: Context, old: PastRow, at: LogIndex): Promise<number | undefined> {
+export async function ttlOf(context: ServerContext, old: PastRow, at: LogIndex): Promise<number | undefined> {
   if (typeof old !== "object" || old.lease === undefined) return undefined;
   const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), behind: at, limit: 1 };
-  const [ended] = (await historyOf(deps).changes({ ...query, until: deps.replica.fsm.stateIndex })).changes;
+  const [ended] = (await historyOf(context).changes({ ...query, until: context.replica.fsm.stateIndex })).changes;
   const lease = ended?.before instanceof Uint8Array ? readRecorded.leases(ended.before) : undefined;
   return lease?.isOfKey === true ? lease.ttlMs : undefined;
 }

@@ -13,24 +13,24 @@ export interface KeyStep {
 }
 
 /** Carries out one step as an entry of its own. `not-found`: the key or its lease is gone. @throws ApiError */
-export async function writeStep(deps: Context, call: WriteCall, { key, step, cas }: KeyStep): Promise<KvResult> {
+export async function writeStep(context: Context, call: WriteCall, { key, step, cas }: KeyStep): Promise<KvResult> {
   const target = cas === undefined ? { key } : { key, cas };
-  if (step.kind === "delete") return write(deps, call, { kind: "kv-delete", ...target });
+  if (step.kind === "delete") return write(context, call, { kind: "kv-delete", ...target });
   const { value, flags } = step.row;
   switch (step.kind) {
     case "set":
-      return write(deps, call, { kind: "kv-set", ...target, value, flags });
+      return write(context, call, { kind: "kv-set", ...target, value, flags });
     case "set-with-ttl":
-      return putWithTtl(deps, call, { ...target, value, flags, ttlMs: step.ttlMs });
+      return putWithTtl(context, call, { ...target, value, flags, ttlMs: step.ttlMs });
     case "set-on-lease": {
-      const result = await write(deps, call, putOnLease({ key, value, lease: step.lease }, cas));
+      const result = await write(context, call, putOnLease({ key, value, lease: step.lease }, cas));
       if (result.kind !== "etcd-done") return { kind: "not-found" };
       if (!result.hasSucceeded)
-        return { kind: "cas-conflict", modifyIndex: deps.replica.fsm.kv.get(key)?.modifyIndex ?? 0 };
+        return { kind: "cas-conflict", modifyIndex: context.replica.fsm.kv.get(key)?.modifyIndex ?? 0 };
       return {
         kind: "kv-set",
         modifyIndex: result.revision,
-        createIndex: deps.replica.fsm.kv.get(key)?.createIndex ?? 0,
+        createIndex: context.replica.fsm.kv.get(key)?.createIndex ?? 0,
       };
     }
     default:

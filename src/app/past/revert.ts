@@ -1,6 +1,6 @@
 import { batches, type LogIndex } from "../../base/index.ts";
 import type { KvOperation } from "../../fsm/index.ts";
-import type { Context } from "../context.ts";
+import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { unexpected, write, type WriteCall } from "../write.ts";
 import { differences } from "./differences.ts";
@@ -65,17 +65,19 @@ const PAGE = 1000;
  * same time. `next`: the limit ended it before this key. @throws ApiError, which says how many keys were reverted
  */
 export async function revertKeys(
-  deps: Context,
+  context: ServerContext,
   call: WriteCall,
   query: RevertQuery,
 ): Promise<{ readonly report: RevertReport; readonly next: Uint8Array | undefined }> {
   const report = new RevertReport();
+  // Half a revert is worse than a whole one that its client does not see.
+  const toTheEnd = { ...call, isUncancellable: true } as const;
   let next: Uint8Array | undefined = query.from;
   try {
     for (let left = query.limit; next !== undefined && left > 0; left -= PAGE) {
-      const page = await planPage(deps, report, { ...query, from: next, limit: Math.min(left, PAGE) });
+      const page = await planPage(context, report, { ...query, from: next, limit: Math.min(left, PAGE) });
       if (query.isDryRun) for (const one of page.steps) report.add(one, one.cas > 0, undefined);
-      else for await (const batch of batches(page.steps, BATCH)) await writeBatch(deps, call, report, batch);
+      else for await (const batch of batches(page.steps, BATCH)) await writeBatch(context, toTheEnd, report, batch);
       ({ next } = page);
     }
   } catch (cause) {
@@ -88,15 +90,15 @@ export async function revertKeys(
 }
 
 async function planPage(
-  deps: Context,
+  context: ServerContext,
   report: RevertReport,
   { to, until = Infinity, prefix, from, limit }: RevertQuery,
 ): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
-  const { found, next } = await differences(deps, { since: to, prefix, from, limit, wantsTtls: true });
+  const { found, next } = await differences(context, { since: to, prefix, from, limit, wantsTtls: true });
   const steps: CheckedStep[] = [];
   for (const { key, before, after, index, ttlMs } of found) {
     const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
-    const step = presentHolder(deps, one) ?? (index > until ? "changed" : planRevert(deps, one));
+    const step = presentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
     if (typeof step === "string") report.skipped.push({ key, reason: step });
     else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
   }
@@ -105,7 +107,7 @@ async function planPage(
 
 /** Plain keys share a transaction. Others, and all of a transaction that failed, get an entry each. */
 async function writeBatch(
-  deps: Context,
+  context: Context,
   call: WriteCall,
   report: RevertReport,
   batch: readonly CheckedStep[],
@@ -114,11 +116,11 @@ async function writeBatch(
   const result =
     plain.length === 0
       ? undefined
-      : await write(deps, call, { kind: "kv-txn", operations: plain.flatMap(operationsOf) });
+      : await write(context, call, { kind: "kv-txn", operations: plain.flatMap(operationsOf) });
   if (result?.kind === "kv-txn") for (const one of plain) report.add(one, one.cas > 0, result.modifyIndex);
   const rest = result?.kind === "kv-txn" ? batch.filter((one) => !plain.includes(one)) : batch;
   const writes = rest.map(async (one) => {
-    const own = await writeStep(deps, call, one);
+    const own = await writeStep(context, call, one);
     if (own.kind === "kv-set" || own.kind === "kv-delete") report.add(one, one.cas > 0, own.modifyIndex);
     else if (own.kind === "cas-conflict" || own.kind === "not-found")
       report.skipped.push({ key: one.key, reason: "changed" });

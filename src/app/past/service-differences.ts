@@ -1,6 +1,6 @@
 import type { LogIndex } from "../../base/index.ts";
 import { isMaintenance, readRecorded, RECORDED_TABLES, type RecordedRow } from "../../fsm/index.ts";
-import type { Context } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import { checkKnown, historyOf } from "./moments.ts";
 import { releaseOf } from "./told-change.ts";
 
@@ -24,44 +24,44 @@ const NOTHING = new Uint8Array(0);
 
 /** The rows of a table that changed between two moments, as they were and as they became. */
 async function sidesOf<Name extends Table>(
-  deps: Context,
+  context: ServerContext,
   name: Name,
   { since, until }: Span,
 ): Promise<readonly Sides<Name>[]> {
   const query = { table: RECORDED_TABLES[name], prefix: NOTHING, from: NOTHING, limit: ROWS_MAX, behind: since, until };
   const read = (row: Uint8Array | string | undefined): RecordedRow<Name> | undefined =>
     row instanceof Uint8Array ? readRecorded[name](row) : undefined;
-  return (await historyOf(deps).rows(query)).rows.map(({ row, last }) => [read(row), read(last.after)]);
+  return (await historyOf(context).rows(query)).rows.map(({ row, last }) => [read(row), read(last.after)]);
 }
 
 /** More would not be read. */
 const ROWS_MAX = 20_000;
 
 /** Services and machines that differ between two moments. @throws ApiError if that is forgotten */
-export async function otherDifferences(deps: Context, span: Span): Promise<readonly OtherDifference[]> {
-  await checkKnown(deps, span.since);
+export async function otherDifferences(context: ServerContext, span: Span): Promise<readonly OtherDifference[]> {
+  await checkKnown(context, span.since);
   const services = new Map<string, ServiceSides>();
   const of = (name: string): ServiceSides => {
     const known = services.get(name) ?? new ServiceSides();
     services.set(name, known);
     return known;
   };
-  for (const sides of await sidesOf(deps, "instances", span)) {
+  for (const sides of await sidesOf(context, "instances", span)) {
     const row = sides[1] ?? sides[0];
     if (row !== undefined && row.origin !== "server") of(row.service).add(...sides);
   }
-  for (const sides of await sidesOf(deps, "checks", span)) {
+  for (const sides of await sidesOf(context, "checks", span)) {
     const row = sides[1] ?? sides[0];
     if (row !== undefined && row.service !== "") of(row.service).addCheck(...sides);
   }
-  const { registry, stateIndex: now } = deps.replica.fsm;
+  const { registry, stateIndex: now } = context.replica.fsm;
   /** How many instances each service got since the second moment. */
   const later = new Map<string, number>();
-  for (const [before, after] of await sidesOf(deps, "instances", { since: span.until, until: now })) {
+  for (const [before, after] of await sidesOf(context, "instances", { since: span.until, until: now })) {
     const { service = "" } = after ?? before ?? {};
     later.set(service, (later.get(service) ?? 0) + Number(before === undefined) - Number(after === undefined));
   }
-  const machines = (await sidesOf(deps, "nodes", span)).flatMap(([before, after]): OtherDifference[] => {
+  const machines = (await sidesOf(context, "nodes", span)).flatMap(([before, after]): OtherDifference[] => {
     const row = after ?? before;
     if (row === undefined || row.kind === "derived" || (before !== undefined && after !== undefined)) return [];
     return [{ of: "machines", name: row.name, ...(after === undefined ? GONE : NEW) }];

@@ -1,4 +1,4 @@
-import type { LeftOut } from "../../api/native/index.ts";
+import type { LeftOut } from "../../app/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { counted } from "../terminal/output.ts";
 

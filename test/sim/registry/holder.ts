@@ -16,7 +16,7 @@ export class Holder extends Tenant {
     const terms = { name: "", ttlMs, behavior, lockDelayMs: random.pick([0, 500, 3000]) };
     const sentAt = this.now;
     const made = await this.ask(async ({ replica }) =>
-      replica.write({ kind: "session-create", id, terms }, { handsOver: true }),
+      replica.write({ kind: "session-create", id, terms }, { forwards: true }),
     );
     if (made?.kind !== "done" || made.result.kind !== "session-created") return;
     world.ledger.sessionCreated(id, ttlMs, sentAt);
@@ -38,7 +38,7 @@ export class Holder extends Tenant {
     // The client either destroys the session or falls silent. In silence its locks hold until the TTL is over.
     if (random.chance(0.5)) return;
     world.ledger.sessionGivenUp(id);
-    await this.ask(async ({ replica }) => replica.write({ kind: "session-destroy", id }, { handsOver: true }));
+    await this.ask(async ({ replica }) => replica.write({ kind: "session-destroy", id }, { forwards: true }));
   }
 
   /** Silent for the TTL, then back while a leader has an uncommitted entry: that may be the end of the session. */
@@ -62,7 +62,7 @@ export class Holder extends Tenant {
   async #acquire(id: string, key: string): Promise<void> {
     const command = { kind: "lock-acquire" as const, key: utf8(key), value: utf8(id), flags: 0n, session: id };
     const sentAt = this.now;
-    const outcome = await this.ask(async ({ replica }) => replica.write(command, { handsOver: true }));
+    const outcome = await this.ask(async ({ replica }) => replica.write(command, { forwards: true }));
     if (this.world.ledger.hasEndedSince(id, sentAt)) this.world.marks.hit("lock acquire races the end of its session");
     if (outcome?.kind === "done" && outcome.result.kind === "lock-acquired") {
       this.world.marks.hit("lock acquired");
@@ -73,6 +73,6 @@ export class Holder extends Tenant {
   async #release(id: string, key: string): Promise<void> {
     this.world.ledger.releasing(key, id);
     const command = { kind: "lock-release" as const, key: utf8(key), value: utf8(""), flags: 0n, session: id };
-    await this.ask(async ({ replica }) => replica.write(command, { handsOver: true }));
+    await this.ask(async ({ replica }) => replica.write(command, { forwards: true }));
   }
 }

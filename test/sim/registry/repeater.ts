@@ -12,7 +12,7 @@ export class Repeater extends Tenant {
       const outcome = await this.ask(async ({ replica, fsm }, { host, node }) => {
         const command = { kind: "kv-set", key, value: utf8(value), flags: 0n } as const;
         const sentAt = host.clock.now();
-        const written = await replica.write(command, { onceKey: value, handsOver: true });
+        const written = await replica.write(command, { onceKey: value, forwards: true });
         // A node that is far behind answers when the request's time is over, by its own clock.
         const isPatient = host.clock.now() - sentAt < world.options.workload.deadlineMs;
         // A node that stops or was removed answers at once, and no client reads there any more.

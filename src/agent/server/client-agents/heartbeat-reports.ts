@@ -108,7 +108,7 @@ export class HeartbeatReports {
       if (isAllowed !== true) return;
     }
     const outcome = await replica
-      .write({ kind: "registry-machine", ...node }, { handsOver: true })
+      .write({ kind: "registry-machine", ...node }, { forwards: true })
       .catch((cause: unknown) => settle(session, impossible(cause)));
     if (outcome?.kind !== "done") return;
     const { result } = outcome;
@@ -126,7 +126,7 @@ export class HeartbeatReports {
     const { replica } = this.#options;
     const { name } = session;
     if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isTwin(session)) return;
-    const write = async (command: Command): Promise<unknown> => replica.write(command, { handsOver: true });
+    const write = async (command: Command): Promise<unknown> => replica.write(command, { forwards: true });
     await emptyLargeNode(replica.fsm, name, write);
     await write({ kind: "registry-deregister", node: name });
   }

@@ -49,7 +49,7 @@ export async function writeForMachine(
     const reason = own === undefined ? NOT_OWN : isRegistration ? await judge(token, own) : undefined;
     if (own !== undefined && reason === undefined) {
       for (const id of servicesIn(fsm, own)) ids.add(id);
-      const outcome = await replica.write(own, { handsOver: true });
+      const outcome = await replica.write(own, { forwards: true });
       if (outcome.kind === "refused") obstacle ||= obstacleOf(outcome.refusal);
       return outcome.kind === "done";
     }

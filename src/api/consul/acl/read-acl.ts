@@ -9,7 +9,7 @@ export async function readAcl(call: Call, rows: (acl: AclRows, sees: Sees) => Ro
   return readList(call, {
     scope: { all: "acl" },
     *text(sees) {
-      return yield* listText(rows(call.deps.replica.fsm.acl.moment(), sees));
+      return yield* listText(rows(call.context.replica.fsm.acl.moment(), sees));
     },
   });
 }

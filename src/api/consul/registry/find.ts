@@ -1,18 +1,20 @@
+import { localNode } from "../../../app/index.ts";
 import { SERVERS, type CheckRow, type PlacedInstance } from "../../../fsm/index.ts";
 import { ConsulError } from "../consul-error.ts";
 import { prepare } from "../reads.ts";
 import type { Call } from "../route.ts";
 
 /** The nodes that may have the id: first the node of the asked server, then the nodes of the other servers. */
-function* places({ deps }: Call): IterableIterator<string> {
-  yield deps.ownNodeName();
-  for (const { node } of deps.replica.fsm.registry.instancesOf(SERVERS))
-    if (node.name !== deps.ownNodeName()) yield node.name;
+function* places(call: Call): IterableIterator<string> {
+  const { context } = call;
+  yield localNode(context, call);
+  for (const { node } of context.replica.fsm.registry.instancesOf(SERVERS))
+    if (node.name !== localNode(context, call)) yield node.name;
 }
 
 /** A service by its id, whichever server it was registered at: any server renews, changes and removes it. */
 export function findInstance(call: Call, id: string): PlacedInstance | undefined {
-  const { registry } = call.deps.replica.fsm;
+  const { registry } = call.context.replica.fsm;
   for (const node of places(call)) {
     const found = registry.instanceOn(node, id);
     if (found !== undefined) return found;
@@ -34,7 +36,7 @@ export function instanceNamed(call: Call): PlacedInstance {
 
 /** A check by its id. @throws ConsulError 404 */
 export function checkNamed(call: Call, id = call.name): CheckRow {
-  const { registry } = call.deps.replica.fsm;
+  const { registry } = call.context.replica.fsm;
   for (const node of places(call)) {
     const found = registry.checkOn(node, id);
     if (found !== undefined) return found;
@@ -50,8 +52,9 @@ export function checkNamed(call: Call, id = call.name): CheckRow {
 }
 
 /** A service of the asked server's own node by its id: in Consul, the routes below `agent/` show this machine alone. */
-export function ownInstance({ deps, name }: Call): PlacedInstance | undefined {
-  const found = deps.replica.fsm.registry.instanceOn(deps.ownNodeName(), name);
+export function ownInstance(call: Call): PlacedInstance | undefined {
+  const { context, name } = call;
+  const found = context.replica.fsm.registry.instanceOn(localNode(context, call), name);
   return found?.instance.origin === "server" ? undefined : found;
 }
 
@@ -60,7 +63,7 @@ export function ownInstance({ deps, name }: Call): PlacedInstance | undefined {
  * server may have just registered it. @throws ConsulError
  */
 export async function findOrCatchUp<T>(call: Call, find: () => T): Promise<T> {
-  const { replica } = call.deps;
+  const { replica } = call.context;
   try {
     return find();
   } catch (cause) {

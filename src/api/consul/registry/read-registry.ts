@@ -60,6 +60,6 @@ export function* registryRows<Row>(
 }
 
 /** The moment is that of the first step. */
-export function* atMoment({ deps }: Call, text: (moment: RegistryMoment) => Texts<ListNote>): Texts<ListNote> {
-  return yield* text(deps.replica.fsm.registry.moment());
+export function* atMoment({ context }: Call, text: (moment: RegistryMoment) => Texts<ListNote>): Texts<ListNote> {
+  return yield* text(context.replica.fsm.registry.moment());
 }

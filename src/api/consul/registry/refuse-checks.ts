@@ -3,9 +3,9 @@ import { badRequest } from "../consul-error.ts";
 import type { Call } from "../route.ts";
 
 /** A check that no server would run is refused at once, with the setting that it needs. @throws ConsulError */
-export function refuseChecks({ deps }: Call, checks: readonly CheckInput[]): void {
+export function refuseChecks({ context }: Call, checks: readonly CheckInput[]): void {
   for (const { definition } of checks) {
-    const refusal = deps.refuseDefinition(definition);
+    const refusal = context.refuseDefinition(definition);
     if (refusal !== undefined) throw badRequest(`Invalid check: ${refusal}`);
   }
 }

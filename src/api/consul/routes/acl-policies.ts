@@ -89,7 +89,7 @@ function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): A
   return read(call, {
     scope: ALL,
     answer: () => {
-      const found = find(call.deps.replica.fsm.acl);
+      const found = find(call.context.replica.fsm.acl);
       if (found === undefined) throw new ConsulError(404, "Requested policy does not exist: ACL not found");
       return json(found.fields);
     },
@@ -98,14 +98,14 @@ function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): A
 
 async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
   const fields = await readAclFields(call.request);
-  const { acl } = call.deps.replica.fsm;
+  const { acl } = call.context.replica.fsm;
   const given = fields.text("ID");
   if (id === undefined && given !== "") throw badRequest("Cannot specify the ID when creating a new policy");
   if (id !== undefined && given !== "" && given !== id) throw badRequest("Policy ID in URL and payload do not match");
   const datacenters = fields.texts("Datacenters");
-  if (datacenters.length > 0 && !datacenters.includes(call.deps.datacenter))
+  if (datacenters.length > 0 && !datacenters.includes(call.context.datacenter))
     throw serverError(
-      `Invalid Policy: it would count in other data centres alone, and there is only ${call.deps.datacenter}`,
+      `Invalid Policy: it would count in other data centres alone, and there is only ${call.context.datacenter}`,
     );
   const rules = fields.text("Rules");
   const detail = { id: id ?? crypto.randomUUID(), rules, datacenters };
@@ -154,7 +154,7 @@ function nativeRules(text: string): ReturnType<typeof toNativeRules> {
 }
 
 async function deletePolicy(call: Call): Promise<Answer> {
-  const { acl } = call.deps.replica.fsm;
+  const { acl } = call.context.replica.fsm;
   const result = await edit(call, (look) => {
     const found = policyWithId(acl, call.name, look);
     if (found === undefined) throw new ConsulError(404, "Cannot find policy to delete: ACL not found");

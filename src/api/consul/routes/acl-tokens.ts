@@ -128,25 +128,25 @@ const NEW_TOKEN: TokenDetail = {
   isReadOnly: false,
 };
 
-function now({ deps }: Call): string {
-  return new Date(deps.clock.wall()).toISOString();
+function now({ context }: Call): string {
+  return new Date(context.clock.wall()).toISOString();
 }
 
-function rowOf({ deps }: Call, accessor: string): TokenEntry | undefined {
-  return tokenWith(deps.replica.fsm.acl, accessor);
+function rowOf({ context }: Call, accessor: string): TokenEntry | undefined {
+  return tokenWith(context.replica.fsm.acl, accessor);
 }
 
 function tokenAnswer(call: Call, accessor: string): Readonly<Record<string, unknown>> {
   const row = rowOf(call, accessor);
   if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
-  return tokenFields(call.deps.replica.fsm.acl, row, true);
+  return tokenFields(call.context.replica.fsm.acl, row, true);
 }
 
 async function listTokens(call: Call): Promise<Answer> {
   const { query } = call;
   const given = ["policy", "role", "authmethod", "servicename"].filter((name) => query.has(name));
   if (given.length > 1) throw badRequest("can only filter by one of: policy, role, authmethod, servicename");
-  const policy = policyWithId(call.deps.replica.fsm.acl, query.text("policy") ?? "")?.name;
+  const policy = policyWithId(call.context.replica.fsm.acl, query.text("policy") ?? "")?.name;
   const service = JSON.stringify(query.text("servicename") ?? "");
   return readAcl(call, function* (acl, sees) {
     const showsSecret = sees({ resource: "acl", level: "write", name: "" });
@@ -170,7 +170,7 @@ function oneToken(call: Call): Answer | Promise<Answer> {
       const showsSecret = call.access.allows({ resource: "acl", level: "write", name: "" });
       const row = rowOf(call, accessor);
       if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
-      const { acl } = call.deps.replica.fsm;
+      const { acl } = call.context.replica.fsm;
       const fields = tokenFields(acl, row, showsSecret);
       if (!call.query.has("expanded")) return json(fields);
       const expanded = row[1].policies.flatMap((name) => policyNamed(acl, name) ?? []);
@@ -187,7 +187,7 @@ function ownToken(call: Call): Answer {
   return json(
     { ...tokenAnswer(call, accessor), ...secret },
     {
-      state: { consistency: "leader", index: call.deps.replica.fsm.indexOf(ALL) },
+      state: { consistency: "leader", index: call.context.replica.fsm.indexOf(ALL) },
     },
   );
 }
@@ -227,14 +227,14 @@ async function editToken(call: Call, compute: (look: AclLook) => Written): Promi
 }
 
 async function putToken(call: Call, known: string | undefined): Promise<Answer> {
-  const { replica, clock } = call.deps;
+  const { replica, clock } = call.context;
   const fields = await readAclFields(call.request, true);
   const accessor = known ?? (fields.text("AccessorID") || crypto.randomUUID());
   const fresh = fields.text("SecretID") || crypto.randomUUID();
   const ttlMs = (fields.duration("ExpirationTTL") ?? 0) / NANOSECONDS_PER_MS;
   const given = fields.text("ExpirationTime");
   const expiresAt = ttlMs > 0 ? clock.wall() + ttlMs : given === "" || given.startsWith("0001") ? 0 : Date.parse(given);
-  const identities = identityRules(fields, call.deps.datacenter);
+  const identities = identityRules(fields, call.context.datacenter);
   await editToken(call, (look) => {
     const before = known === undefined ? undefined : tokenDetail(look, known);
     const secret = known === undefined ? fresh : secretOf(look.token(known), before);

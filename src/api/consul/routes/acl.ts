@@ -2,7 +2,7 @@ import { json } from "../answer.ts";
 import { ConsulError } from "../consul-error.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
-import type { Route } from "../route.ts";
+import type { Route, ServerCall } from "../route.ts";
 import { POLICY_ROUTES } from "./acl-policies.ts";
 import { TOKEN_ROUTES } from "./acl-tokens.ts";
 
@@ -37,8 +37,9 @@ const LEFT_OUT_ROUTES = Object.entries(LEFT_OUT).map(([path, none]): Route => ({
 /** They all are refused while access control is off. */
 export const ACL_ROUTES: readonly Route[] = [...TOKEN_ROUTES, ...POLICY_ROUTES, ...LEFT_OUT_ROUTES].map((route) => ({
   ...route,
-  answer: (call) => {
-    if (!call.deps.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
+  atClient: undefined,
+  answer: (call: ServerCall) => {
+    if (!call.context.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
     return route.answer(call);
   },
 }));

@@ -1,4 +1,4 @@
-import { isHeard, retryWithoutLeader, unexpected } from "../../../app/index.ts";
+import { isHeard, localNode, retryWithoutLeader, unexpected, withoutIdempotency } from "../../../app/index.ts";
 import { firstBytes } from "../../../base/index.ts";
 import { nodeInput, registration, SERF_HEALTH, type CheckStatus } from "../../../fsm/index.ts";
 import { EMPTY, type Answer } from "../answer.ts";
@@ -22,6 +22,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/checks",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "The checks of this server's node and its services, by their ids",
     query: FILTER,
@@ -30,6 +31,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/check/register",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Registers a check of a service, or of this server's node",
     body: { json: "the check: Name, its kind such as HTTP, TCP or TTL, and ServiceID if it is of a service" },
@@ -38,6 +40,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/check/deregister/{id}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Removes a check",
     answer: async (call) => {
@@ -53,6 +56,8 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/check/update/{id}",
+    atClient: "local",
+    effect: "heartbeat",
     needs: "asked-by-handler",
     summary: "Reports the status and the output of a TTL check",
     body: { json: "Status and Output" },
@@ -70,6 +75,8 @@ function reportRoute(method: Method, word: string, status: CheckStatus): Route {
   return {
     method,
     path: `agent/check/${word}/{id}`,
+    atClient: "local",
+    effect: "heartbeat",
     needs: "asked-by-handler",
     summary: `Reports that a TTL check is ${status}`,
     query: { note: "the output of the check" },
@@ -78,18 +85,17 @@ function reportRoute(method: Method, word: string, status: CheckStatus): Route {
 }
 
 async function report(call: Call, status: CheckStatus, text: string): Promise<Answer> {
-  // By its method, a report of an old client is a read, but a look at another token must change nothing, and neither may
-  // an image in a page of another origin.
+  // Old clients report by GET, but an image in a page of another origin must not.
   const site = call.method === "GET" ? (call.request.headers.get("sec-fetch-site") ?? "none") : "none";
-  if (call.caller.isSeen || !["none", "same-origin"].includes(site)) throw new ConsulError(403, "Permission denied");
+  if (!["none", "same-origin"].includes(site)) throw new ConsulError(403, "Permission denied");
   const check = await findOrCatchUp(call, () => checkNamed(call));
   call.access.demand(checkRight(check, "write"));
   if (check.definition.kind !== "ttl")
     throw serverError(`CheckID ${JSON.stringify(check.id)} does not have associated TTL`);
   const output = shortened(text, check.definition.outputBytesMax);
-  const { registry, clock } = call.deps;
+  const { registry, clock } = call.context;
   const given = { node: check.node, checkId: check.id, status, output };
-  const terms = { handsOver: true, confirm: () => call.caller.confirm() };
+  const terms = { forwards: true, confirm: withoutIdempotency(call.context, call).confirm };
   if (await retryWithoutLeader(clock, async () => isHeard(await registry.report(given, terms)))) return EMPTY;
   throw new ConsulError(
     404,
@@ -104,7 +110,7 @@ function shortened(output: string, bytesMax: number): string {
 }
 
 async function register(call: Call): Promise<Answer> {
-  const { request, access, deps } = call;
+  const { request, access, context } = call;
   const fields = await readFields(request);
   const name = fields.text("Name");
   if (name === "") throw badRequest("Missing check name");
@@ -114,12 +120,12 @@ async function register(call: Call): Promise<Answer> {
     if (serviceId === "" || found !== undefined) return found;
     throw new ConsulError(404, `ServiceID ${JSON.stringify(serviceId)} does not exist`);
   });
-  const node = instance?.node ?? deps.ownNodeName();
+  const node = instance?.node ?? localNode(context, call);
   const id = fields.text("ID") || fields.text("CheckID") || name;
   const check = readAgentCheck(fields, { id, name, serviceId });
   const given = nodeInput(node, { kind: "derived" });
   const command = registration(given, { checks: [check], skipNodeUpdate: true, keepStatus: true });
-  for (const right of rightsOnRows(deps.replica.fsm.registry, command)) access.demand(right);
+  for (const right of rightsOnRows(context.replica.fsm.registry, command)) access.demand(right);
   refuseChecks(call, [check]);
   const result = await write(call, command);
   if (result.kind !== "registry-registered") throw unexpected(result);
@@ -131,7 +137,7 @@ async function list(call: Call): Promise<Answer> {
     call,
     (sees, gate) => ({
       shape: CHECK,
-      find: (moment) => moment.checksOn(call.deps.ownNodeName()),
+      find: (moment) => moment.checksOn(localNode(call.context, call)),
       show: (check, moment) => {
         const instance = moment.instanceWith(check);
         if (check.id === SERF_HEALTH || instance?.origin === "server" || !sees(checkRight(check, "read")))

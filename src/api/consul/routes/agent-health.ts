@@ -1,3 +1,4 @@
+import { localNode } from "../../../app/index.ts";
 import { listText, type Texts } from "../../../base/index.ts";
 import { serviceRight } from "../registry/visible.ts";
 import { registryScope, type PlacedInstance, type RegistryMoment, type OutputGate } from "../../../fsm/index.ts";
@@ -16,6 +17,7 @@ export const AGENT_HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/health/service/id/{id}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "The health of a service of this server's node by its id, also as the status of the answer",
     query: FORMAT,
@@ -24,6 +26,7 @@ export const AGENT_HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/health/service/name/{name}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "The health of a service's instances on this server's node; the status of the answer is that of the worst",
     query: FORMAT,
@@ -52,7 +55,7 @@ async function healthOfAll(call: Call): Promise<Answer> {
   const isText = wantsText(call);
   const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListNote> {
     const found = new Set<Health>();
-    const rows = moment.instancesOn(call.deps.ownNodeName()).map((located) => {
+    const rows = moment.instancesOn(localNode(call.context, call)).map((located) => {
       const { service, origin } = located.instance;
       if (service !== call.name || origin === "server") return undefined;
       const placed = moment.place(located);
@@ -85,11 +88,11 @@ function codeOf(health: Health | undefined): number {
   return health === undefined ? 404 : CODES[health];
 }
 
-function healthFields({ deps }: Call, placed: PlacedInstance, gate: OutputGate): object {
+function healthFields({ context }: Call, placed: PlacedInstance, gate: OutputGate): object {
   const { instance, checks } = placed;
   return {
     AggregatedStatus: healthOf(placed),
-    Service: agentServiceFields(instance, deps.datacenter, gate),
+    Service: agentServiceFields(instance, context.datacenter, gate),
     Checks: checks.map((check) => checkFields(check, check.service === "" ? [] : instance.tags, gate)),
   };
 }

@@ -1,4 +1,4 @@
-import { unexpected } from "../../../app/index.ts";
+import { localNode, unexpected } from "../../../app/index.ts";
 import {
   checkDefinition,
   checkInput,
@@ -32,6 +32,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/service/register",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Registers a service with its checks at this server; any server renews and removes it",
     query: { "replace-existing-checks": "removes the checks that the body does not have" },
@@ -41,6 +42,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/service/deregister/{id}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Removes a service and its checks",
     answer: deregister,
@@ -48,6 +50,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/service/maintenance/{id}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Takes a service out, or back in, by a check that is critical",
     query: MAINTENANCE,
@@ -64,11 +67,12 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/maintenance",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "Takes this server's node out, or back in, by a check that is critical",
     query: MAINTENANCE,
     answer: async (call) => {
-      const nodeName = call.deps.ownNodeName();
+      const nodeName = localNode(call.context, call);
       call.access.demand({ resource: "node", level: "write", name: nodeName });
       return maintain(call, nodeName, { id: "_node_maintenance", name: "Node Maintenance Mode", serviceId: "" });
     },
@@ -76,6 +80,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/services",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "The services of this server's node, by their ids",
     query: FILTER,
@@ -84,10 +89,10 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
         call,
         (sees, gate) => ({
           shape: SERVICE,
-          find: (moment) => moment.instancesOn(call.deps.ownNodeName()),
+          find: (moment) => moment.instancesOn(localNode(call.context, call)),
           show: ({ instance }) =>
             instance.origin !== "server" && sees({ resource: "service", level: "read", name: instance.service })
-              ? agentServiceFields(instance, call.deps.datacenter, gate)
+              ? agentServiceFields(instance, call.context.datacenter, gate)
               : undefined,
         }),
         "ID",
@@ -96,6 +101,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/service/{id}",
+    atClient: "local",
     needs: "asked-by-handler",
     summary: "A service of this server's node by its id",
     query: { hash: "waits while the service has this ContentHash", wait: "longest wait, 5m by default" },
@@ -104,14 +110,14 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
 ];
 
 async function register(call: Call): Promise<Answer> {
-  const { request, query, access, deps } = call;
+  const { request, query, access, context } = call;
   const fields = await readFields(request);
   const read = readServices(fields);
   const flag = query.has("replace-existing-checks") ? (query.text("replace-existing-checks") ?? "true") : "false";
   const commands = read.map((one, at) => commandFor(call, { ...one, replaceChecks: at === 0 && flag === "true" }));
   // All rights come before the first write. They include those on the services whose ids would be taken over.
   for (const command of commands)
-    for (const right of rightsOnRows(deps.replica.fsm.registry, command)) access.demand(right);
+    for (const right of rightsOnRows(context.replica.fsm.registry, command)) access.demand(right);
   refuseChecks(
     call,
     read.flatMap(({ checks }) => checks),
@@ -139,14 +145,14 @@ function commandFor(call: Call, registered: Registered): RegistryRegister {
 function placeOf(call: Call, { id, service, address, port }: InstanceInput): string {
   const known = findInstance(call, id)?.instance;
   const isSame = known?.service === service && address !== "" && known.address === address && known.port === port;
-  return known !== undefined && isSame && known.origin === "agent" ? known.node : call.deps.ownNodeName();
+  return known !== undefined && isSame && known.origin === "agent" ? known.node : localNode(call.context, call);
 }
 
 async function deregister(call: Call): Promise<Answer> {
   const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
-  const { access, deps } = call;
+  const { access, context } = call;
   access.demand(serviceRight(instance, "write"));
-  const sidecar = deps.replica.fsm.registry.instanceOn(instance.node, `${instance.id}-sidecar-proxy`)?.instance;
+  const sidecar = context.replica.fsm.registry.instanceOn(instance.node, `${instance.id}-sidecar-proxy`)?.instance;
   await write(call, { kind: "registry-deregister", node: instance.node, serviceId: instance.id });
   // The service with this id may belong to another owner.
   if (sidecar !== undefined && access.allows({ resource: "service", level: "write", name: sidecar.service }))
@@ -190,7 +196,7 @@ async function oneService(call: Call): Promise<Answer> {
     return placed;
   };
   const look = (): { readonly hash: string; readonly fields: object } => {
-    const fields = agentServiceFields(find().instance, call.deps.datacenter, call.caller.gate);
+    const fields = agentServiceFields(find().instance, call.context.datacenter, call.caller.gate);
     return { hash: Bun.hash(JSON.stringify(fields)).toString(16).padStart(16, "0"), fields };
   };
   const known = call.query.text("hash");

@@ -1,5 +1,5 @@
 import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:os";
-import { admitMember, leaveCluster, removeMember } from "../../../app/index.ts";
+import { admitMember, isServer, leaveCluster, localNode, removeMember } from "../../../app/index.ts";
 import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
 import { emptyLargeNode } from "../../../replica/index.ts";
 import { EMPTY, json, type Answer } from "../answer.ts";
@@ -9,7 +9,7 @@ import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { joinAddress, joinPort } from "../join-address.ts";
 import { memberNamed, members } from "../members.ts";
 import { FILTER } from "../parameters.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress } from "../servers.ts";
 import { write } from "../writes.ts";
 
@@ -17,6 +17,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/self",
+    atClient: "process",
+    isAboutServers: true,
     needs: "asked-by-handler",
     summary: "This server: its name, data centre and version",
     answer: self,
@@ -24,6 +26,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/members",
+    atClient: "cache",
+    isAboutServers: true,
     needs: "asked-by-handler",
     summary: "All servers and machines of the cluster",
     query: { ...FILTER, wan: "with the data centre behind each name" },
@@ -36,7 +40,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     summary: "Lets the server at this address join the cluster",
     answer: async (call) => {
       const join = async (): Promise<Answer> => {
-        await admitMember(call.deps, call, { address: joinAddress(call.name, ownAddress(call)) });
+        await admitMember(call.context, call, { address: joinAddress(call.name, ownAddress(call)) });
         return EMPTY;
       };
       return atLeader(call, join);
@@ -52,6 +56,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/leave",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["agent", "write"],
     summary: "This server leaves the cluster and stops",
     answer: leave,
@@ -59,10 +65,12 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/reload",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["agent", "write"],
     summary: "This server reads its settings again",
-    answer: async ({ deps }) => {
-      const problem = await deps.reload();
+    answer: async ({ context }) => {
+      const problem = await context.reload();
       if (problem !== undefined) throw serverError(`Error reloading: ${problem}`);
       return EMPTY;
     },
@@ -70,6 +78,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/metrics",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["agent", "read"],
     summary: "Some figures of this process",
     query: { format: "prometheus: all metrics, as text" },
@@ -78,6 +88,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/host",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The machine of this server",
     answer: host,
@@ -85,6 +97,8 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/version",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["agent", "read"],
     summary: "The release of Consul whose API is spoken",
     answer: () => json({ SHA: COMMIT, BuildDate: "0001-01-01T00:00:00Z", HumanVersion: CONSUL_VERSION, FIPS: "" }),
@@ -92,6 +106,7 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/token/{kind}",
+    atClient: "process",
     needs: ["agent", "write"],
     summary: "Takes a token for the agent's own work, which needs none here; others are refused",
     body: { json: "Token" },
@@ -118,8 +133,8 @@ const TOKENS: ReadonlyMap<string, string> = new Map([
   ["config_file_service_registration", OF_FILES],
 ]);
 
-async function takeToken({ name, deps, request }: Call): Promise<Answer> {
-  if (!deps.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
+async function takeToken({ name, context, request }: Call): Promise<Answer> {
+  if (!context.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
   const why = TOKENS.get(name);
   if (why === undefined) throw new ConsulError(404, `Token ${JSON.stringify(name)} is unknown`);
   const isSet = (await readFields(request, true)).text("Token") !== "";
@@ -127,8 +142,8 @@ async function takeToken({ name, deps, request }: Call): Promise<Answer> {
   return EMPTY;
 }
 
-function ownAddress({ deps }: Call): string {
-  const { core, self: own } = deps.replica.status();
+function ownAddress({ context }: Call): string {
+  const { core, self: own } = context.replica.status();
   return core.membership.members.get(own)?.address ?? "";
 }
 
@@ -136,18 +151,18 @@ function ownAddress({ deps }: Call): string {
 const UNMEASURED = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
 
 function self(call: Call): Answer {
-  const { datacenter } = call.deps;
-  const nodeName = call.deps.ownNodeName();
+  const { datacenter } = call.context;
+  const nodeName = localNode(call.context, call);
   call.access.demand({ resource: "agent", level: "read", name: nodeName });
   const member = memberNamed(call, nodeName)?.fields;
-  const node = call.deps.replica.fsm.registry.node(nodeName);
+  const node = call.context.replica.fsm.registry.node(nodeName);
   return json({
     Config: {
       Datacenter: datacenter,
       PrimaryDatacenter: datacenter,
       NodeName: nodeName,
       NodeID: node?.id ?? "",
-      Server: call.deps.isMachine !== true,
+      Server: isServer(call.context),
       Revision: COMMIT,
       Version: CONSUL_VERSION,
       BuildDate: "0001-01-01T00:00:00Z",
@@ -159,8 +174,8 @@ function self(call: Call): Answer {
       ConnectEnabled: false,
       GRPCPort: -1,
       GRPCTLSPort: -1,
-      DNSPort: call.deps.dnsPort,
-      DNSAddrs: [`udp://${node?.address ?? ""}:${call.deps.dnsPort}`],
+      DNSPort: call.context.dnsPort,
+      DNSAddrs: [`udp://${node?.address ?? ""}:${call.context.dnsPort}`],
     },
     Coord: UNMEASURED,
     Member: member ?? null,
@@ -171,14 +186,14 @@ function self(call: Call): Answer {
 }
 
 /** What `consul info` prints. All values are texts. */
-function stats({ deps }: Call): Readonly<Record<string, Readonly<Record<string, string>>>> {
-  const { core } = deps.replica.status();
-  const leader = deps.replica.leader();
-  const isLeading = deps.replica.leadingTerm() !== undefined;
+function stats({ context }: Call): Readonly<Record<string, Readonly<Record<string, string>>>> {
+  const { core } = context.replica.status();
+  const leader = context.replica.leader();
+  const isLeading = context.replica.leadingTerm() !== undefined;
   return {
     agent: { version: CONSUL_VERSION },
     consul: {
-      server: String(deps.isMachine !== true),
+      server: String(isServer(context)),
       leader: String(isLeading),
       leader_addr: leader === undefined ? "" : peerAddress(leader),
     },
@@ -194,22 +209,22 @@ function stats({ deps }: Call): Readonly<Record<string, Readonly<Record<string, 
 }
 
 async function leave(call: Call): Promise<Answer> {
-  const { core, self: own } = call.deps.replica.status();
+  const { core, self: own } = call.context.replica.status();
   const isAlone = core.membership.voters.length === 1 && core.membership.voters[0] === own;
   // The last server has nothing to leave. Scripts stop it by this command, and start it again with its data.
-  if (isAlone) call.deps.stopNode();
-  else await operate(leaveCluster(call.deps, call));
+  if (isAlone) call.context.stopNode();
+  else await operate(leaveCluster(call.context, call));
   return EMPTY;
 }
 
-async function forceLeave(call: Call): Promise<Answer> {
+async function forceLeave(call: ServerCall): Promise<Answer> {
   const found = memberNamed(call, call.name);
   if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
   // In Consul, a server that is alive joins again at once. Here it would lose its place.
   if (found.isAlive) return EMPTY;
-  if (found.server !== undefined) await removeMember(call.deps, call, found.server.id);
+  if (found.server !== undefined) await removeMember(call.context, call, found.server.id);
   else {
-    await emptyLargeNode(call.deps.replica.fsm, found.name, async (command) => write(call, command));
+    await emptyLargeNode(call.context.replica.fsm, found.name, async (command) => write(call, command));
     await write(call, { kind: "registry-deregister", node: found.name });
   }
   return EMPTY;
@@ -223,19 +238,19 @@ async function metrics(call: Call): Promise<Answer> {
   const format = call.query.text("format");
   const accepted = call.request.headers.get("accept") ?? "";
   if (format === "prometheus" || accepted.includes("openmetrics") || accepted.includes("version=0.0.4")) {
-    const bytes = utf8(await call.deps.metrics.scrape());
+    const bytes = utf8(await call.context.metrics.scrape());
     return { body: { bytes, type: "text/plain; version=0.0.4; charset=utf-8" } };
   }
   if (format !== undefined) throw badRequest(`Unknown format ${JSON.stringify(format)}`);
   const { heapUsed, rss } = process.memoryUsage();
-  const { core } = call.deps.replica.status();
+  const { core } = call.context.replica.status();
   return json({
-    Timestamp: `${new Date(call.deps.clock.wall()).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`,
+    Timestamp: `${new Date(call.context.clock.wall()).toISOString().slice(0, 19).replace("T", " ")} +0000 UTC`,
     Gauges: [
       gauge("runtime.alloc_bytes", heapUsed),
       gauge("runtime.sys_bytes", rss),
       gauge("raft.commitIndex", core.commit),
-      gauge("server.isLeader", call.deps.replica.leadingTerm() === undefined ? 0 : 1),
+      gauge("server.isLeader", call.context.replica.leadingTerm() === undefined ? 0 : 1),
     ],
     Points: [],
     Counters: [],
@@ -250,7 +265,7 @@ function host(call: Call): Answer {
     CPU: cpus().map(({ model, speed }, cpu) => ({ cpu, modelName: model, mhz: speed })),
     Host: { hostname: hostname(), uptime: Math.floor(uptime()), os: platform(), kernelArch: arch() },
     Disk: null,
-    CollectionTime: call.deps.clock.wall() * 1_000_000,
+    CollectionTime: call.context.clock.wall() * 1_000_000,
     Errors: null,
   });
 }

@@ -8,13 +8,14 @@ import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { CONSISTENCY } from "../parameters.ts";
 import { consistencyOf, prepare } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress } from "../servers.ts";
 
 export const AUTOPILOT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "operator/autopilot/configuration",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "Autopilot's settings",
     query: CONSISTENCY,
@@ -26,6 +27,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "operator/autopilot/configuration",
+    isAboutServers: true,
     needs: ["operator", "write"],
     summary: "Sets autopilot's settings",
     query: { cas: "only if the settings have this ModifyIndex" },
@@ -38,6 +40,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "operator/autopilot/health",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The health of all servers; status 429 if one is not healthy",
     answer: async (call) => atLeader(call, async () => health(call)),
@@ -45,6 +48,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "operator/autopilot/state",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The servers as autopilot sees them",
     answer: async (call) => atLeader(call, async () => state(call)),
@@ -55,9 +59,9 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
 const CONTACT_NANOSECONDS_MIN = 100e6;
 const UNSET_INDEX = 1;
 
-function settingsOf({ deps }: Call): Readonly<Record<string, unknown>> {
-  const settings = deps.autopilot.settings();
-  const index = deps.replica.fsm.settingsRow("autopilot")?.modifyIndex ?? UNSET_INDEX;
+function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> {
+  const settings = context.autopilot.settings();
+  const index = context.replica.fsm.settingsRow("autopilot")?.modifyIndex ?? UNSET_INDEX;
   return {
     CleanupDeadServers: settings.cleanupDeadServers,
     LastContactThreshold: formatGoDuration(settings.lastContactThresholdMs * NANOSECONDS_PER_MS),
@@ -76,11 +80,11 @@ function settingsOf({ deps }: Call): Readonly<Record<string, unknown>> {
  * Changes the settings. Clients send every field, and unset ones as `null`, 0 or an empty text. So an unset time does
  * not change.
  */
-async function putSettings(call: Call, given: Fields): Promise<Answer> {
+async function putSettings(call: ServerCall, given: Fields): Promise<Answer> {
   const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
   if (known === 0) return json(false);
   // Settings that were never changed are shown with this index.
-  const isUnset = known === UNSET_INDEX && call.deps.replica.fsm.settingsRow("autopilot") === undefined;
+  const isUnset = known === UNSET_INDEX && call.context.replica.fsm.settingsRow("autopilot") === undefined;
   const contact = given.duration("LastContactThreshold") ?? 0;
   const stable = given.duration("ServerStabilizationTime") ?? 0;
   const body = {
@@ -92,7 +96,7 @@ async function putSettings(call: Call, given: Fields): Promise<Answer> {
     redundancy_zones: given.text("RedundancyZoneTag") !== "",
     upgrade_migration: !given.truth("DisableUpgradeMigration"),
   };
-  const { kind } = await changeAutopilot(call.deps, call, { body, index: isUnset ? 0 : known });
+  const { kind } = await changeAutopilot(call.context, call, { body, index: isUnset ? 0 : known });
   return json(kind === "settings-changed");
 }
 
@@ -100,8 +104,8 @@ function msText(nanoseconds: number): string {
   return `${Math.ceil(nanoseconds / NANOSECONDS_PER_MS)}ms`;
 }
 
-function health(call: Call): Answer {
-  const { failureTolerance, servers } = call.deps.autopilot.health();
+function health(call: ServerCall): Answer {
+  const { failureTolerance, servers } = call.context.autopilot.health();
   const seen = [...servers.values()].map((server) => seenServer(call, server));
   const isHealthy = seen.every(({ fields }) => fields.Healthy);
   const answer = {
@@ -117,8 +121,8 @@ function health(call: Call): Answer {
   return json(answer, { status: isHealthy ? 200 : 429 });
 }
 
-function state(call: Call): Answer {
-  const { isHealthy, failureTolerance, leader, voters, servers } = call.deps.autopilot.health();
+function state(call: ServerCall): Answer {
+  const { isHealthy, failureTolerance, leader, voters, servers } = call.context.autopilot.health();
   const seen = [...servers.values()].map((server): readonly [string, unknown] => {
     const { fields, role, isAlive } = seenServer(call, server);
     const NodeStatus = isAlive ? "alive" : "failed";
@@ -143,8 +147,8 @@ interface SeenServer {
   readonly fields: Readonly<Record<string, unknown>> & { readonly ID: string; readonly Healthy: boolean };
 }
 
-function seenServer({ deps }: Call, { id, state: role, isHealthy, stableSince, stats }: ServerState): SeenServer {
-  const { core } = deps.replica.status();
+function seenServer({ context }: Call, { id, state: role, isHealthy, stableSince, stats }: ServerState): SeenServer {
+  const { core } = context.replica.status();
   const member = [...core.membership.members.values()].find((one) => one.id === id);
   const contactMs = Math.round(stats.lastContactMs);
   return {

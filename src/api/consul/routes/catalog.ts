@@ -39,6 +39,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/nodes",
+    atClient: "cache",
     needs: "asked-by-handler",
     summary: "All nodes",
     query: ROWS,
@@ -47,6 +48,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/services",
+    atClient: "cache",
     needs: "asked-by-handler",
     summary: "The names of all services, each with the tags of its instances",
     query: INSTANCES,
@@ -55,6 +57,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/service/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing service name",
     summary: "The instances of a service",
@@ -64,6 +67,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/node/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing node name",
     summary: "A node with its services by their ids",
@@ -73,6 +77,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "catalog/node-services/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing node name",
     summary: "A node with a list of its services",
@@ -82,9 +87,9 @@ export const CATALOG_ROUTES: readonly Route[] = [
 ];
 
 /** Clients name the data centre in these bodies, not in the query. @throws ConsulError */
-async function readForHere({ request, deps }: Call): Promise<Fields> {
+async function readForHere({ request, context }: Call): Promise<Fields> {
   const fields = await readFields(request);
-  if ((fields.text("Datacenter") || deps.datacenter) === deps.datacenter) return fields;
+  if ((fields.text("Datacenter") || context.datacenter) === context.datacenter) return fields;
   throw serverError("No path to datacenter");
 }
 
@@ -92,7 +97,7 @@ const REGISTRATION = `Datacenter ID Node Address TaggedAddresses NodeMeta SkipNo
   Locality PeerName Token WriteRequest`;
 
 async function register(call: Call): Promise<Answer> {
-  const { access, caller, deps } = call;
+  const { access, caller, context } = call;
   const fields = await readForHere(call);
   fields.refuseOthers(REGISTRATION);
   const node = readNode(fields, "NodeMeta");
@@ -104,7 +109,7 @@ async function register(call: Call): Promise<Answer> {
   const check = fields.object("Check");
   const checks = [...(check === undefined ? [] : [check]), ...fields.objects("Checks")].map(readCatalogCheck);
   const command = registration(node, { ...(service === undefined ? {} : { service }), checks, skipNodeUpdate });
-  const rights = rightsToRegister(deps.replica.fsm.registry, command);
+  const rights = rightsToRegister(context.replica.fsm.registry, command);
   // A node that is there already, as it is.
   if (rights.length === 0) caller.open();
   for (const right of rights) access.demand(right);
@@ -119,11 +124,11 @@ async function deregister(call: Call): Promise<Answer> {
   const node = fields.text("Node");
   if (node === "") throw serverError("Must provide node");
   const [serviceId, checkId] = [fields.text("ServiceID"), fields.text("CheckID")];
-  const { registry } = call.deps.replica.fsm;
+  const { registry } = call.context.replica.fsm;
   const owner = serviceId === "" ? registry.checkOn(node, checkId) : registry.instanceOn(node, serviceId)?.instance;
   call.access.demand(checkRight({ node, service: owner?.service ?? "" }, "write"));
   const part = serviceId !== "" ? { serviceId } : checkId !== "" ? { checkId } : {};
-  if (serviceId + checkId === "") await emptyLargeNode(call.deps.replica.fsm, node, async (one) => write(call, one));
+  if (serviceId + checkId === "") await emptyLargeNode(call.context.replica.fsm, node, async (one) => write(call, one));
   await write(call, { kind: "registry-deregister", node, ...part });
   return json(true);
 }
@@ -135,7 +140,7 @@ async function nodes(call: Call): Promise<Answer> {
     find: (moment) => moment.nodes(),
     show: (node) =>
       hasMeta(node.meta) && sees({ resource: "node", level: "read", name: node.name })
-        ? nodeFields(node, call.deps.datacenter)
+        ? nodeFields(node, call.context.datacenter)
         : undefined,
   }));
 }
@@ -146,7 +151,7 @@ async function instances(call: Call): Promise<Answer> {
     shape: FLAT,
     find: (moment) => moment.instances(call.name),
     show: (placed) =>
-      isAskedFor(placed) && seesInstance(sees, placed) ? flatFields(placed, call.deps.datacenter, gate) : undefined,
+      isAskedFor(placed) && seesInstance(sees, placed) ? flatFields(placed, call.context.datacenter, gate) : undefined,
   }));
 }
 
@@ -176,7 +181,7 @@ function* tagsByService(
     yield isNext ? known() : undefined;
     if (isNext) [name, tags] = [instance.service, undefined];
     if (!isAskedFor(placed) || !sees({ resource: "service", level: "read", name })) continue;
-    if (hasFilter && !fits(flatFields(placed, call.deps.datacenter, gate))) continue;
+    if (hasFilter && !fits(flatFields(placed, call.context.datacenter, gate))) continue;
     tags ??= new Set();
     for (const tag of instance.tags) tags.add(tag);
   }
@@ -193,7 +198,7 @@ interface OnNode {
 
 /** The node is named by its name or its id. */
 async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
-  const { registry } = call.deps.replica.fsm;
+  const { registry } = call.context.replica.fsm;
   const nameNow = (): string => (registry.node(call.name) ?? registry.nodeWithId(call.name))?.name ?? call.name;
   const isAskedFor = asksFor(call);
   return readList(call, {
@@ -205,7 +210,7 @@ async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
           yield JSON.stringify(absent);
           return {};
         }
-        yield `{"Node":${JSON.stringify(nodeFields(node, call.deps.datacenter))},"Services":`;
+        yield `{"Node":${JSON.stringify(nodeFields(node, call.context.datacenter))},"Services":`;
         const rows = registryRows(call, moment, {
           shape: SERVICE,
           find: () => moment.instancesOn(node.name),

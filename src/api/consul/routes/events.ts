@@ -8,7 +8,7 @@ import { badRequest, serverError } from "../consul-error.ts";
 import { Pattern } from "../filter/pattern.ts";
 import { READ } from "../parameters.ts";
 import { readUntil } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
 /** A handler that starts begins behind this event, or it would do old work once more. */
@@ -39,12 +39,12 @@ export const EVENT_ROUTES: readonly Route[] = [
 ];
 
 async function fire(call: Call): Promise<Answer> {
-  const { name, query, request, deps } = call;
+  const { name, query, request, context } = call;
   if (name === "") throw badRequest("Missing name");
   const event = {
     id: crypto.randomUUID(),
     name,
-    payload: await readBytes(request, deps.limits.valueBytesMax),
+    payload: await readBytes(request, context.limits.valueBytesMax),
     node: query.text("node") ?? "",
     service: query.text("service") ?? "",
     tag: query.text("tag") ?? "",
@@ -67,17 +67,17 @@ function checkFilters(event: Pick<UserEvent, "node" | "service" | "tag">): void 
   }
 }
 
-async function list(call: Call): Promise<Answer> {
-  const { query, access, deps } = call;
+async function list(call: ServerCall): Promise<Answer> {
+  const { query, access, context } = call;
   const name = query.text("name");
   const find = (): readonly UserEvent[] => {
-    const found = deps.events.list().filter((event) => name === undefined || event.name === name);
+    const found = context.events.list().filter((event) => name === undefined || event.name === name);
     return access.visible(found, (event) => ({ resource: "event", level: "read", name: event.name }));
   };
   const known = query.number("index", () => badRequest("Invalid index")) ?? 0n;
   const consistency = await readUntil(call, { all: "events" }, () => known === 0n || indexOf(find()) !== known);
   const events = find();
-  const old = events.findLast((event) => deps.events.isOld(event))?.id;
+  const old = events.findLast((event) => context.events.isOld(event))?.id;
   return json(events.map(eventFields), {
     state: { index: indexOf(events), consistency },
     ...(old === undefined ? {} : { headers: { [LAST_OLD_EVENT]: old } }),

@@ -17,6 +17,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/service/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing service name",
     summary: "The instances of a service with their nodes and checks",
@@ -26,6 +27,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/node/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing node name",
     summary: "The checks of a node and of its services",
@@ -35,6 +37,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/checks/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing service name",
     summary: "The checks of all instances of a service",
@@ -44,6 +47,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "health/state/{name}",
+    atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing check state",
     summary: "All checks with this status: any, passing, warning or critical",
@@ -53,7 +57,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
 ];
 
 async function service(call: Call): Promise<Answer> {
-  const { datacenter } = call.deps;
+  const { datacenter } = call.context;
   const isPassingOnly = call.query.truth("passing") === true;
   const isAskedFor = asksFor(call);
   return readRegistry(call, registryScope.serviceHealth(call.name), (sees, gate) => ({

@@ -9,7 +9,7 @@ import { readList, type Sees } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import type { Query } from "../query.ts";
 import { read } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
 export const KEY_ROUTES: readonly Route[] = [
@@ -61,15 +61,15 @@ const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
 
 const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
 
-function readKey(call: Call): Answer | Promise<Answer> {
-  const { name, deps, query } = call;
+function readKey(call: ServerCall): Answer | Promise<Answer> {
+  const { name, context, query } = call;
   const key = keyOf(name);
   call.access.demand({ resource: "key", level: "read", name });
   return read(call, {
     scope: { key },
     answer: () => {
-      deps.kvCounters.get.increase();
-      const row = deps.replica.fsm.kv.get(key);
+      context.kvCounters.get.increase();
+      const row = context.replica.fsm.kv.get(key);
       if (row === undefined) return NONE;
       const { gate } = call.caller;
       if (!query.has("raw")) return json([keyFields(name, row, gate)], row.lease === undefined ? {} : EXPIRES);
@@ -79,7 +79,7 @@ function readKey(call: Call): Answer | Promise<Answer> {
   });
 }
 
-async function readTree(call: Call): Promise<Answer> {
+async function readTree(call: ServerCall): Promise<Answer> {
   return readKeys(call, NONE, function* (keys, sees, gate) {
     for (const { key, row } of keys.pairs({ prefix: utf8(call.name) })) {
       const name = fromUtf8(key);
@@ -88,7 +88,7 @@ async function readTree(call: Call): Promise<Answer> {
   });
 }
 
-async function readNames(call: Call): Promise<Answer> {
+async function readNames(call: ServerCall): Promise<Answer> {
   const separator = call.query.text("separator") ?? call.query.text("seperator") ?? "";
   return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, sees, gate) {
     let last: string | undefined;
@@ -106,33 +106,33 @@ async function readNames(call: Call): Promise<Answer> {
 
 /** Answers a list of the keys below the path. */
 async function readKeys(
-  call: Call,
+  call: ServerCall,
   none: Answer | undefined,
   rows: (keys: KvRows, sees: Sees, gate: OutputGate) => Rows<unknown>,
 ): Promise<Answer> {
   const answer = await readList(call, {
     scope: { prefix: utf8(call.name) },
     *text(sees, gate) {
-      return yield* listText(rows(call.deps.replica.fsm.kv.moment(), sees, gate));
+      return yield* listText(rows(call.context.replica.fsm.kv.moment(), sees, gate));
     },
     ...(none === undefined ? {} : { none }),
   });
-  call.deps.kvCounters.list.increase();
+  call.context.kvCounters.list.increase();
   return answer;
 }
 
-async function writeKey(call: Call): Promise<Answer> {
-  const { query, request, deps } = call;
+async function writeKey(call: ServerCall): Promise<Answer> {
+  const { query, request, context } = call;
   const given = exclusive(query, ["cas", "acquire", "release"]);
   const key = writtenKeyOf(call);
   const flags = query.number("flags", notNumber) ?? 0n;
   const index = query.index("cas", notNumber) ?? 0;
   const session = query.text("acquire") ?? query.text("release") ?? "";
   if (given !== undefined && given !== "cas" && session === "") throw serverError("missing session");
-  const value = await readBytes(request, deps.limits.valueBytesMax);
+  const value = await readBytes(request, context.limits.valueBytesMax);
   const [verb, counted] = VERBS[given ?? "plain"];
   const isDone = await change(call, { verb, key, value, flags, index, session });
-  deps.kvCounters[counted].increase();
+  context.kvCounters[counted].increase();
   return json(isDone);
 }
 
@@ -144,7 +144,7 @@ const VERBS = {
   release: ["unlock", "release"],
 } as const;
 
-async function deleteKey(call: Call): Promise<Answer> {
+async function deleteKey(call: ServerCall): Promise<Answer> {
   const { name, query, access } = call;
   const key = keyOf(name);
   access.demand({ resource: "key", level: "write", name });
@@ -152,11 +152,11 @@ async function deleteKey(call: Call): Promise<Answer> {
   const verb = query.has("cas") ? "delete-cas" : "delete";
   const operation = { verb, key, value: new Uint8Array(0), flags: 0n, index: index ?? 0, session: "" } as const;
   const isDone = await change(call, operation);
-  call.deps.kvCounters.delete.increase();
+  call.context.kvCounters.delete.increase();
   return json(isDone);
 }
 
-async function deleteTree(call: Call): Promise<Answer> {
+async function deleteTree(call: ServerCall): Promise<Answer> {
   const { name, query, access } = call;
   exclusive(query, ["recurse", "cas"]);
   access.demand({ resource: "key", level: "write", name, isPrefix: true });
@@ -170,14 +170,14 @@ async function deleteTree(call: Call): Promise<Answer> {
     const result = await write(call, command);
     if (result.kind !== "kv-delete-prefix") throw unexpected(result);
     if (result.more) continue;
-    call.deps.kvCounters["delete-tree"].increase();
+    call.context.kvCounters["delete-tree"].increase();
     return json(true);
   }
 }
 
 /** Whether the operation was done. @throws ConsulError for a session that is gone */
 async function change(call: Call, operation: KeyOperation): Promise<boolean> {
-  const refused = operation.verb === "lock" ? fullSession(call.deps.replica.fsm.sessions, operation) : undefined;
+  const refused = operation.verb === "lock" ? fullSession(call.context.replica.fsm.sessions, operation) : undefined;
   if (refused !== undefined) throw serverError(refused);
   const result = await write(call, { kind: "txn", operations: [operation] });
   if (result.kind === "txn-done") return true;
@@ -200,10 +200,10 @@ function keyOf(name: string): Uint8Array {
 }
 
 /** The key of a write. Its limits do not apply to reading and deleting. @throws ConsulError */
-function writtenKeyOf({ name, deps }: Call): Uint8Array {
+function writtenKeyOf({ name, context }: Call): Uint8Array {
   const key = keyOf(name);
   if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');
-  const { keyBytesMax } = deps.limits;
+  const { keyBytesMax } = context.limits;
   if (key.length <= keyBytesMax) return key;
   throw new ConsulError(413, `Key name is too large (${key.length} bytes), max size: ${keyBytesMax} bytes.`);
 }

@@ -10,6 +10,8 @@ export const MONITOR_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/monitor",
+    atClient: "process",
+    isAboutServers: true,
     needs: ["agent", "read"],
     summary: "The log lines of this server from now on",
     query: { loglevel: "trace, debug, info, warn or error; info by default", logjson: "lines of JSON" },
@@ -86,7 +88,7 @@ async function* linesOf(
   call: Call,
   { level, format }: Pick<LogReader, "level" | "format">,
 ): AsyncGenerator<Uint8Array> {
-  const { deps, request } = call;
+  const { context, request } = call;
   let waiting = new AbortController();
   const lines: string[] = [];
   const write = (line: string): void => {
@@ -95,7 +97,7 @@ async function* linesOf(
   };
   let showsData = readsAllData(call);
   const redact = (fields: LogFields): LogFields => (showsData ? fields : withoutData(fields));
-  const { say, stop } = deps.logger.follow({ level, format, write, redact });
+  const { say, stop } = context.logger.follow({ level, format, write, redact });
   try {
     // Clients wait for the head of the answer, which leaves with its first byte.
     say("The lines of the log follow");
@@ -108,7 +110,7 @@ async function* linesOf(
       }
       waiting = new AbortController();
       const signal = AbortSignal.any([request.signal, waiting.signal]);
-      if ((await deps.replica.rest(SILENCE_MS_MAX, signal)) !== undefined) return;
+      if ((await context.replica.rest(SILENCE_MS_MAX, signal)) !== undefined) return;
       if (lines.length === 0) say("Nothing was logged for a minute");
     }
   } finally {

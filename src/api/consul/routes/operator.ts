@@ -7,25 +7,27 @@ import { badRequest, serverError } from "../consul-error.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { atMoment } from "../registry/read-registry.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress, type Server } from "../servers.ts";
 
 export const OPERATOR_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "operator/raft/configuration",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The servers, as Raft knows them",
     query: { stale: "the server that is asked answers, which may know no last index but its own" },
     answer: (call) => {
       // Only the leader knows how far the others are. Without one, people still want to see the servers.
-      const isOwn = call.query.has("stale") || call.deps.replica.status().core.leader === undefined;
+      const isOwn = call.query.has("stale") || call.context.replica.status().core.leader === undefined;
       return isOwn ? raftConfiguration(call) : atLeader(call, async () => raftConfiguration(call));
     },
   },
   {
     method: "GET",
     path: "operator/usage",
+    isAboutServers: true,
     needs: ["operator", "read"],
     summary: "How many nodes, services and instances there are",
     query: READ,
@@ -34,6 +36,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
   {
     method: "DELETE",
     path: "operator/raft/peer",
+    isAboutServers: true,
     needs: ["operator", "write"],
     summary: "Removes the server with this id or address",
     query: { id: "of the server", address: "IP:port of the server, in place of its id" },
@@ -42,6 +45,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
   {
     method: "POST",
     path: "operator/raft/transfer-leader",
+    isAboutServers: true,
     needs: ["operator", "write"],
     summary: "Another server leads from now on",
     query: { id: "of the server that is to lead; without it, any" },
@@ -49,8 +53,8 @@ export const OPERATOR_ROUTES: readonly Route[] = [
   },
 ];
 
-function raftConfiguration({ deps }: Call): Answer {
-  const { core, self } = deps.replica.status();
+function raftConfiguration({ context }: Call): Answer {
+  const { core, self } = context.replica.status();
   const servers = [...core.membership.members].map(([key, member]) => ({
     ID: member.id,
     Node: member.name,
@@ -70,7 +74,7 @@ async function usage(call: Call): Promise<Answer> {
   });
 }
 
-function* usageSteps({ deps }: Call, moment: RegistryMoment): Rows<readonly [string, unknown]> {
+function* usageSteps({ context }: Call, moment: RegistryMoment): Rows<readonly [string, unknown]> {
   const [nodes, services] = [new Set<string>(), new Set<string>()];
   for (const { name } of moment.nodes()) {
     nodes.add(name);
@@ -90,10 +94,10 @@ function* usageSteps({ deps }: Call, moment: RegistryMoment): Rows<readonly [str
     ConnectServiceInstances: {},
     BillableServiceInstances: instances - servers,
   };
-  yield ["Usage", { [deps.datacenter]: counted }];
+  yield ["Usage", { [context.datacenter]: counted }];
 }
 
-async function removePeer(call: Call): Promise<Answer> {
+async function removePeer(call: ServerCall): Promise<Answer> {
   const { query } = call;
   const [id, address] = [query.text("id"), query.text("address")];
   if ((id === undefined) === (address === undefined)) {
@@ -101,7 +105,7 @@ async function removePeer(call: Call): Promise<Answer> {
   }
   const server = findServer(call, (one) => one.id === id || peerAddress(one) === address);
   if (server === undefined) throw serverError(`${id ?? address} was not found in the Raft configuration`);
-  await removeMember(call.deps, call, server.id);
+  await removeMember(call.context, call, server.id);
   return EMPTY;
 }
 
@@ -110,10 +114,10 @@ async function transferLeader(call: Call): Promise<Answer> {
   if (id !== undefined && findServer(call, (one) => one.id === id) === undefined) {
     throw serverError(`${id} was not found in the Raft configuration`);
   }
-  await moveLead(call.deps, call, id);
+  await moveLead(call.context, call, id);
   return json({ Success: true });
 }
 
-function findServer({ deps }: Call, isMeant: (server: Server) => boolean): Server | undefined {
-  return [...deps.replica.status().core.membership.members.values()].find(isMeant);
+function findServer({ context }: Call, isMeant: (server: Server) => boolean): Server | undefined {
+  return [...context.replica.status().core.membership.members.values()].find(isMeant);
 }

@@ -1,5 +1,5 @@
 import type { ConsulPermission } from "../../../acl/index.ts";
-import { ApiError, retryWithoutLeader, unexpected } from "../../../app/index.ts";
+import { ApiError, localNode, retryWithoutLeader, unexpected } from "../../../app/index.ts";
 import { formatGoDuration, listText, NANOSECONDS_PER_MS, parseGoDuration, type Rows } from "../../../base/index.ts";
 import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
 import { json, type Answer } from "../answer.ts";
@@ -10,7 +10,7 @@ import type { Fields } from "../fields.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
 export const SESSION_ROUTES: readonly Route[] = [
@@ -32,6 +32,7 @@ export const SESSION_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "session/renew/{id}",
+    effect: "heartbeat",
     needs: "asked-by-handler",
     summary: "Starts the TTL of a session anew",
     answer: async (call) => atLeader(call, async () => renewSession(call)),
@@ -75,9 +76,9 @@ const TTLS_TO_LIVE = 2;
 const SECONDS_MAX = 1000;
 
 async function createSession(call: Call): Promise<Answer> {
-  const { deps, access, request } = call;
+  const { context, access, request } = call;
   const body = await readFields(request, true);
-  const binding = bindingOf(body, deps.ownNodeName());
+  const binding = bindingOf(body, localNode(context, call));
   access.demand({ resource: "session", level: "write", name: binding.node });
   const id = crypto.randomUUID();
   const terms = termsOf(body);
@@ -91,7 +92,11 @@ async function createSession(call: Call): Promise<Answer> {
     throw serverError(isCritical ? `Check '${check}' is in critical state` : `Missing check '${check}' registration`);
   };
   // A server registers its own node soon after its start.
-  return retryWithoutLeader(deps.clock, open, (cause) => cause === withoutNode && binding.node === deps.ownNodeName());
+  return retryWithoutLeader(
+    context.clock,
+    open,
+    (cause) => cause === withoutNode && binding.node === localNode(context, call),
+  );
 }
 
 async function destroySession(call: Call): Promise<Answer> {
@@ -101,14 +106,14 @@ async function destroySession(call: Call): Promise<Answer> {
   throw unexpected(result);
 }
 
-async function renewSession(call: Call): Promise<Answer> {
+async function renewSession(call: ServerCall): Promise<Answer> {
   demandWrite(call);
-  const { deps } = call;
+  const { context } = call;
   const id = idOf(call);
-  const outcome = await deps.sessions.renew(id);
+  const outcome = await context.sessions.renew(id);
   if (outcome.kind === "not-leading" || outcome.kind === "failed")
     throw new ApiError("no_leader", "No quorum has confirmed the renewal");
-  const row = deps.replica.fsm.sessions.get(id);
+  const row = context.replica.fsm.sessions.get(id);
   if (outcome.kind === "not-found" || row === undefined) throw new ConsulError(404, `Session id '${id}' not found`);
   return json([sessionFields({ id, row })]);
 }
@@ -117,7 +122,7 @@ function oneSession(call: Call): Answer | Promise<Answer> {
   return read(call, {
     scope: { all: "sessions" },
     answer: () => {
-      const row = call.deps.replica.fsm.sessions.get(call.name);
+      const row = call.context.replica.fsm.sessions.get(call.name);
       const found = row === undefined ? [] : [{ id: call.name, row }];
       return json(call.access.visible(found, rightToSee).map(sessionFields));
     },
@@ -128,7 +133,7 @@ async function listSessions(call: Call, isWanted: (session: SessionEntry) => boo
   return readList(call, {
     scope: { all: "sessions" },
     *text(sees) {
-      const moment = call.deps.replica.fsm.sessions.moment();
+      const moment = call.context.replica.fsm.sessions.moment();
       const rows = function* (): Rows<unknown> {
         for (const session of moment.list())
           yield isWanted(session) && sees(rightToSee(session)) ? sessionFields(session) : undefined;
@@ -151,8 +156,8 @@ function idOf({ name }: Call): string {
   return name;
 }
 
-function demandWrite({ deps, access, name }: Call): void {
-  const row = deps.replica.fsm.sessions.get(name);
+function demandWrite({ context, access, name }: Call): void {
+  const row = context.replica.fsm.sessions.get(name);
   access.demand({ resource: "session", level: "write", name: row?.binding?.node ?? "" });
 }
 

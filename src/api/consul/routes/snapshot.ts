@@ -5,7 +5,7 @@ import { operate, refuseOlderLeader } from "../at-leader.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { CONSISTENCY } from "../parameters.ts";
 import { consistencyOf, prepare } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 
 export const SNAPSHOT_ROUTES: readonly Route[] = [
   {
@@ -28,11 +28,11 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
   },
 ];
 
-async function save(call: Call): Promise<Answer> {
-  const { replica, clock } = call.deps;
+async function save(call: ServerCall): Promise<Answer> {
+  const { replica, clock } = call.context;
   const consistency = consistencyOf(call);
   await prepare(call, consistency === "stale" ? "stale" : "consistent");
-  const { stream, index } = takeBackup(call.deps, call.caller);
+  const { stream, index } = takeBackup(call.context, call.caller);
   const summary = { index, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 };
   return {
     body: { bytes: toSnapshotArchive(stream, summary), type: "application/x-gzip" },
@@ -49,7 +49,7 @@ async function restoreArchive(call: Call): Promise<Answer> {
     damage = reason;
   });
   try {
-    const counts = leftOutCounts((await operate(restore(call.deps, call, backup))).leftOut);
+    const counts = leftOutCounts((await operate(restore(call.context, call, backup))).leftOut);
     // Consul's response has no body.
     return counts === "" ? EMPTY : { ...EMPTY, headers: { "X-Konsul-Left-Out": counts } };
   } catch (cause) {

@@ -7,9 +7,11 @@ export const STATUS_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "status/leader",
+    atClient: "cache",
+    isAboutServers: true,
     needs: "nothing",
     summary: "The address of the server that leads; empty without one",
-    answer: ({ deps: { replica } }) => {
+    answer: ({ context: { replica } }) => {
       // A server that was removed remembers a leader, and probes take its address for a sign of health.
       const leader = replica.refusal() === undefined ? replica.leader() : undefined;
       return json(leader === undefined ? "" : peerAddress(leader));
@@ -18,16 +20,19 @@ export const STATUS_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "status/peers",
+    atClient: "cache",
+    isAboutServers: true,
     needs: "nothing",
     summary: "The addresses of all servers",
-    answer: ({ deps }) => json(addresses(deps)),
+    answer: ({ context }) => json(addresses(context)),
   },
   {
     method: "GET",
     path: "catalog/datacenters",
+    atClient: "cache",
     needs: "nothing",
     summary: "The names of all data centres",
-    answer: ({ deps }: Call) => json([deps.datacenter]),
+    answer: ({ context }: Call) => json([context.datacenter]),
   },
 ];
 

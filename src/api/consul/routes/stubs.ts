@@ -31,6 +31,8 @@ export const STUB_ROUTES: readonly Route[] = [
   ...Object.entries(EMPTY_LISTS).map(([path, what]): Route => ({
     method: "GET",
     path,
+    // Clients poll these beside the catalog, so they must not fail where the catalog does not.
+    ...(/^(?:catalog|health)\//.test(path) ? { atClient: "cache" } : {}),
     needs: "nothing",
     summary: `${what}: always none`,
     query: READ,
@@ -41,7 +43,7 @@ export const STUB_ROUTES: readonly Route[] = [
     path: "coordinate/datacenters",
     needs: "nothing",
     summary: "Network coordinates of data centres: always none",
-    answer: ({ deps }) => json([{ Datacenter: deps.datacenter, AreaID: "wan", Coordinates: [] }]),
+    answer: ({ context }) => json([{ Datacenter: context.datacenter, AreaID: "wan", Coordinates: [] }]),
   },
   {
     method: "PUT",

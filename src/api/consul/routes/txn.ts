@@ -6,7 +6,7 @@ import { badRequest, ConsulError } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
 import { CONSISTENCY } from "../parameters.ts";
 import { consistencyOf, prepare } from "../reads.ts";
-import type { Call, Route } from "../route.ts";
+import type { Call, Route, ServerCall } from "../route.ts";
 import { failureText } from "../txn/failure-text.ts";
 import { isReading, readKeyOperation } from "../txn/key-operation.ts";
 import { refuseLargeRead } from "../txn/refuse-large-read.ts";
@@ -34,9 +34,9 @@ interface Failure {
   readonly What: string;
 }
 
-async function transact(call: Call): Promise<Answer> {
-  const { deps, access, request } = call;
-  const given = toObjects(await readBytes(request, deps.limits.txnBytesMax));
+async function transact(call: ServerCall): Promise<Answer> {
+  const { context, access, request } = call;
+  const given = toObjects(await readBytes(request, context.limits.txnBytesMax));
   const asked: RequestedOperation[] = [];
   const failures: Failure[] = [];
   for (const [at, fields] of given.entries()) {
@@ -48,13 +48,13 @@ async function transact(call: Call): Promise<Answer> {
   if (failures.length > 0) return rolledBack(call, failures);
   for (const right of asked.flatMap(({ rights }) => rights)) access.demand(right);
   const operations = asked.map(({ operation }) => operation);
-  refuseLargeRead(deps.replica.fsm.kv, operations);
+  refuseLargeRead(context.replica.fsm.kv, operations);
   const isRead = operations.every(changesNothing);
   const consistency = consistencyOf(call);
   if (isRead) await prepare(call, consistency);
   const txn = { kind: "txn", operations } as const;
-  const result = isRead ? deps.replica.fsm.look(txn) : await write(call, txn);
-  if (operations.some(isOnKey)) deps.kvCounters.txn.increase();
+  const result = isRead ? context.replica.fsm.look(txn) : await write(call, txn);
+  if (operations.some(isOnKey)) context.kvCounters.txn.increase();
   if (result.kind === "txn-failed") {
     const texts = result.errors.map((error) => {
       const operation = operations[error.operation];
@@ -93,11 +93,11 @@ function readOperation(call: Call, fields: Fields): RequestedOperation | string 
 }
 
 /** Undefined: the caller may do it. */
-function refusalOf({ access, deps }: Call, { operation, rights }: RequestedOperation): string | undefined {
+function refusalOf({ access, context }: Call, { operation, rights }: RequestedOperation): string | undefined {
   const missing = rights.find((right) => !access.allows(right));
   if (missing !== undefined) return access.denial(missing);
   const isLock = isOnKey(operation) && operation.verb === "lock";
-  return isLock ? fullSession(deps.replica.fsm.sessions, operation) : undefined;
+  return isLock ? fullSession(context.replica.fsm.sessions, operation) : undefined;
 }
 
 function changesNothing(operation: TxnOperation): boolean {

@@ -15,7 +15,7 @@ const READING: ReadonlySet<KeyVerb> = new Set([
 ]);
 
 /** Reads an operation on a key. Returns an error text if it can only fail. @throws ConsulError */
-export function readKeyOperation({ deps }: Call, fields: Fields): RequestedOperation | string {
+export function readKeyOperation({ context }: Call, fields: Fields): RequestedOperation | string {
   const given = fields.text("Verb");
   const verb = KEY_VERBS.find((one) => one === given);
   if (verb === undefined) return `unknown KV verb "${given}"`;
@@ -23,7 +23,7 @@ export function readKeyOperation({ deps }: Call, fields: Fields): RequestedOpera
   const isPrefix = verb === "get-tree" || verb === "delete-tree";
   if (name === "" && !isPrefix) throw badRequest("Missing key name");
   const value = fields.bytes("Value");
-  const { valueBytesMax } = deps.limits;
+  const { valueBytesMax } = context.limits;
   if (value.length > valueBytesMax) {
     throw new ConsulError(413, `Value for key "${name}" is too large (${value.length} > ${valueBytesMax} bytes)`);
   }

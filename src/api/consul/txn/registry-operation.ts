@@ -59,15 +59,15 @@ export function readRegistryOperation(
   }
 }
 
-function readNodePart({ deps }: Call, { verb, isPut, object }: Given): Read {
-  const known = verb === "get" ? deps.replica.fsm.registry.nodeWithId(object.text("ID")) : undefined;
+function readNodePart({ context }: Call, { verb, isPut, object }: Given): Read {
+  const known = verb === "get" ? context.replica.fsm.registry.nodeWithId(object.text("ID")) : undefined;
   const node = known?.name ?? object.text("Node");
   if (node === "") throw badRequest(verb === "get" ? `node "" doesn't exist` : "Must provide node");
   const place = isPut ? { node, registration: registration(readNode(object, "Meta")) } : { node };
   return { place, rights: [{ resource: "node", level: "write", name: node }] };
 }
 
-function readServicePart({ deps }: Call, { isPut, operation, object }: Given): Read {
+function readServicePart({ context }: Call, { isPut, operation, object }: Given): Read {
   const node = operation.text("Node");
   const serviceId = object.text("ID") || object.text("Service");
   if (node === "") throw badRequest("Missing node registration");
@@ -76,12 +76,12 @@ function readServicePart({ deps }: Call, { isPut, operation, object }: Given): R
   const named = { id: serviceId, service: object.text("Service") };
   return {
     place: { node, serviceId, ...(service === undefined ? {} : { registration: onNode(node, { service }) }) },
-    rights: rightsOnService(deps.replica.fsm.registry, node, named),
+    rights: rightsOnService(context.replica.fsm.registry, node, named),
   };
 }
 
-function readCheckPart({ deps }: Call, { isPut, object }: Given): Read {
-  const { registry } = deps.replica.fsm;
+function readCheckPart({ context }: Call, { isPut, object }: Given): Read {
+  const { registry } = context.replica.fsm;
   const node = object.text("Node");
   const checkId = object.text("CheckID") || object.text("Name");
   if (node === "") throw badRequest("Missing node registration");

@@ -15,7 +15,7 @@ export function resultRows(
   const { gate } = call.caller;
   return call.access
     .visible(rows, rightOf)
-    .map((row) => fieldsOf(row, operations[row.operation], call.deps.datacenter, gate));
+    .map((row) => fieldsOf(row, operations[row.operation], call.context.datacenter, gate));
 }
 
 function rightOf(row: TxnRow): ConsulPermission {

@@ -1,91 +1,74 @@
-import { ApiError, type RequestUrl } from "../../../app/index.ts";
-import { apiOf, refuseEarly, type Api } from "../api.ts";
+import { ApiError } from "../../../app/index.ts";
 import type { App } from "../app.ts";
-import { isSignOfLife, probeOf } from "../probe.ts";
-import { RequestUrls } from "../request-url.ts";
-import type { Cors } from "./browser.ts";
+import { mayWait } from "../endpoint.ts";
+import { requestId } from "../request-id.ts";
+import { INVALID_URL } from "../request-url.ts";
+import { addressOf, type Routed, type Stage } from "../routed.ts";
+import type { Cors } from "./cors.ts";
 import type { RateLimit } from "./rate-limit.ts";
-import { mayWait, type WaitingLimit } from "./waiting-limit.ts";
+import type { WaitingLimit } from "./waiting-limit.ts";
 
-export interface GuardOptions {
-  /** They word the refusals. */
-  readonly apis: readonly Api[];
+export interface Guards {
   readonly cors: Cors;
   readonly limit: RateLimit;
   readonly waiting: WaitingLimit;
 }
 
-/**
- * Stands before all APIs. It refuses pages of other origins, which could otherwise use a browser in this network to
- * reach the agent, and clients that ask too often or let too many reads wait.
- */
-export function guard(app: App, options: GuardOptions): App {
-  const { apis, cors, limit, waiting } = options;
-  const facing: App = {
-    fetch: (request, clients) =>
-      cors.isFromStranger(request)
-        ? refuseEarly(apis, { request, url: URL.parse(request.url) ?? undefined }, stranger())
-        : app.fetch(request, clients),
-  };
-  return cors.isOff && limit.isOff && waiting.isOff ? facing : limited(facing, options);
-}
-
-/** Lets the pages of these origins see the answers, and nothing else. */
-export function allowOrigins(app: App, cors: Cors): App {
-  return {
-    fetch: async (request, clients) =>
-      cors.preflight(request) ?? allowed(cors, request, await app.fetch(request, clients)),
-  };
-}
-
-function limited(app: App, { apis, cors, limit, waiting }: GuardOptions): App {
-  const urls = new RequestUrls();
-  return {
-    fetch: (request, clients) => {
-      // A request with an invalid host counts as well. The application refuses it.
-      const url = urls.of(request.url);
-      const preflight = url === undefined ? undefined : cors.preflight(request);
-      if (preflight !== undefined) return preflight;
-      const refuse = (message: string, seconds: number): Response =>
-        refuseEarly(apis, { request, url }, new ApiError("rate_limited", message, { headers: retryAfter(seconds) }));
-      const isLimited = !limit.isOff && (url === undefined || !isAlwaysAnswered(apis, url));
-      const isCounted = !waiting.isOff && url !== undefined && mayWait(url);
-      const client = isLimited || isCounted ? (clients?.requestIP(request)?.address ?? "") : "";
-      const waitSeconds = isLimited ? limit.take(client) : 0;
-      if (waitSeconds > 0) return allowed(cors, request, refuse(TOO_OFTEN, waitSeconds));
-      const answer = isCounted
-        ? (waiting.answer(client, () => app.fetch(request, clients)) ?? refuse(TOO_MANY_WAITING, 1))
-        : app.fetch(request, clients);
-      // Another promise would delay every write.
-      if (cors.isOff) return answer;
-      if (answer instanceof Response) return allowed(cors, request, answer);
-      return answer.then((response) => allowed(cors, request, response));
-    },
-  };
-}
-
+const CROSS_ORIGIN = "Pages of this origin may not use the API: it is not in http.cors_origins";
 const TOO_OFTEN = "This address sends more requests than http.rate_limit allows: nothing was done, try again later";
 const TOO_MANY_WAITING =
-  "This address has as many waiting reads as limits.max_watchers_per_address allows: try again later";
+  "This address has as many blocking queries and watches as limits.max_watchers_per_address allows: try again later";
 
 /**
- * Orchestrators ask from one address for all, and restart an agent that does not answer. A limit must not make a
- * healthy service critical either.
+ * Rejects pages of other origins, which could otherwise reach the agent through a browser in its network, and clients
+ * that exceed the rate limit or the limit of blocking requests.
  */
-function isAlwaysAnswered(apis: readonly Api[], { pathname }: RequestUrl): boolean {
-  return probeOf(pathname) !== undefined || isSignOfLife(pathname) || apiOf(apis, pathname).isUnlimited === true;
+export function guarded(next: Stage, guards: Guards): Stage {
+  const { cors, limit, waiting } = guards;
+  const sameOrigin: Stage = (routed) =>
+    cors.isFromStranger(routed.request)
+      ? reject(routed, new ApiError("permission_denied", CROSS_ORIGIN))
+      : next(routed);
+  const limited = limit.isOff && waiting.isOff ? sameOrigin : withLimits(sameOrigin, guards);
+  // Another promise would delay every write.
+  if (cors.isOff) return limited;
+  return (routed) => {
+    const { request, url } = routed;
+    const preflight = url === INVALID_URL ? undefined : cors.preflight(request);
+    if (preflight !== undefined) return preflight;
+    const response = limited(routed);
+    if (response instanceof Response) return cors.allow(request, response);
+    return response.then((late) => cors.allow(request, late));
+  };
 }
 
-function allowed(cors: Cors, request: Request, response: Response): Response {
-  cors.allow(request, response);
-  return response;
+/** CORS alone, for an agent that has no routes yet. */
+export function allowOrigins(app: App, cors: Cors): App {
+  return {
+    fetch: async (request, listener) =>
+      cors.preflight(request) ?? cors.allow(request, await app.fetch(request, listener)),
+  };
 }
 
-function stranger(): ApiError {
-  const message = "Pages of this origin may not use the API: http.cors_origins does not name it";
-  return new ApiError("permission_denied", message);
+function withLimits(next: Stage, { limit, waiting }: Guards): Stage {
+  return (routed) => {
+    const { endpoint, effect, url } = routed;
+    // A limit must not turn a healthy service critical, or end a lock.
+    const isRateLimited = !limit.isOff && effect !== "heartbeat" && endpoint?.isUnlimited !== true;
+    const isCounted = !waiting.isOff && mayWait(endpoint, url);
+    if (!isRateLimited && !isCounted) return next(routed);
+    const client = addressOf(routed);
+    const waitSeconds = isRateLimited ? limit.take(client) : 0;
+    if (waitSeconds > 0) return reject(routed, overLimit(TOO_OFTEN, waitSeconds));
+    if (!isCounted) return next(routed);
+    return waiting.run(client, next, routed) ?? reject(routed, overLimit(TOO_MANY_WAITING, 1));
+  };
 }
 
-function retryAfter(seconds: number): Readonly<Record<string, string>> {
-  return { "Retry-After": String(Math.ceil(seconds)) };
+function overLimit(message: string, seconds: number): ApiError {
+  return new ApiError("rate_limited", message, { headers: { "Retry-After": String(Math.ceil(seconds)) } });
+}
+
+function reject({ request, url, target }: Routed, failure: ApiError): Response {
+  return target.api.refuse(failure, { request, pathname: url.pathname, requestId: requestId(request) });
 }

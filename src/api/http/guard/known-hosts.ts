@@ -16,13 +16,13 @@ export function refuseForeignHosts(
   /** With the slash at its end. Most requests have the same host as the last one. */
   let allowed = "";
   return {
-    fetch: (request, clients) => {
+    fetch: (request, listener) => {
       const { url } = request;
-      if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, clients);
+      if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, listener);
       const { origin, hostname, pathname } = URL.canParse(url) ? new URL(url) : NO_URL;
       if (isForeign(hostname, known)) return refuseEarly(apis, { request, url: { pathname } }, foreign(hostname));
       allowed = origin === "" ? "" : `${origin}/`;
-      return app.fetch(request, clients);
+      return app.fetch(request, listener);
     },
   };
 }

@@ -1,4 +1,8 @@
-/** Limits how many reads of one client address may wait for a change at the same time. */
+import type { Routed, Stage } from "../routed.ts";
+
+const EVENT_STREAM = "text/event-stream";
+
+/** Limits the blocking queries and watches that one client address has open at the same time. */
 export class WaitingLimit {
   readonly #limits: { readonly addressWatchersMax: number };
   readonly #waiting = new Map<string, number>();
@@ -11,27 +15,23 @@ export class WaitingLimit {
     return this.#limits.addressWatchersMax === 0;
   }
 
-  /** The answer to a read that may wait; undefined: the client has reached its limit. */
-  answer(client: string, read: () => Response | Promise<Response>): Response | Promise<Response> | undefined {
+  /** Counts the request until its response has ended. Undefined: the client has reached its limit. */
+  run(client: string, next: Stage, routed: Routed): Response | Promise<Response> | undefined {
     const count = this.#waiting.get(client) ?? 0;
     if (count >= this.#limits.addressWatchersMax) return undefined;
-    const answer = read();
-    if (answer instanceof Response) return answer;
     this.#waiting.set(client, count + 1);
     const end = (): void => this.#end(client);
-    return answer.then(
-      (response) => {
-        const { body } = response;
-        if (body !== null && response.headers.get("content-type") === EVENTS)
-          return new Response(untilEnded(body, end), response);
-        end();
-        return response;
-      },
-      (cause: unknown) => {
-        end();
-        throw cause;
-      },
-    );
+    const finish = (response: Response): Response => {
+      const isStream =
+        routed.endpoint?.isStream === true || response.headers.get("content-type")?.startsWith(EVENT_STREAM) === true;
+      const body = isStream && response.ok ? response.body : null;
+      if (body !== null) return new Response(untilEnded(body, end), response);
+      end();
+      return response;
+    };
+    // The stages behind this one turn every failure into a response.
+    const response = next(routed);
+    return response instanceof Response ? finish(response) : response.then(finish);
   }
 
   #end(client: string): void {
@@ -57,16 +57,3 @@ function untilEnded(stream: ReadableStream<Uint8Array>, end: () => void): Readab
     { highWaterMark: 0 },
   );
 }
-
-/**
- * Whether a request may wait for a change: a watch does, and in both APIs a read that names the index or the hash that
- * its client knows.
- */
-export function mayWait({ pathname, search }: { readonly pathname: string; readonly search: string }): boolean {
-  return pathname === WATCH_PATH || /[?&](?:index|hash)=/.test(search);
-}
-
-/** The route whose answers are events. */
-export const WATCH_PATH = "/watch";
-
-export const EVENTS = "text/event-stream; charset=utf-8";

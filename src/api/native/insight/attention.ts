@@ -4,7 +4,7 @@ import {
   freeSpaceAdvice,
   goneSince,
   isUnreachable,
-  type Context,
+  type ServerContext,
   type ServiceState,
 } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
@@ -19,23 +19,23 @@ const FREE_BYTES_MIN = 2 * 1024 ** 3;
 const FREE_SHARE_MIN = 0.25;
 
 /** Servers that are silent or late, and dangers that would soon stop the cluster. */
-export function clusterItems(deps: Context): readonly Item[] {
+export function clusterItems(context: ServerContext): readonly Item[] {
   return [
-    ...serverItems(deps),
-    ...spaceItems(deps),
-    ...clockItems(deps),
-    ...certificateItems(deps),
-    ...settingItems(deps),
+    ...serverItems(context),
+    ...spaceItems(context),
+    ...clockItems(context),
+    ...certificateItems(context),
+    ...settingItems(context),
   ];
 }
 
-function* serverItems(deps: Context): IterableIterator<Item> {
-  const { replica, health, insight } = deps;
+function* serverItems(context: ServerContext): IterableIterator<Item> {
+  const { replica, health, insight } = context;
   const status = replica.status();
   const { core } = status;
   for (const [key, { id }] of core.membership.members) {
-    if (deps.hasFullDisk(key)) {
-      const toFree = deps.fullDisks?.bytesToFree(key) ?? 0;
+    if (context.hasFullDisk(key)) {
+      const toFree = context.fullDisks?.bytesToFree(key) ?? 0;
       yield {
         kind: "disk_full",
         level: "critical",
@@ -51,7 +51,7 @@ function* serverItems(deps: Context): IterableIterator<Item> {
       continue;
     }
     const since = goneSince(replica, key);
-    if (isUnreachable(deps, status, key)) {
+    if (isUnreachable(context, status, key)) {
       yield {
         kind: "server_gone",
         level: "critical",
@@ -78,7 +78,7 @@ function* serverItems(deps: Context): IterableIterator<Item> {
   }
 }
 
-function* spaceItems({ replica, insight, limits, hasFullDisk }: Context): IterableIterator<Item> {
+function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): IterableIterator<Item> {
   const { self } = replica.status();
   const server = parseMemberKey(self).id;
   const { freeBytes: free, sizeBytes } = insight.space() ?? { freeBytes: Infinity, sizeBytes: 0 };
@@ -109,7 +109,7 @@ function* spaceItems({ replica, insight, limits, hasFullDisk }: Context): Iterab
 /** As early as the alert `KonsulCertificateExpiry`. */
 const CERTIFICATE_MS_MIN = 14 * DAY_MS;
 
-function* certificateItems({ certificateEnds, clock, replica }: Context): IterableIterator<Item> {
+function* certificateItems({ certificateEnds, clock, replica }: ServerContext): IterableIterator<Item> {
   for (const { use, subject, at } of certificateEnds()) {
     const leftMs = at - clock.wall();
     if (leftMs > CERTIFICATE_MS_MIN) continue;
@@ -126,7 +126,7 @@ function* certificateItems({ certificateEnds, clock, replica }: Context): Iterab
   }
 }
 
-function* settingItems({ unrunChecks, replica }: Context): IterableIterator<Item> {
+function* settingItems({ unrunChecks, replica }: ServerContext): IterableIterator<Item> {
   const { count, reason } = unrunChecks();
   if (count > 0) {
     yield {

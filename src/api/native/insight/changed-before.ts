@@ -1,4 +1,4 @@
-import { afterOf, changeText, rowOf, type Context, type EarlyChange } from "../../../app/index.ts";
+import { afterOf, changeText, rowOf, type EarlyChange, type ServerContext } from "../../../app/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
 import { KEYS_TABLE } from "../../../fsm/index.ts";
 import type { RowChange } from "../../../history/index.ts";
@@ -15,10 +15,10 @@ const CHANGES_MAX = 3;
  * this server does not know them.
  */
 export async function changedBefore(
-  deps: Context,
+  context: ServerContext,
   { at, services }: { readonly at: number; readonly services: readonly string[] },
 ): Promise<readonly EarlyChange[] | undefined> {
-  const { history } = deps;
+  const { history } = context;
   if (history === undefined) return undefined;
   const [{ index: until }, { floor }] = await Promise.all([history.indexAt(at), history.state()]);
   if (until === undefined) return undefined;
@@ -30,7 +30,7 @@ export async function changedBefore(
     const key = fromUtf8(change.key);
     if (found.has(key) || change.dating !== "exact") continue;
     const service = services.find((name) => isPart(key, name)) ?? "";
-    const [before, after] = [rowOf(change.before), await afterOf(deps, change)];
+    const [before, after] = [rowOf(change.before), await afterOf(context, change)];
     const text = changeText(before, after);
     if (text.lines === 0 || text.erased === true || !["set", "delete"].includes(kindOf(before, after))) continue;
     const { index, time, by } = change;

@@ -8,9 +8,9 @@ import {
   knownSince,
   rowOf,
   shortText,
-  type Context,
   type Day,
   type InstanceEvent,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
@@ -49,27 +49,27 @@ const LOOKED_AT_MAX = 50_000;
  * The last changes of keys, locks and services, newest first. `isComplete`: there are no others after the place. @throws
  * ApiError if this server remembers none
  */
-export async function lastChanges(deps: Context, query: ChangeQuery): Found {
+export async function lastChanges(context: ServerContext, query: ChangeQuery): Found {
   const { after, limit } = query;
-  const day = await deps.insight.day.get();
+  const day = await context.insight.day.get();
   // Both up to this moment: a client goes on behind the newest change, and would never hear of an older one.
-  const [keys, services] = await Promise.all([lastOfKeys(deps, query), lastOfServices(deps, query, day)]);
+  const [keys, services] = await Promise.all([lastOfKeys(context, query), lastOfServices(context, query, day)]);
   const all = [...keys.changes, ...services.changes].toSorted((a, b) => b.index - a.index || b.sub - a.sub);
   const isComplete = after === undefined || (keys.isComplete && services.isComplete && all.length <= limit);
   return { changes: all.slice(0, limit), isComplete };
 }
 
-async function lastOfKeys(deps: Context, { after, limit, mayRead, gate, isWanted }: ChangeQuery): Found {
-  const history = historyOf(deps);
+async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate, isWanted }: ChangeQuery): Found {
+  const history = historyOf(context);
   const { index, sub } = after ?? { index: 0, sub: 0 };
   const changes: FoundChange[] = [];
   let count = 0;
-  const way = { table: KEYS_TABLE, behind: Math.max(0, index - 1), until: deps.replica.fsm.stateIndex };
+  const way = { table: KEYS_TABLE, behind: Math.max(0, index - 1), until: context.replica.fsm.stateIndex };
   for await (const entry of entriesBack(history, way)) {
     for (const change of entry) {
       const name = fromUtf8(change.key);
       if (!isAfter(change, { index, sub }) || !isWanted(name) || !mayRead("kv", name)) continue;
-      const row = await afterOf(deps, change);
+      const row = await afterOf(context, change);
       const [kind, text] = [kindOf(rowOf(change.before), row), typeof row === "object" ? shortText(row.value) : null];
       changes.push({
         index: change.index,
@@ -90,11 +90,11 @@ async function lastOfKeys(deps: Context, { after, limit, mayRead, gate, isWanted
 }
 
 /** What came after the day is read in addition. */
-async function lastOfServices(deps: Context, query: ChangeQuery, day: Day): Found {
+async function lastOfServices(context: ServerContext, query: ChangeQuery, day: Day): Found {
   const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
-  const newer = new HealthBack(deps.replica);
-  const way = { behind: day.until, until: deps.replica.fsm.stateIndex };
-  await Array.fromAsync(goBack(historyOf(deps), newer, way));
+  const newer = new HealthBack(context.replica);
+  const way = { behind: day.until, until: context.replica.fsm.stateIndex };
+  await Array.fromAsync(goBack(historyOf(context), newer, way));
   const changes = [...eventsIn(newer), ...eventsIn(day)]
     .filter(({ service }) => mayRead("service", service))
     .map((event) => changeOf(event, gate))

@@ -1,4 +1,4 @@
-import type { Context } from "../../../app/index.ts";
+import type { ServerContext } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
 import type { Item } from "./item.ts";
 
@@ -10,7 +10,7 @@ const UNITS = [
 ] as const;
 
 /** Clocks of servers that differ by more than a minute. */
-export function clockItems({ clocks, replica }: Pick<Context, "clocks" | "replica">): readonly Item[] {
+export function clockItems({ clocks, replica }: Pick<ServerContext, "clocks" | "replica">): readonly Item[] {
   const deviations = (clocks?.deviations() ?? []).map(({ key, aheadMs }) => {
     const { id } = parseMemberKey(key);
     return { id, text: `The clock of ${id} is ${spanText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}` };

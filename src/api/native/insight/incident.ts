@@ -1,4 +1,12 @@
-import { conditionSince, keyOf, type Cause, type Context, type Outage, type ServiceState } from "../../../app/index.ts";
+import {
+  conditionSince,
+  keyOf,
+  type Cause,
+  type Context,
+  type Outage,
+  type ServerContext,
+  type ServiceState,
+} from "../../../app/index.ts";
 import type { PlacedInstance, RegistryQueries } from "../../../fsm/index.ts";
 import { authorOf } from "../past/versions.ts";
 import type { Call } from "../route.ts";
@@ -7,19 +15,23 @@ import { changedBefore } from "./changed-before.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 /** An outage with what its services wait for, and what was changed right before. */
-export async function incidentFields(deps: Context, { caller }: Pick<Call, "caller">, outage: Outage): Promise<Fields> {
+export async function incidentFields(
+  context: ServerContext,
+  { caller }: Pick<Call, "caller">,
+  outage: Outage,
+): Promise<Fields> {
   const { cause, culprit, since, services, names: all } = outage;
-  const { registry } = deps.replica.fsm;
+  const { registry } = context.replica.fsm;
   // What all wait for tells more than the many that wait.
   const names = culprit === undefined ? services.map(({ name }) => name) : [culprit.instance.service];
   const of = (level: string): readonly Fields[] => services.filter((one) => one.level === level).map(serviceFields);
   return {
     since: iso(since),
-    cause: { ...cause, ...(culprit === undefined ? placeFields(registry, cause) : culpritFields(deps, culprit)) },
+    cause: { ...cause, ...(culprit === undefined ? placeFields(registry, cause) : culpritFields(context, culprit)) },
     down: of("down"),
     hurt: of("hurt"),
     all: all.size,
-    before: await beforeFields(deps, { caller }, { key: keyOf(cause), since, services: names }),
+    before: await beforeFields(context, { caller }, { key: keyOf(cause), since, services: names }),
   };
 }
 
@@ -63,15 +75,15 @@ const KEPT_MAX = 200;
 
 /** Changes that the client may read. Undefined: this server does not know them. */
 export async function beforeFields(
-  deps: Context,
+  context: ServerContext,
   { caller }: Pick<Call, "caller">,
   { key, since, services }: Failed,
 ): Promise<readonly Fields[] | undefined> {
   if (since === undefined) return undefined;
-  const { earlier } = deps.insight;
+  const { earlier } = context.insight;
   // An erasure makes the cached values obsolete.
-  const id = `${key} ${since} ${deps.replica.fsm.erasures().at(-1)?.index ?? 0}`;
-  const changes = earlier.get(id) ?? changedBefore(deps, { at: since, services });
+  const id = `${key} ${since} ${context.replica.fsm.erasures().at(-1)?.index ?? 0}`;
+  const changes = earlier.get(id) ?? changedBefore(context, { at: since, services });
   earlier.set(id, changes);
   const [oldest] = earlier.keys();
   if (earlier.size > KEPT_MAX && oldest !== undefined) earlier.delete(oldest);
@@ -80,6 +92,6 @@ export async function beforeFields(
     .map(({ time, by, ...change }) => ({
       ...change,
       key: caller.gate.key(change.key),
-      ...authorOf(deps, { time, by, dating: "exact" }),
+      ...authorOf(context, { time, by, dating: "exact" }),
     }));
 }

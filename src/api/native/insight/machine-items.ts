@@ -1,4 +1,4 @@
-import type { Context } from "../../../app/index.ts";
+import type { ServerContext } from "../../../app/index.ts";
 import type { Item } from "./item.ts";
 
 /** Names in one item. */
@@ -19,7 +19,10 @@ const OTHER = ["reports a problem", "report a problem"] as const;
 const HIDDEN = "the log of the agent names the services and the cause.";
 
 /** Machines that do not answer, and those that cannot do their part. `seesServices`: the client may read all of them. */
-export function* machineItems({ machines }: Pick<Context, "machines">, seesServices: boolean): IterableIterator<Item> {
+export function* machineItems(
+  { machines }: Pick<ServerContext, "machines">,
+  seesServices: boolean,
+): IterableIterator<Item> {
   const { held, critical: dead } = machines.silent();
   if (held.length > 0) {
     yield {

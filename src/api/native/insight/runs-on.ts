@@ -15,8 +15,8 @@ interface RunsOnTerms {
 }
 
 /** The instances on a machine, and the last changes of their status, newest first. */
-export function* runsOn(deps: Context, { machine, day, names, gate }: RunsOnTerms): Generator<undefined, object> {
-  const { registry, services } = deps.replica.fsm;
+export function* runsOn(context: Context, { machine, day, names, gate }: RunsOnTerms): Generator<undefined, object> {
+  const { registry, services } = context.replica.fsm;
   const moment = registry.moment();
   const instances: object[] = [];
   const events: { readonly time: string; readonly service: string }[] = [];
@@ -31,7 +31,7 @@ export function* runsOn(deps: Context, { machine, day, names, gate }: RunsOnTerm
     instances.push({
       service: gate.service(name),
       ...instanceFields(entry),
-      ...instanceDetail(deps, day, entry),
+      ...instanceDetail(context, day, entry),
       status,
     });
     for (const event of serviceEvents(day, name)) if (event.instance === id) events.push({ ...event, service: name });

@@ -20,25 +20,25 @@ function iso(ms: number | undefined): string | null {
 
 /** Collects the worst of the instances of each service. */
 export class ServiceDetails {
-  readonly #deps: Context;
+  readonly #context: Context;
   readonly #day: Day;
   readonly #worst = new Map<string, Health & { readonly since: number | undefined }>();
   /** Services of which clients still get an instance. */
   readonly #served = new Set<string>();
 
-  constructor(deps: Context, day: Day) {
-    this.#deps = deps;
+  constructor(context: Context, day: Day) {
+    this.#context = context;
     this.#day = day;
   }
 
   add(entry: ServiceEntry): void {
-    const health = healthOfEntry(this.#deps.replica.fsm, entry);
+    const health = healthOfEntry(this.#context.replica.fsm, entry);
     const { condition } = health;
     if (condition === "passing" || condition === "warning") this.#served.add(entry.name);
     const before = this.#worst.get(entry.name);
     const isWorse = before === undefined || worse(before.condition, condition) !== before.condition;
     if (!isWorse && before.condition !== condition) return;
-    const since = condition === "passing" ? undefined : sinceOf(this.#deps, entry);
+    const since = condition === "passing" ? undefined : sinceOf(this.#context, entry);
     const first = isWorse || since === undefined ? since : Math.min(since, before.since ?? since);
     this.#worst.set(entry.name, { ...(isWorse ? health : before), since: first });
   }
@@ -68,15 +68,15 @@ function sinceOf({ replica: { fsm } }: Pick<Context, "replica">, { name, id }: S
 }
 
 /** An instance now and in the last 24 hours, for people. */
-export function instanceDetail(deps: Context, day: Day, entry: ServiceEntry): Fields {
-  const { condition: status } = healthOfEntry(deps.replica.fsm, entry);
+export function instanceDetail(context: Context, day: Day, entry: ServiceEntry): Fields {
+  const { condition: status } = healthOfEntry(context.replica.fsm, entry);
   const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
   return {
     status,
     // In the first moments of a cluster its state has no dates yet.
-    since: iso(sinceIn(day, line ?? []) ?? sinceOf(deps, entry) ?? line?.at(-1)?.[1] ?? undefined),
+    since: iso(sinceIn(day, line ?? []) ?? sinceOf(context, entry) ?? line?.at(-1)?.[1] ?? undefined),
     day: line ?? [[status, day.from, null]],
-    machine: deps.replica.fsm.registry.instance(entry.name, entry.id)?.node.name ?? "",
+    machine: context.replica.fsm.registry.instance(entry.name, entry.id)?.node.name ?? "",
   };
 }
 

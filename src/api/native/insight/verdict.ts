@@ -4,7 +4,7 @@ import {
   isUnreachable,
   isWorking,
   leadingSince,
-  type Context,
+  type ServerContext,
   type ServicesNow,
 } from "../../../app/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
@@ -16,16 +16,16 @@ import { servicesVerdict, type Verdict } from "./services-sentence.ts";
  * What people are woken for: services, then servers. The page, its title and icon, and `konsul cluster status` say it.
  * `services`: undefined if the client may not know of them.
  */
-export function verdictOf(deps: Context, services: ServicesNow | undefined): Verdict {
-  const stopped = standstill(deps);
+export function verdictOf(context: ServerContext, services: ServicesNow | undefined): Verdict {
+  const stopped = standstill(context);
   if (stopped !== undefined) return stopped;
-  const servers = withClocks(deps, serversVerdict(deps));
+  const servers = withClocks(context, serversVerdict(context));
   if (services === undefined || services.count === 0) return servers;
   const all = services.count === 1 ? "The service works" : `All ${services.count} services work`;
-  const isAlone = deps.replica.status().core.membership.voters.length === 1;
+  const isAlone = context.replica.status().core.membership.voters.length === 1;
   const found = servicesVerdict(services, isAlone ? "" : servers.text);
   if (found !== undefined) return found;
-  const silent = machinesVerdict(deps);
+  const silent = machinesVerdict(context);
   if (silent !== undefined) return { ...silent, text: `${silent.text} ${all}. ${servers.text}` };
   return servers.level === "ok"
     ? { ...servers, title: all, short: all.replace(/ \d+/, "") }
@@ -33,7 +33,7 @@ export function verdictOf(deps: Context, services: ServicesNow | undefined): Ver
 }
 
 /** Machines that give no sign of life. Undefined: none is silent. */
-function machinesVerdict({ machines }: Context): Verdict | undefined {
+function machinesVerdict({ machines }: ServerContext): Verdict | undefined {
   const { held, critical } = machines.silent();
   const count = held.length > 0 ? held.length : critical.length;
   if (count === 0) return undefined;
@@ -51,9 +51,9 @@ function machinesVerdict({ machines }: Context): Verdict | undefined {
 }
 
 /** Nothing can be written, or this server does not know how the others are. What it knows of services may be old. */
-function standstill(deps: Context): Verdict | undefined {
-  const { datacenter: name } = deps;
-  const status = deps.replica.status();
+function standstill(context: ServerContext): Verdict | undefined {
+  const { datacenter: name } = context;
+  const status = context.replica.status();
   const { core } = status;
   const { voters } = core.membership;
   const quorum = Math.floor(voters.length / 2) + 1;
@@ -67,7 +67,7 @@ function standstill(deps: Context): Verdict | undefined {
     };
   }
   const leader = parseMemberKey(core.leader).id;
-  const since = leadingSince(deps);
+  const since = leadingSince(context);
   if (core.role !== "leader") {
     const releaseOf = (key: MemberKey | undefined): number =>
       key === undefined ? 0 : (core.membership.members.get(key)?.commandVersion ?? 0);
@@ -88,13 +88,13 @@ function standstill(deps: Context): Verdict | undefined {
       since,
     };
   }
-  if (voters.filter(deps.hasFullDisk).length <= voters.length - quorum) return undefined;
-  const text = `${quorum} of ${voters.length} servers must have space on their disks. ${whatWorks(deps, voters.length - quorum)}`;
+  if (voters.filter(context.hasFullDisk).length <= voters.length - quorum) return undefined;
+  const text = `${quorum} of ${voters.length} servers must have space on their disks. ${whatWorks(context, voters.length - quorum)}`;
   return { level: "critical", title: `${name} takes no more data`, short: "Disk full, no more data", text, since };
 }
 
 /** On the leader, while a majority has full disks. `tolerance`: how many voters a write can do without. */
-function whatWorks({ replica, fullDisks }: Context, tolerance: number): string {
+function whatWorks({ replica, fullDisks }: ServerContext, tolerance: number): string {
   const { core, self } = replica.status();
   const toFree = (key: MemberKey): number => fullDisks?.bytesToFree(key) ?? 0;
   const exhausted = core.membership.voters.filter((key) => toFree(key) > 0);
@@ -105,31 +105,31 @@ function whatWorks({ replica, fullDisks }: Context, tolerance: number): string {
 }
 
 /** Servers whose clocks differ are not reported as healthy. */
-function withClocks(deps: Context, servers: Verdict): Verdict {
-  const [problem] = servers.level === "ok" ? clockItems(deps) : [];
+function withClocks(context: ServerContext, servers: Verdict): Verdict {
+  const [problem] = servers.level === "ok" ? clockItems(context) : [];
   return problem === undefined
     ? servers
     : { ...servers, level: "warning", title: problem.title, short: "Clocks differ" };
 }
 
 /** As the leader sees them. */
-function serversVerdict(deps: Context): Verdict {
-  const { datacenter: name, health } = deps;
-  const status = deps.replica.status();
+function serversVerdict(context: ServerContext): Verdict {
+  const { datacenter: name, health } = context;
+  const status = context.replica.status();
   const { core } = status;
   const { voters } = core.membership;
   if (voters.length === 1) {
     const text = "The cluster has 1 server. When that server stops, the cluster stops.";
     return { level: "ok", title: `${name} is healthy`, short: "Healthy", text, since: undefined };
   }
-  const working = voters.filter((key) => isWorking(deps, status, key)).length;
-  const silentKeys = voters.filter((key) => isUnreachable(deps, status, key));
+  const working = voters.filter((key) => isWorking(context, status, key)).length;
+  const silentKeys = voters.filter((key) => isUnreachable(context, status, key));
   const silent = silentKeys.map((key) => parseMemberKey(key).id);
-  const first = Math.min(...silentKeys.map((key) => goneSince(deps.replica, key) ?? Infinity));
+  const first = Math.min(...silentKeys.map((key) => goneSince(context.replica, key) ?? Infinity));
   const since = Number.isFinite(first) ? first : undefined;
   const when = since === undefined ? "" : "Since {since}. ";
   const who = `${silent.length > 2 ? `${silent.length} servers` : silent.join(" and ")} ${silent.length === 1 ? "is" : "are"} silent`;
-  const more = failureTolerance(core, (key) => isWorking(deps, status, key));
+  const more = failureTolerance(core, (key) => isWorking(context, status, key));
   const servers = `${more} more server${more === 1 ? "" : "s"}`;
   if (more === 0) {
     const text = `${when}${silent.length === 0 ? "" : `${who}. `}${working} of ${voters.length} servers work.`;

@@ -1,5 +1,5 @@
 import type { Reach } from "../../../acl/index.ts";
-import { badRequest, checkPrefix, type Caller, type Context } from "../../../app/index.ts";
+import { badRequest, checkPrefix, type Caller, type ServerContext } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.ts";
 import { ageMsMaxOf, type FieldsInSteps, type List } from "../lists.ts";
@@ -27,17 +27,17 @@ interface KeyListTerms {
 
 /** The keys that the parameters ask for. @throws ApiError */
 export function keyList(
-  deps: Context,
+  context: ServerContext,
   query: Query,
   { at, caller }: KeyListTerms,
 ): List & { readonly prefix: Uint8Array } {
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
-  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? deps.limits.page;
+  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
   const after = query.text("after");
   const isPartial = query.flag("readable");
   const reach = isPartial ? { reach: () => caller.reach("kv") } : {};
   const list = { prefix, scopes: [{ prefix }], ageMsMax: ageMsMaxOf(query), ...reach };
-  const { kv } = deps.replica.fsm;
+  const { kv } = context.replica.fsm;
   const browse = (show: (keys: SeenKeys, gate: OutputGate) => FieldsInSteps): List["fields"] =>
     function* (gate, held) {
       const all = kv.moment();
@@ -45,7 +45,7 @@ export function keyList(
     };
   const wanted = query.text("search");
   if (wanted !== undefined) {
-    const { clock } = deps;
+    const { clock } = context;
     const fields = browse((keys, gate) =>
       search(keys, prefix, { wanted: fromUtf8(wanted), limit, after, clock, gate }),
     );
@@ -54,7 +54,7 @@ export function keyList(
   if (query.flag("ending")) {
     const fields = (gate: OutputGate, held: Reach | undefined): FieldsInSteps => {
       const names = held && new ReadableNames(held, "kv");
-      return ending(deps.replica.fsm, { prefix, limit, gate, isSeen: (name) => names?.allows(name) ?? true });
+      return ending(context.replica.fsm, { prefix, limit, gate, isSeen: (name) => names?.allows(name) ?? true });
     };
     return { ...list, fields };
   }
@@ -71,7 +71,7 @@ export function keyList(
     ...(at === undefined ? {} : { bytesMax: HANDED_BYTES_MAX }),
   };
   const page = { ...range, hasValues: !query.flag("keys"), at };
-  return { ...list, fields: (gate) => pageOf(deps, page, gate), isOfNow: at !== undefined };
+  return { ...list, fields: (gate) => pageOf(context, page, gate), isOfNow: at !== undefined };
 }
 
 interface Page extends KvRange {
@@ -80,7 +80,11 @@ interface Page extends KvRange {
   readonly at: LogIndex | undefined;
 }
 
-function* pageOf({ replica, kvMoments }: Context, { hasValues, at, ...range }: Page, gate: OutputGate): FieldsInSteps {
+function* pageOf(
+  { replica, kvMoments }: ServerContext,
+  { hasValues, at, ...range }: Page,
+  gate: OutputGate,
+): FieldsInSteps {
   const { fsm } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
   const moment = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);

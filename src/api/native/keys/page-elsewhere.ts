@@ -1,4 +1,4 @@
-import { forwarded, type Context } from "../../../app/index.ts";
+import { askServer, canForward, type Context } from "../../../app/index.ts";
 import type { ForwardedAnswer } from "../../../cluster/index.ts";
 import type { Call } from "../route.ts";
 
@@ -9,24 +9,24 @@ const TOO_LARGE = 504;
  * The page of a moment that another server keeps, as JSON. Behind a load balancer, each page is asked of the next
  * server. Undefined: no server knows the moment.
  */
-export async function pageElsewhere(deps: Context, { request, url }: Call): Promise<Uint8Array | undefined> {
+export async function pageElsewhere(context: Context, call: Call): Promise<Uint8Array | undefined> {
+  // A peer queries all servers itself.
+  if (!canForward(context, call)) return undefined;
+  const { url } = call;
   const short = new URLSearchParams(url.searchParams);
   short.set("limit", "1");
-  let answer = await askOthers(deps, request, `${url.pathname}${url.search}`);
-  if (answer?.status === TOO_LARGE) answer = await askOthers(deps, request, `${url.pathname}?${short.toString()}`);
+  let answer = await askOthers(context, call, `${url.pathname}${url.search}`);
+  if (answer?.status === TOO_LARGE) answer = await askOthers(context, call, `${url.pathname}?${short.toString()}`);
   return answer?.status === 200 ? answer.body : undefined;
 }
 
 /** The first answer of a server that knows the moment. */
-async function askOthers(deps: Context, request: Request, path: string): Promise<ForwardedAnswer | undefined> {
-  const { askLeader, askServer, replica } = deps;
-  // Without a way to the leader, the request comes from another server, which asks all others itself.
-  if (askLeader === undefined || askServer === undefined) return undefined;
-  const { core, self } = replica.status();
+async function askOthers(context: Context, call: Call, path: string): Promise<ForwardedAnswer | undefined> {
+  const { core, self } = context.replica.status();
   const others = [...core.membership.members.keys()].filter((one) => one !== self);
   const answers = others.map(async (server) => {
-    const outcome = await askServer(server, forwarded(request, path));
-    if (outcome.kind === "answer" && [200, TOO_LARGE].includes(outcome.answer.status)) return outcome.answer;
+    const response = await askServer(context, call, { server, path });
+    if (response?.status === 200 || response?.status === TOO_LARGE) return response;
     throw new Error("This server does not know the moment");
   });
   return Promise.any(answers).catch(() => undefined);

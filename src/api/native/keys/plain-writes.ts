@@ -1,5 +1,12 @@
-import { AuditTrail, forwardsWrites, plainKey, resultOf, type Context, type RequestUrl } from "../../../app/index.ts";
-import { isJson, recordResponse, refusal, requestId, type RequestMetrics, type Target } from "../../http/index.ts";
+import { AuditTrail, forwardsWrites, plainKey, resultOf, type ServerContext } from "../../../app/index.ts";
+import {
+  errorResponse,
+  isJson,
+  recordResponse,
+  requestId,
+  type RequestMetrics,
+  type Routed,
+} from "../../http/index.ts";
 import { hintOf } from "../bodies/body.ts";
 import { Responder } from "../respond.ts";
 import { stored } from "../routes/kv.ts";
@@ -10,34 +17,32 @@ import { rawKeyOf } from "./key-path.ts";
  * every other write takes the route of the same path, which gives the same answers.
  */
 export class PlainWrites {
-  readonly #deps: Context;
+  readonly #context: ServerContext;
   readonly #requests: RequestMetrics;
-  readonly #target: Target;
   /** Access control and tracing are off. */
   readonly #isOn: boolean;
 
-  /** `target`: the route of these paths. */
-  constructor(deps: Context, requests: RequestMetrics, target: Target) {
-    this.#deps = deps;
+  constructor(context: ServerContext, requests: RequestMetrics) {
+    this.#context = context;
     this.#requests = requests;
-    this.#target = target;
-    this.#isOn = !deps.access.isEnabled && deps.tracing === undefined;
+    this.#isOn = !context.access.isEnabled && context.tracing === undefined;
   }
 
   /** Undefined: the route must answer the request. Nothing was done yet. */
-  answer(request: Request, url: RequestUrl): Promise<Response> | undefined {
-    if (!this.#isOn || url.search !== "" || request.method !== "PUT") return undefined;
-    const { replica, clock, limits } = this.#deps;
+  handle(routed: Routed): Promise<Response> | undefined {
+    const { request, method, url } = routed;
+    if (!this.#isOn || url.search !== "" || method !== "PUT") return undefined;
+    const { replica, clock, limits } = this.#context;
     const keyText = rawKeyOf(url.pathname);
     const key = plainKey(keyText);
     if (key === undefined || key.length > limits.keyBytesMax) return undefined;
     if (!isPlainValue(request, limits.valueBytesMax) || replica.leadingTerm() === undefined) return undefined;
-    const asked = { startedAt: clock.now(), request, method: "PUT", url, requestId: requestId(request) };
-    const respond = new Responder(replica, asked.requestId);
+    const incoming = { startedAt: clock.now(), requestId: requestId(request) };
+    const respond = new Responder(replica, incoming.requestId);
     this.#requests.inFlight += 1;
     const finish = (response: Response): Response => {
       this.#requests.inFlight -= 1;
-      recordResponse(this.#deps, this.#target, asked, response.status);
+      recordResponse(this.#context, routed, incoming, response.status);
       return response;
     };
     let hint: string | undefined;
@@ -49,13 +54,13 @@ export class PlainWrites {
         return replica.write(
           { kind: "kv-set", key, value, flags: 0n },
           {
-            handsOver: () => forwardsWrites(this.#deps, request),
+            forwards: () => forwardsWrites(this.#context, routed),
             onWrite: AuditTrail.of(request)?.noteFor(replica.fsm),
           },
         );
       })
-      .then((outcome) => stored(this.#deps, { respond, keyText, hint }, resultOf(outcome)))
-      .then(finish, (cause: unknown) => finish(refusal(this.#deps, this.#target.api, asked, cause)));
+      .then((outcome) => stored(this.#context, { respond, keyText, hint }, resultOf(outcome)))
+      .then(finish, (cause: unknown) => finish(errorResponse(this.#context, routed, incoming.requestId, cause)));
   }
 }
 

@@ -1,4 +1,4 @@
-import { historyOf, type Caller, type Context } from "../../../app/index.ts";
+import { historyOf, type Caller, type ServerContext } from "../../../app/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
 
@@ -16,14 +16,14 @@ const KIND_OF: ReadonlyMap<number, string> = new Map([
  * How many changes of each kind there were in ten minutes each, since a time in ms. A client that may not see all keys
  * and services gets no numbers.
  */
-export async function countFields(deps: Context, caller: Caller, since: number): Promise<KeyFields> {
+export async function countFields(context: ServerContext, caller: Caller, since: number): Promise<KeyFields> {
   await caller.demand([]);
-  const { begun } = await historyOf(deps).state();
+  const { begun } = await historyOf(context).state();
   const mayCount = (["kv", "service"] as const).every((resource) =>
     caller.may({ resource, capability: "read", scope: { prefix: "" } }),
   );
   const counts = new Map<string, number>();
-  for (const { at, table, count } of mayCount ? await historyOf(deps).tallies(since) : []) {
+  for (const { at, table, count } of mayCount ? await historyOf(context).tallies(since) : []) {
     const key = `${at} ${KIND_OF.get(table) ?? ""}`;
     counts.set(key, (counts.get(key) ?? 0) + count);
   }

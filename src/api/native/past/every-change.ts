@@ -7,7 +7,7 @@ import {
   rowOf,
   tell,
   type Caller,
-  type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, type LogIndex } from "../../../base/index.ts";
 import { KEYS_TABLE, RECORDED_TABLES } from "../../../fsm/index.ts";
@@ -43,7 +43,7 @@ const LOOKED_AT_MAX = 20_000;
  * changes of one entry stay together.
  */
 export async function everyChange(
-  deps: Context,
+  context: ServerContext,
   caller: Caller,
   { kind, text, limit, until, ...filter }: EveryChangeQuery,
 ): Promise<{ readonly changes: readonly KeyFields[]; readonly next?: LogIndex }> {
@@ -51,9 +51,9 @@ export async function everyChange(
   const changes: KeyFields[] = [];
   let count = 0;
   const way = { ...filter, ...(tables === undefined ? {} : { tables }), until };
-  for await (const entry of entriesBack(historyOf(deps), way)) {
+  for await (const entry of entriesBack(historyOf(context), way)) {
     for (const change of entry) {
-      const told = await tellAny(deps, caller, change);
+      const told = await tellAny(context, caller, change);
       if (told !== undefined && (kind === "all" || told["of"] === kind) && holds(told, text)) changes.push(told);
     }
     count += entry.length;
@@ -72,13 +72,13 @@ function holds(told: KeyFields, text: string): boolean {
   );
 }
 
-async function tellAny(deps: Context, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
+async function tellAny(context: ServerContext, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
   const { gate } = caller;
-  const about = { modify_index: change.index, ...authorOf(deps, change) };
+  const about = { modify_index: change.index, ...authorOf(context, change) };
   if (change.table === KEYS_TABLE) {
     const name = fromUtf8(change.key);
     if (!caller.may({ resource: "kv", capability: "read", scope: { exact: name } })) return undefined;
-    const [before, after] = [rowOf(change.before), await afterOf(deps, change)];
+    const [before, after] = [rowOf(change.before), await afterOf(context, change)];
     return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...changeText(before, after), ...about };
   }
   const told = tell(change);

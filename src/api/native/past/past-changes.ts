@@ -12,6 +12,7 @@ import {
   type Between,
   type Caller,
   type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
@@ -26,14 +27,14 @@ import { authorOf } from "./versions.ts";
 const LIMIT = { usual: 200, max: 10_000 };
 
 /** Changes between two moments, newest first, or what differs between them. @throws ApiError */
-export async function pastChanges(deps: Context, { caller }: Call, query: Query): Promise<KeyFields> {
+export async function pastChanges(context: ServerContext, { caller }: Call, query: Query): Promise<KeyFields> {
   if (query.has("after")) throw badRequest("after", "does not go with two moments: use until");
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
-  if (query.flag("counts")) return countFields(deps, caller, countedSince(deps, query));
-  const now = deps.replica.fsm.stateIndex;
+  if (query.flag("counts")) return countFields(context, caller, countedSince(context, query));
+  const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
-  const since = await momentOf(deps, query, "since", use);
-  const until = Math.min((await momentOf(deps, query, "until", use)) ?? now, now);
+  const since = await momentOf(context, query, "since", use);
+  const until = Math.min((await momentOf(context, query, "until", use)) ?? now, now);
   const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
   const kind = query.raw("kind") ?? "keys";
   if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
@@ -41,18 +42,18 @@ export async function pastChanges(deps: Context, { caller }: Call, query: Query)
     if (since === undefined) throw badRequest("since", "must name the first of the two moments");
     for (const name of ["by", "kind", "prefix", "differences", "from"])
       if (query.has(name)) throw badRequest(name, "does not go with outages");
-    const known = await listStart(deps, query, since);
+    const known = await listStart(context, query, since);
     const text = query.raw("filter")?.toLowerCase() ?? "";
-    const fields = await outageFields(deps, caller, { since: known, until, limit, text });
+    const fields = await outageFields(context, caller, { since: known, until, limit, text });
     return known === since ? fields : { ...fields, is_complete: false };
   }
   if (query.flag("differences")) {
     if (since === undefined) throw badRequest("since", "must name the first of the two moments");
     for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
-    if (kind !== "keys") return otherFields(deps, caller, { since, until });
+    if (kind !== "keys") return otherFields(context, caller, { since, until });
     await demandKeys(caller, prefix);
     return differenceFields(
-      deps,
+      context,
       { since, until, prefix, from: query.text("from") ?? prefix, limit },
       query.flag("brief"),
       caller.gate,
@@ -60,23 +61,23 @@ export async function pastChanges(deps: Context, { caller }: Call, query: Query)
   }
   // With the right to all of them, a client may hear of keys that are no more as well.
   if (kind === "keys") await demandKeys(caller, prefix);
-  const isKnown = since !== undefined && (await listStart(deps, query, since)) === since;
+  const isKnown = since !== undefined && (await listStart(context, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
   const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
-  const found = await everyChange(deps, caller, { ...filter, behind: since ?? 0, until, kind, text, limit });
+  const found = await everyChange(context, caller, { ...filter, behind: since ?? 0, until, kind, text, limit });
   return { ...found, is_complete: found.next === undefined && isKnown };
 }
 
 /** Where a list has no gaps from. A time before that gives an incomplete list, an index an error. @throws ApiError */
-async function listStart(deps: Context, query: Query, since: LogIndex): Promise<LogIndex> {
-  if (pointOf(deps, query, "since")?.kind === "index") await checkKnown(deps, since);
-  return Math.max(since, knownSince(await historyOf(deps).state()));
+async function listStart(context: ServerContext, query: Query, since: LogIndex): Promise<LogIndex> {
+  if (pointOf(context, query, "since")?.kind === "index") await checkKnown(context, since);
+  return Math.max(since, knownSince(await historyOf(context).state()));
 }
 
-function countedSince(deps: Context, query: Query): number {
-  const since = pointOf(deps, query, "since");
+function countedSince(context: Context, query: Query): number {
+  const since = pointOf(context, query, "since");
   if (since?.kind === "index") throw badRequest("since", "must be a time with counts, not an index");
-  return since?.timeMs ?? deps.clock.wall() - 86_400_000;
+  return since?.timeMs ?? context.clock.wall() - 86_400_000;
 }
 
 async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
@@ -87,15 +88,20 @@ async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
 }
 
 async function differenceFields(
-  deps: Context,
+  context: ServerContext,
   between: Between,
   isBrief: boolean,
   gate: OutputGate,
 ): Promise<KeyFields> {
-  const { found, next } = await differences(deps, between);
+  const { found, next } = await differences(context, between);
   const shown = found.map(({ key, before, after, ...change }) =>
     isBrief
-      ? { key: gate.key(fromUtf8(key)), ...changeText(before, after), index: change.index, ...authorOf(deps, change) }
+      ? {
+          key: gate.key(fromUtf8(key)),
+          ...changeText(before, after),
+          index: change.index,
+          ...authorOf(context, change),
+        }
       : {
           key: gate.key(fromUtf8(key)),
           before: pastFields(fromUtf8(key), before, gate),
@@ -116,13 +122,13 @@ interface OutageQuery {
 
 /** Outages of services that the client may read. */
 async function outageFields(
-  deps: Context,
+  context: ServerContext,
   caller: Caller,
   { since, until, text, limit }: OutageQuery,
 ): Promise<KeyFields> {
   const mayHear = (name: string): boolean =>
     name.toLowerCase().includes(text) && caller.may(needOf({ of: "services", name, kind: "" }));
-  const { outages, isWhole } = await pastOutages(deps, { since, until }, mayHear);
+  const { outages, isWhole } = await pastOutages(context, { since, until }, mayHear);
   const { gate } = caller;
   return {
     outages: outages.slice(0, limit).map(({ from, to, ...outage }) => ({
@@ -137,12 +143,12 @@ async function outageFields(
 
 /** Services and machines that the client may know of. */
 async function otherFields(
-  deps: Context,
+  context: ServerContext,
   caller: Caller,
   span: { readonly since: LogIndex; readonly until: LogIndex },
 ): Promise<KeyFields> {
   await caller.demand([]);
-  const found = await otherDifferences(deps, span);
+  const found = await otherDifferences(context, span);
   const { gate } = caller;
   const shown = found.filter((one) => caller.may(needOf({ ...one, kind: "" })));
   for (const { of, name } of shown) if (of === "services") gate.service(name);

@@ -1,4 +1,4 @@
-import { badRequest, indexOf, isoOf, type Context, type Use } from "../../../app/index.ts";
+import { badRequest, indexOf, isoOf, type Context, type ServerContext, type Use } from "../../../app/index.ts";
 import { parsePointInTime, type LogIndex, type PointInTime } from "../../../base/index.ts";
 import type { Query } from "../query.ts";
 
@@ -32,11 +32,11 @@ export function pointOf({ clock, replica }: Context, query: Query, name: string)
 
 /** The index of the point in time that a parameter names; undefined: it is missing. @throws ApiError */
 export async function momentOf(
-  deps: Context,
+  context: ServerContext,
   query: Query,
   name: string,
   use: Use = "state",
 ): Promise<LogIndex | undefined> {
-  const point = pointOf(deps, query, name);
-  return point && indexOf(deps, point, use);
+  const point = pointOf(context, query, name);
+  return point && indexOf(context, point, use);
 }

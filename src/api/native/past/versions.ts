@@ -1,4 +1,12 @@
-import { changeText, historyOf, knownSince, rowOf, type Context, type PastRow } from "../../../app/index.ts";
+import {
+  changeText,
+  historyOf,
+  knownSince,
+  rowOf,
+  type Context,
+  type PastRow,
+  type ServerContext,
+} from "../../../app/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
 import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
@@ -25,12 +33,12 @@ interface VersionQuery {
  * continue across a gap, and its last version may be older than the history.
  */
 export async function versionsOf(
-  deps: Context,
+  context: ServerContext,
   key: Uint8Array,
   { limit, isBrief, gate }: VersionQuery,
 ): Promise<Versions> {
-  const { fsm } = deps.replica;
-  const history = historyOf(deps);
+  const { fsm } = context.replica;
+  const history = historyOf(context);
   const name = fromUtf8(gate.key(key));
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
   const state = await history.state();
@@ -41,7 +49,7 @@ export async function versionsOf(
   for (const change of found.changes) {
     const before = rowOf(change.before);
     const value = isBrief ? changeText(before, after) : pastFields(name, after, gate);
-    versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(deps, change) });
+    versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(context, change) });
     after = before;
   }
   const oldest = found.hasMore || after === "erased" ? undefined : after;

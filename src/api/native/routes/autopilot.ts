@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, AUTOPILOT_BODY, changeAutopilot, showAutopilot, type Context } from "../../../app/index.ts";
+import { ApiError, AUTOPILOT_BODY, changeAutopilot, showAutopilot, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
 import { jsonBody } from "../bodies/bodies.ts";
 import { readFields } from "../bodies/body.ts";
@@ -38,9 +38,9 @@ export function autopilotRoutes(router: Router): void {
     });
 }
 
-function clusterHealth(deps: Context): Readonly<Record<string, unknown>> {
-  const health = deps.autopilot.health();
-  const isLeading = deps.replica.status().core.role === "leader";
+function clusterHealth(context: ServerContext): Readonly<Record<string, unknown>> {
+  const health = context.autopilot.health();
+  const isLeading = context.replica.status().core.role === "leader";
   const state = health.leader === "" ? "unavailable" : health.isHealthy ? "healthy" : "degraded";
   return {
     state: isLeading || health.leader === "" ? state : "degraded",
@@ -50,9 +50,9 @@ function clusterHealth(deps: Context): Readonly<Record<string, unknown>> {
 }
 
 /** How autopilot judges the servers, and which conditions it waits for. */
-function autopilotState(deps: Context): Readonly<Record<string, unknown>> {
-  const { health, servers, waiting, lastAction } = deps.autopilot.view();
-  const isLeading = deps.replica.status().core.role === "leader";
+function autopilotState(context: ServerContext): Readonly<Record<string, unknown>> {
+  const { health, servers, waiting, lastAction } = context.autopilot.view();
+  const isLeading = context.replica.status().core.role === "leader";
   const placed = new Map(servers.map(({ id, zone, version }) => [id, { zone: zone === "" ? null : zone, version }]));
   const reasons = new Map(waiting.map(({ id, reason }) => [id, reason]));
   return {
@@ -71,13 +71,13 @@ function autopilotState(deps: Context): Readonly<Record<string, unknown>> {
   };
 }
 
-function getAutopilot(deps: Context, { respond }: Call): Response {
-  return respond.json(showAutopilot(deps.autopilot.settings()));
+function getAutopilot(context: ServerContext, { respond }: Call): Response {
+  return respond.json(showAutopilot(context.autopilot.settings()));
 }
 
-async function putAutopilot(deps: Context, call: Call, query: Query): Promise<Response> {
+async function putAutopilot(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const body = await readFields(call.request, AUTOPILOT_BODY, 8192);
-  const result = await changeAutopilot(deps, call, { body, index: query.index("cas") });
+  const result = await changeAutopilot(context, call, { body, index: query.index("cas") });
   if (result.kind === "settings-stale") {
     const fields = { modify_index: result.modifyIndex };
     throw new ApiError("cas_conflict", "The settings were changed meanwhile: nothing was done", { fields });
@@ -87,7 +87,7 @@ async function putAutopilot(deps: Context, call: Call, query: Query): Promise<Re
 
 export function serversOf({
   servers,
-}: ReturnType<Context["autopilot"]["health"]>): readonly Readonly<Record<string, unknown>>[] {
+}: ReturnType<ServerContext["autopilot"]["health"]>): readonly Readonly<Record<string, unknown>>[] {
   return [...servers.values()].map(({ id, state, isHealthy, stableSince, reasons, stats }) => ({
     id,
     state,

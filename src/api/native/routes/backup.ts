@@ -9,6 +9,7 @@ import {
   takeBackup,
   writeFailure,
   type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { commandSince } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -40,27 +41,27 @@ export function backupRoutes(router: Router): void {
 }
 
 /** The whole state of one moment. Unless it may be stale, every write is in it that was acknowledged before. */
-async function saveBackup(deps: Context, { caller, respond }: Call, query: Query): Promise<Response> {
-  const failure = await deps.replica.prepareRead({ isConsistent: !query.flag("stale") });
+async function saveBackup(context: ServerContext, { caller, respond }: Call, query: Query): Promise<Response> {
+  const failure = await context.replica.prepareRead({ isConsistent: !query.flag("stale") });
   if (failure?.kind === "no-leader")
     throw new ApiError(
       "no_leader",
       "No node leads at the moment, so a backup may lack the newest writes: with --stale (?stale) it is taken all the same",
     );
   if (failure !== undefined) throw readFailure(failure);
-  const { stream } = takeBackup(deps, caller);
+  const { stream } = takeBackup(context, caller);
   return respond.bytes(stream, { type: "application/vnd.konsul.backup" });
 }
 
-async function restoreBackup(deps: Context, call: Call, query: Query): Promise<Response> {
-  if (query.flag("check")) return checkBackup(deps, call);
+async function restoreBackup(context: Context, call: Call, query: Query): Promise<Response> {
+  if (query.flag("check")) return checkBackup(context, call);
   const { request, caller, respond } = call;
-  const { replica } = deps;
-  const handsOver = forwardsWrites(deps, request) && replica.clusterVersion() >= commandSince("restore-stage");
-  if (replica.status().core.role !== "leader" && !handsOver) {
+  const { replica } = context;
+  const forwards = forwardsWrites(context, call) && replica.clusterVersion() >= commandSince("restore-stage");
+  if (replica.status().core.role !== "leader" && !forwards) {
     throw writeFailure({ kind: "refused", refusal: replica.whereToWrite() });
   }
-  const { modifyIndex, keys, services, leftOut } = await restore(deps, call, request.body);
+  const { modifyIndex, keys, services, leftOut } = await restore(context, call, request.body);
   const { acl } = replica.fsm;
   return respond.json({
     message: "Restored",

@@ -1,4 +1,4 @@
-import { refuseIfUntrusted, type Context } from "../../../app/index.ts";
+import { refuseIfUntrusted, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
 import { eventId, positionOf } from "../event-id.ts";
 import { lastChanges } from "../insight/changes.ts";
@@ -49,18 +49,18 @@ export function changesRoute(router: Router): void {
 
 const OF_THE_PAST = ["since", "until", "prefix", "by", "kind", "differences", "outages", "counts"];
 
-async function changes(deps: Context, call: Call, query: Query): Promise<Response> {
+async function changes(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const { caller, respond } = call;
   caller.refuseNobody();
-  refuseIfUntrusted(deps.replica);
-  if (OF_THE_PAST.some((name) => query.has(name))) return respond.json(await pastChanges(deps, call, query));
+  refuseIfUntrusted(context.replica);
+  if (OF_THE_PAST.some((name) => query.has(name))) return respond.json(await pastChanges(context, call, query));
   const id = query.raw("after");
-  const { lineage } = deps.replica.freshness();
+  const { lineage } = context.replica.freshness();
   const place = id === undefined ? undefined : positionOf("after", id, lineage);
   const after = place === undefined ? undefined : { sub: Infinity, ...place };
   const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
   const filter = query.raw("filter")?.toLowerCase() ?? "";
-  const found = await lastChanges(deps, {
+  const found = await lastChanges(context, {
     after,
     limit,
     gate: caller.gate,

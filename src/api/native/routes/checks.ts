@@ -17,6 +17,7 @@ export function checkRoutes(router: Router): void {
   router
     .get("/health/service/:name", serviceHealth, {
       needs: onNamed("health", "read"),
+      atClient: "cache",
       summary: "The instances of a service and their checks",
       name: "name of the service",
       query: [PASSING, ...FILTERS, ...READ],
@@ -24,12 +25,15 @@ export function checkRoutes(router: Router): void {
     })
     .get("/health/checks", listChecks, {
       needs: onEveryService("health"),
+      atClient: "cache",
       summary: "All checks",
       query: [...FILTERS, ...READ],
       answers: { 200: "the checks" },
     })
     .put("/health/check/:id", updateCheck, {
       needs: onCheck,
+      atClient: "local-or-server",
+      effect: "heartbeat",
       summary: "Reports the status of a check",
       name: "service:NAME:INSTANCE",
       body: jsonBody(CHECK_REPORT_BODY),
@@ -38,9 +42,9 @@ export function checkRoutes(router: Router): void {
     });
 }
 
-async function serviceHealth(deps: Context, call: Call, query: Query): Promise<Response> {
+async function serviceHealth(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
-  return answerInstances(deps, call, query, {
+  return answerInstances(context, call, query, {
     name,
     *fields(instances) {
       const checks: object[] = [];
@@ -55,8 +59,8 @@ async function serviceHealth(deps: Context, call: Call, query: Query): Promise<R
   });
 }
 
-async function listChecks(deps: Context, call: Call, query: Query): Promise<Response> {
-  return answerInstances(deps, call, query, {
+async function listChecks(context: Context, call: Call, query: Query): Promise<Response> {
+  return answerInstances(context, call, query, {
     fields: (instances) => [
       ["checks", instances.flatMap((entry) => (entry === undefined ? [entry] : checksOf(entry)))],
     ],
@@ -64,13 +68,13 @@ async function listChecks(deps: Context, call: Call, query: Query): Promise<Resp
 }
 
 /** The id of a check is `service:NAME:INSTANCE`. */
-async function updateCheck(deps: Context, call: Call): Promise<Response> {
+async function updateCheck(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
   const check = nameOf(call);
   const [kind, name = "", ...rest] = splitCheckId(check);
   if (kind !== "service" || name === "") throw badRequest("id", 'must be "service:NAME" or "service:NAME:INSTANCE"');
   const id = rest.length === 0 ? name : rest.join(":");
-  if (isRunByCluster(deps, name, rest)) {
+  if (isRunByCluster(context, name, rest)) {
     throw badRequest(
       "id",
       `names a check that the cluster runs by itself; its owner reports to service:${name}:INSTANCE`,
@@ -79,16 +83,16 @@ async function updateCheck(deps: Context, call: Call): Promise<Response> {
   const report = await readCheckReport(request);
   caller.confirm();
   if (report.status === "passing") {
-    if (!isHeard(await deps.registry.heartbeat(name, id))) throw noInstance(name, id);
+    if (!isHeard(await context.registry.heartbeat(name, id))) throw noInstance(name, id);
   }
-  if (report.status === "warning") deps.registry.onWarning(name, id);
-  const result = await write(deps, call, { kind: "service-status", updates: [{ name, id, ...report }] });
+  if (report.status === "warning") context.registry.onWarning(name, id);
+  const result = await write(context, call, { kind: "service-status", updates: [{ name, id, ...report }] });
   if (result.kind !== "service-status-set" || result.missing > 0) throw noInstance(name, id);
   return respond.json({ message: "Updated", id: check, status: report.status });
 }
 
-function isRunByCluster(deps: Context, name: string, rest: readonly string[]): boolean {
-  const { services } = deps.replica.fsm;
+function isRunByCluster(context: Context, name: string, rest: readonly string[]): boolean {
+  const { services } = context.replica.fsm;
   if (services.get(name, rest.join(":")) !== undefined) return false;
   const row = services.get(name, rest.slice(0, -1).join(":"));
   return row?.checks.some((check) => check.name === rest.at(-1)) === true;

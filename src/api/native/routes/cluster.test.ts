@@ -17,7 +17,7 @@ async function statusOf(
   const membership = { voters, outgoing, members: new Map(voters.map((key) => [key, { ...MEMBER, id: key }])) };
   const peers = voters.slice(1).map((key) => ({ key, match: 5, lastContact: key === dead ? 0 : NOW }));
   const core = { role: "leader", leader: A, peers, membership, committedMembership: membership };
-  const deps = {
+  const context = {
     health: { lastContactMsMax: 2_000 },
     hasFullDisk: (key: string) => key === full,
     autopilot: { health: () => ({ isHealthy: true, servers: new Map() }) },
@@ -28,7 +28,7 @@ async function statusOf(
     },
   };
   const call = { respond: { json: (body: unknown) => Response.json(body) } };
-  return (await clusterStatus(deps, call)).json();
+  return (await clusterStatus(context, call)).json();
 }
 
 test("the leader says how many may fail, which is none while one voter grows to three", async () => {

@@ -1,5 +1,13 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, isUnreachable, isWorking, notLeading, refuseIfUntrusted, type Context } from "../../../app/index.ts";
+import {
+  ApiError,
+  isUnreachable,
+  isWorking,
+  notLeading,
+  refuseIfUntrusted,
+  type Context,
+  type ServerContext,
+} from "../../../app/index.ts";
 import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
 import { failureTolerance } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
@@ -42,23 +50,23 @@ function nameFields(member: Member): Readonly<Record<string, unknown>> {
   return { id, name, address, http_address: httpAddress };
 }
 
-function stateOf(deps: Context, status: Status, key: MemberKey): string {
+function stateOf(context: ServerContext, status: Status, key: MemberKey): string {
   const { core, self } = status;
   if (key === core.leader) return "leader";
   if (key === self) return core.role === "pre-candidate" ? "candidate" : core.role;
-  if (isUnreachable(deps, status, key)) return "unreachable";
+  if (isUnreachable(context, status, key)) return "unreachable";
   return core.membership.voters.includes(key) ? "follower" : "learner";
 }
 
-function nodeFields(deps: Context): Readonly<Record<string, unknown>>[] {
-  const status = deps.replica.status();
+function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[] {
+  const status = context.replica.status();
   const { core, now, self } = status;
   return [...core.membership.members].map(([key, member]) => {
     const peer = core.peers.find((one) => one.key === key);
     const match = key === self ? core.durableIndex : peer?.match;
     return {
       ...nameFields(member),
-      state: stateOf(deps, status, key),
+      state: stateOf(context, status, key),
       voter: core.membership.voters.includes(key),
       zone: member.zone === "" ? null : member.zone,
       version: member.version,
@@ -66,41 +74,41 @@ function nodeFields(deps: Context): Readonly<Record<string, unknown>>[] {
         peer === undefined || peer.lastContact === -Infinity ? null : Math.max(0, Math.round(now - peer.lastContact)),
       match_index: match ?? null,
       lag_entries: match === undefined ? null : Math.max(0, core.lastIndex - match),
-      disk_full: deps.hasFullDisk(key),
+      disk_full: context.hasFullDisk(key),
     };
   });
 }
 
 /** The cluster as its leader sees it, and this node's own log. */
-export async function clusterStatus(deps: Context, call: Call): Promise<Response> {
-  const seen = await leaderView(deps, call);
-  const own = ownStatus(deps);
+export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
+  const seen = await leaderView(context, call);
+  const own = ownStatus(context);
   return call.respond.json(seen === undefined ? own : { ...seen, stats: own["stats"] });
 }
 
 /** Only the leader reports `healthy`: another node answers by itself only if it could not ask the leader. */
-function ownStatus(deps: Context): Readonly<Record<string, unknown>> {
-  const status = deps.replica.status();
+function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
+  const status = context.replica.status();
   const { core } = status;
   const voters = core.membership.voters.length;
   const quorum = Math.floor(voters / 2) + 1;
   const isLeader = core.role === "leader";
-  const isHealthy = (key: MemberKey): boolean => isWorking(deps, status, key);
+  const isHealthy = (key: MemberKey): boolean => isWorking(context, status, key);
   const healthy = core.membership.voters.filter(isHealthy).length;
-  const leader = deps.replica.leader();
-  const isTimeDisputed = deps.clocks?.isDisputed === true;
+  const leader = context.replica.leader();
+  const isTimeDisputed = context.clocks?.isDisputed === true;
   const isSound = isLeader && healthy === voters && !isTimeDisputed;
   return {
-    cluster_id: deps.clusterId,
+    cluster_id: context.clusterId,
     state: leader === undefined ? "unavailable" : isSound ? "healthy" : "degraded",
     leader: leader === undefined ? null : nameFields(leader),
-    nodes: nodeFields(deps),
+    nodes: nodeFields(context),
     quorum,
     voters,
     healthy_voters: isLeader ? healthy : null,
     failure_tolerance: isLeader ? failureTolerance(core, isHealthy) : null,
     clocks_disagree: isTimeDisputed,
-    autopilot: isLeader ? autopilotOf(deps) : null,
+    autopilot: isLeader ? autopilotOf(context) : null,
     ...(isLeader ? {} : { partial: true }),
     stats: {
       term: core.term,
@@ -109,25 +117,25 @@ function ownStatus(deps: Context): Readonly<Record<string, unknown>> {
       last_log_index: core.lastIndex,
       first_log_index: core.firstIndex,
       last_snapshot_index: core.snapshotIndex,
-      log_size_bytes: deps.replica.logSizeBytes(),
+      log_size_bytes: context.replica.logSizeBytes(),
     },
   };
 }
 
-function autopilotOf(deps: Context): Readonly<Record<string, unknown>> {
-  const health = deps.autopilot.health();
+function autopilotOf(context: ServerContext): Readonly<Record<string, unknown>> {
+  const health = context.autopilot.health();
   return { healthy: health.isHealthy, servers: serversOf(health) };
 }
 
-function clusterLeader(deps: Context, { respond }: Call): Response {
-  refuseIfUntrusted(deps.replica);
-  const leader = deps.replica.leader();
+function clusterLeader(context: Context, { respond }: Call): Response {
+  refuseIfUntrusted(context.replica);
+  const leader = context.replica.leader();
   if (leader === undefined) throw new ApiError("no_leader", "No node leads at the moment", { status: 404 });
-  return respond.json({ ...nameFields(leader), term: deps.replica.status().core.term });
+  return respond.json({ ...nameFields(leader), term: context.replica.status().core.term });
 }
 
-function clusterPeers(deps: Context): Readonly<Record<string, unknown>> {
-  const peers = nodeFields(deps).map(({ id, name, address, http_address, voter, state, zone, version }) => ({
+function clusterPeers(context: ServerContext): Readonly<Record<string, unknown>> {
+  const peers = nodeFields(context).map(({ id, name, address, http_address, voter, state, zone, version }) => ({
     id,
     name,
     address,
@@ -144,8 +152,8 @@ function ids(keys: readonly string[]): string[] {
   return keys.map((key) => parseMemberKey(key).id);
 }
 
-function clusterConfig(deps: Context, { respond }: Call): Response {
-  const { core } = deps.replica.status();
+function clusterConfig(context: Context, { respond }: Call): Response {
+  const { core } = context.replica.status();
   const { voters, outgoing, learners, clusterVersion } = core.membership;
   return respond.json({
     index: core.membershipIndex,
@@ -153,17 +161,17 @@ function clusterConfig(deps: Context, { respond }: Call): Response {
     outgoing: ids(outgoing),
     learners: ids(learners),
     cluster_version: clusterVersion,
-    epoch: deps.epoch,
+    epoch: context.epoch,
   });
 }
 
 const BUSY_MS = 50;
 
 /** Takes a snapshot on the leader, or with `local` on this node, for example to free space on its disk. */
-export async function takeSnapshot(deps: Context, { respond }: Call, query: Query): Promise<Response> {
+export async function takeSnapshot(context: Context, { respond }: Call, query: Query): Promise<Response> {
   const isLocal = query.flag("local");
-  if (!isLocal && deps.replica.status().core.role !== "leader") throw notLeading(deps);
-  const { clock, limits, replica } = deps;
+  if (!isLocal && context.replica.status().core.role !== "leader") throw notLeading(context);
+  const { clock, limits, replica } = context;
   const deadline = clock.now() + limits.requestTimeoutMs;
   let outcome = await replica.takeSnapshot();
   // The node takes some by itself, for example after a restore. The latest writes may not be in that one.

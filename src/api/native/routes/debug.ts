@@ -26,15 +26,15 @@ const PROFILE_SECONDS_MAX = 60;
 const HEAP_TYPES = 40;
 
 /** The part of a support bundle that only the node itself knows. Settings and log lines come without secrets. */
-async function debug(deps: Context, { respond }: Call, query: Query): Promise<Response> {
+async function debug(context: Context, { respond }: Call, query: Query): Promise<Response> {
   const seconds = query.integer("profile", { min: 0, max: PROFILE_SECONDS_MAX }) ?? 0;
   const profile = seconds === 0 ? null : await takeProfile(seconds);
   // All memory that is left then is in use: without this, a leak and uncollected garbage look the same.
   const isCollected = query.flag("collect");
-  if (isCollected) await deps.debug.collect();
-  const { settings, recentLines } = deps.debug;
+  if (isCollected) await context.debug.collect();
+  const { settings, recentLines } = context.debug;
   return respond.json({
-    version: deps.version,
+    version: context.version,
     commit: COMMIT,
     runtime: { bun: Bun.version, platform: process.platform, arch: process.arch, pid: process.pid },
     uptime_seconds: Math.round(performance.now() / 1000),

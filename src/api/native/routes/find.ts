@@ -20,13 +20,13 @@ export function findRoute(router: Router): void {
   });
 }
 
-async function find(deps: Context, call: Call, query: Query): Promise<Response> {
+async function find(context: Context, call: Call, query: Query): Promise<Response> {
   const text = query.raw("text")?.toLowerCase() ?? "";
   if (text === "") throw badRequest("text", "must name a part of an id or address");
   const readable = await readableServices(call, query);
   const fields: List["fields"] = (gate, reach) =>
-    matching(deps.replica.fsm.services.list(), text, shownServices(reach), gate);
-  return answerList(deps, call, { ...readable, scopes: REGISTRY, fields });
+    matching(context.replica.fsm.services.list(), text, shownServices(reach), gate);
+  return answerList(context, call, { ...readable, scopes: REGISTRY, fields });
 }
 
 /** What has exactly this id or address stands first. */

@@ -26,7 +26,7 @@ const SOUND: Node = {
 
 async function askedOf(change: Partial<Node>): Promise<readonly [status: number, reason: unknown]> {
   const { condition, role, leader, hasCaughtUp, lag, lagMs, lastContactMs } = { ...SOUND, ...change };
-  const deps = {
+  const context = {
     health: { lagEntriesMax: 100, lagMsMax: 5_000, lastContactMsMax: 2_000 },
     replica: {
       status: () => ({ condition, core: { role, leader, applied: 1_000 }, leaderCommit: 1_000 + lag }),
@@ -35,7 +35,7 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
       hasCaughtUp: () => hasCaughtUp,
     },
   };
-  const answer = ready(deps, { respond });
+  const answer = ready(context, { respond });
   return [answer.status, Object(await answer.json()).reason];
 }
 

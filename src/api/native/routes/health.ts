@@ -1,4 +1,4 @@
-import { freeSpaceAdvice, isUnreachable, notReady, type Context } from "../../../app/index.ts";
+import { freeSpaceAdvice, isUnreachable, notReady, type Context, type ServerContext } from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
 import { overallStatus } from "../../../fsm/index.ts";
 import { REMOVED } from "../../../replica/index.ts";
@@ -20,6 +20,8 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
     })
     .get(PROBES.live, live, {
       needs: "open",
+      atClient: "process",
+      isUnlimited: true,
       isPolled: true,
       takesOptions: true,
       summary: "200 while the process runs",
@@ -27,6 +29,7 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
     })
     .get(PROBES.ready, ready, {
       needs: "open",
+      isUnlimited: true,
       isPolled: true,
       takesOptions: true,
       summary: "200 when this node is up to date",
@@ -35,14 +38,15 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
     })
     .get("/metrics", metrics, {
       needs: isMetricsPublic ? "open" : CLUSTER_READ,
+      atClient: "process",
       isPolled: true,
       summary: "Metrics for Prometheus",
       query: "any",
     });
 }
 
-async function metrics(deps: Context, { respond }: Call): Promise<Response> {
-  return respond.bytes(await deps.metrics.scrape(), { type: "text/plain; version=0.0.4; charset=utf-8" });
+async function metrics(context: Context, { respond }: Call): Promise<Response> {
+  return respond.bytes(await context.metrics.scrape(), { type: "text/plain; version=0.0.4; charset=utf-8" });
 }
 
 type Check = { readonly status: "pass" | "warn" | "fail"; readonly message: string };
@@ -52,12 +56,12 @@ function live({ clock }: Context, { respond }: Call): Response {
   return respond.json({ status: "live", time: new Date(clock.wall()).toISOString() });
 }
 
-export function ready(deps: Context, { respond }: Pick<Call, "respond">): Response {
-  const reason = notReady(deps);
+export function ready(context: ServerContext, { respond }: Pick<Call, "respond">): Response {
+  const reason = notReady(context);
   return reason === undefined ? respond.json({ status: "ready" }) : respond.json({ status: "not ready", reason }, 503);
 }
 
-function storageCheck({ replica, insight, limits, fullDisks }: Context): Check {
+function storageCheck({ replica, insight, limits, fullDisks }: ServerContext): Check {
   const { condition, self } = replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted")
     return { status: "fail", message: condition.reason };
@@ -75,8 +79,8 @@ function storageCheck({ replica, insight, limits, fullDisks }: Context): Check {
     : { status: "warn", message: `${free} bytes are free, less than limits.disk_reserve_bytes: make room` };
 }
 
-function clocksCheck(deps: Context): Check {
-  const problems = clockItems(deps).map(({ title, text }) => `${title}. ${text}`);
+function clocksCheck(context: ServerContext): Check {
+  const problems = clockItems(context).map(({ title, text }) => `${title}. ${text}`);
   return problems.length === 0
     ? { status: "pass", message: "no server's clock is known to differ" }
     : { status: "warn", message: problems.join(" ") };
@@ -99,34 +103,36 @@ function* countInstances({ replica }: Context): Generator<undefined, object> {
   return { instances, passing };
 }
 
-async function health(deps: Context, { respond }: Call): Promise<Response> {
-  const services = await lookOnce(deps, { key: "number of instances", look: () => countInstances(deps) });
-  const node = deps.replica.status();
+async function health(context: ServerContext, { respond }: Call): Promise<Response> {
+  const services = await lookOnce(context, { key: "number of instances", look: () => countInstances(context) });
+  const node = context.replica.status();
   const { core, leaderCommit } = node;
   const lag = Math.max(0, leaderCommit - core.applied);
-  const away = [...core.membership.members].filter(([key]) => isUnreachable(deps, node, key)).map(([, { id }]) => id);
-  const leaders = deps.replica.recentLeaders();
-  const unrun = deps.unrunChecks();
+  const away = [...core.membership.members]
+    .filter(([key]) => isUnreachable(context, node, key))
+    .map(([, { id }]) => id);
+  const leaders = context.replica.recentLeaders();
+  const unrun = context.unrunChecks();
   const checks: Readonly<Record<string, Check>> = {
-    storage: storageCheck(deps),
+    storage: storageCheck(context),
     leader: leaderCheck(node),
     quorum:
       core.leader === undefined
         ? { status: "fail", message: "no quorum of the voters agrees on a leader" }
         : { status: "pass", message: "a quorum agrees" },
     replication_lag:
-      lag > deps.health.lagEntriesMax
+      lag > context.health.lagEntriesMax
         ? { status: "fail", message: `${lag} entries behind the leader` }
         : { status: "pass", message: `${lag} entries behind the leader` },
     recent_elections:
-      leaders > deps.health.recentElectionsMax
+      leaders > context.health.recentElectionsMax
         ? { status: "warn", message: `leaders in five minutes: ${leaders}` }
         : { status: "pass", message: `leaders in five minutes: ${leaders}` },
     peers_reachable:
       away.length === 0
         ? { status: "pass", message: "this node reaches all others" }
         : { status: "warn", message: `this node does not reach ${away.join(", ")}` },
-    clocks: clocksCheck(deps),
+    clocks: clocksCheck(context),
     service_checks:
       unrun.count === 0
         ? { status: "pass", message: "this node can run the checks that are registered" }
@@ -138,14 +144,14 @@ async function health(deps: Context, { respond }: Call): Promise<Response> {
   return respond.json(
     {
       status: isFailing ? "unhealthy" : isWarning ? "degraded" : "healthy",
-      version: deps.version,
+      version: context.version,
       commit: COMMIT,
       // Two processes never have the same: it tells whether a node was started again.
-      started_at: new Date(deps.startedAtMs).toISOString(),
+      started_at: new Date(context.startedAtMs).toISOString(),
       uptime_seconds: Math.floor(process.uptime()),
       checks,
       services,
-      kv_store: { keys: deps.replica.fsm.keyCount(), state_bytes: deps.replica.fsm.stateBytes() },
+      kv_store: { keys: context.replica.fsm.keyCount(), state_bytes: context.replica.fsm.stateBytes() },
       raft: { role: core.role, term: core.term, commit_index: core.commit, applied_index: core.applied },
     },
     isFailing ? 503 : 200,

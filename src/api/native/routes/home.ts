@@ -18,9 +18,9 @@ export function homeRoutes(
   { hasUi, hasSwagger }: { readonly hasUi: boolean; readonly hasSwagger: boolean },
 ): void {
   const page = hasUi ? "/ui/" : hasSwagger ? "/swagger" : undefined;
-  const home: Handle = (deps, { request, respond }) => {
+  const home: Handle = (context, { request, respond }) => {
     // HAProxy's plain check asks here whether this node may get requests.
-    if (request.method === "OPTIONS") return ready(deps, { respond });
+    if (request.method === "OPTIONS") return ready(context, { respond });
     return page !== undefined && isBrowser(request)
       ? redirect(page)
       : respond.json({ message: "This is a Konsul agent", health: "/health/ready", page });

@@ -6,7 +6,7 @@ import {
   leadingSince,
   serverDays,
   type Caller,
-  type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { isObject, parseMemberKey } from "../../../base/index.ts";
 import { registryScope, type AclNeed } from "../../../fsm/index.ts";
@@ -59,25 +59,25 @@ function iso(ms: number | undefined): string | null {
 const EXPLAINED_MAX = 5;
 
 /** The leader's list, as only the leader hears from all members. The index and the time are this server's own. */
-async function attention(deps: Context, call: Call): Promise<Response> {
+async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.refuseNobody();
-  const seen = await leaderView(deps, call);
-  const { fsm } = deps.replica;
+  const seen = await leaderView(context, call);
+  const { fsm } = context.replica;
   return call.respond.json({
-    ...(seen ?? (await ownView(deps, call))),
-    cluster: deps.datacenter,
-    server: parseMemberKey(deps.replica.status().self).id,
-    now: new Date(deps.clock.wall()).toISOString(),
+    ...(seen ?? (await ownView(context, call))),
+    cluster: context.datacenter,
+    server: parseMemberKey(context.replica.status().self).id,
+    now: new Date(context.clock.wall()).toISOString(),
     // Indexes can be compared only within one.
-    lineage: deps.replica.freshness().lineage,
+    lineage: context.replica.freshness().lineage,
     ...(call.caller.isOff ? {} : { open: openTo(call.caller) }),
     changed: {
-      kv: deps.insight.keysChangedAt,
+      kv: context.insight.keysChangedAt,
       services: fsm.indexOf(registryScope.everything),
       sessions: fsm.indexOf({ all: "sessions" }),
       acl: fsm.indexOf({ all: "acl" }),
       // How far each server is, and whether it answers, changes without an entry in the log.
-      cluster: Math.floor(deps.clock.wall() / CLUSTER_REST_MS),
+      cluster: Math.floor(context.clock.wall() / CLUSTER_REST_MS),
     },
   });
 }
@@ -89,10 +89,10 @@ function openTo(caller: Caller): readonly string[] {
   return [...named, ...others.map(({ resource }) => resource)];
 }
 
-async function ownView(deps: Context, call: Call): Promise<Fields> {
+async function ownView(context: ServerContext, call: Call): Promise<Fields> {
   const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && call.caller.may(need);
-  const services = mayRead(onEveryService("service")()) ? await deps.insight.outages.look() : undefined;
-  const { since, ...verdict } = verdictOf(deps, services);
+  const services = mayRead(onEveryService("service")()) ? await context.insight.outages.look() : undefined;
+  const { since, ...verdict } = verdictOf(context, services);
   const { states = [], outages = [] } = services ?? {};
   const { gate } = call.caller;
   for (const { name } of states) gate.service(name);
@@ -105,46 +105,46 @@ async function ownView(deps: Context, call: Call): Promise<Fields> {
       .map(({ name }) => name),
   );
   const items = [
-    ...(mayRead(CLUSTER_READ()) ? [...clusterItems(deps), ...machineItems(deps, services !== undefined)] : []),
+    ...(mayRead(CLUSTER_READ()) ? [...clusterItems(context), ...machineItems(context, services !== undefined)] : []),
     ...serviceItems(states),
   ];
   return {
     // Where nothing is wrong, programs get the time since which the leader leads.
-    verdict: { ...verdict, since: iso(since ?? leadingSince(deps)) },
+    verdict: { ...verdict, since: iso(since ?? leadingSince(context)) },
     items: await Promise.all(
       items
         .toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"))
         .map(async ({ since: from, ...item }) => {
           const { service = "" } = item.subject;
           const before = explained.has(service)
-            ? await beforeFields(deps, call, { key: service, since: from, services: [service] })
+            ? await beforeFields(context, call, { key: service, since: from, services: [service] })
             : undefined;
           return { ...item, since: iso(from), ends: null, before };
         }),
     ),
-    incidents: await Promise.all(outages.map(async (outage) => incidentFields(deps, call, outage))),
-    ...(deps.replica.status().core.role === "leader" ? {} : { partial: true }),
+    incidents: await Promise.all(outages.map(async (outage) => incidentFields(context, call, outage))),
+    ...(context.replica.status().core.role === "leader" ? {} : { partial: true }),
   };
 }
 
-async function servers(deps: Context, call: Call, query: Query): Promise<Response> {
-  if (query.flag("own")) return call.respond.json(await seeServers(deps, call, true));
-  const see = async (): Promise<Fields> => (await leaderView(deps, call)) ?? seeServers(deps, call, false);
+async function servers(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  if (query.flag("own")) return call.respond.json(await seeServers(context, call, true));
+  const see = async (): Promise<Fields> => (await leaderView(context, call)) ?? seeServers(context, call, false);
   const ageMsMax = Math.min(ageMsMaxOf(query) ?? 0, CLUSTER_REST_MS);
-  return call.respond.json(await deps.insight.serversView.get(ageMsMax, see));
+  return call.respond.json(await context.insight.serversView.get(ageMsMax, see));
 }
 
-async function seeServers(deps: Context, call: Call, isOwn: boolean): Promise<Fields> {
-  const { replica, insight, limits } = deps;
+async function seeServers(context: ServerContext, call: Call, isOwn: boolean): Promise<Fields> {
+  const { replica, insight, limits } = context;
   const status = replica.status();
   const { core, self } = status;
   const { voters, members, clusterVersion } = core.membership;
-  const free = isOwn ? new Map<string, unknown>() : await freeBytesOfOthers(deps, call);
-  const past = await deps.history?.state();
+  const free = isOwn ? new Map<string, unknown>() : await freeBytesOfOthers(context, call);
+  const past = await context.history?.state();
   const names = serverNodeNames(members);
-  const heard = new Set([...members.keys()].filter((key) => !isUnreachable(deps, status, key)));
+  const heard = new Set([...members.keys()].filter((key) => !isUnreachable(context, status, key)));
   const days = await serverDays(
-    deps,
+    context,
     [...members].map(([key, { id }]) => {
       const node = names.get(key) ?? "";
       return { id, node, isHeard: heard.has(key), behindSince: insight.behindSince.get(id) };
@@ -171,14 +171,18 @@ async function seeServers(deps: Context, call: Call, isOwn: boolean): Promise<Fi
   });
   return {
     servers: rows,
-    elections: (await elections(deps)).map(({ at, server }) => ({ time: iso(at), title: `${server} leads`, text: "" })),
+    elections: (await elections(context)).map(({ at, server }) => ({
+      time: iso(at),
+      title: `${server} leads`,
+      text: "",
+    })),
     facts: {
       voters: voters.length,
       quorum: Math.floor(voters.length / 2) + 1,
       state_bytes: replica.fsm.stateBytes(),
       state_bytes_max: limits.stateBytesMax,
       log_bytes: replica.logSizeBytes(),
-      last_backup: iso(lastBackup(deps)?.at),
+      last_backup: iso(lastBackup(context)?.at),
       cluster_version: clusterVersion,
       keys: replica.fsm.keyCount(),
       history_since: iso(past?.begun),
@@ -189,21 +193,21 @@ async function seeServers(deps: Context, call: Call, isOwn: boolean): Promise<Fi
 }
 
 /** By the id of the server. Each one knows its own disk alone, so the leader asks those that it hears. */
-async function freeBytesOfOthers(deps: Context, { request }: Call): Promise<ReadonlyMap<string, unknown>> {
-  const status = deps.replica.status();
+async function freeBytesOfOthers(context: ServerContext, call: Call): Promise<ReadonlyMap<string, unknown>> {
+  const status = context.replica.status();
   const { core, self } = status;
   if (core.role !== "leader") return new Map();
-  const heard = [...core.membership.members].filter(([key]) => key !== self && !isUnreachable(deps, status, key));
+  const heard = [...core.membership.members].filter(([key]) => key !== self && !isUnreachable(context, status, key));
   const found = heard.map(async ([key, { id }]) => {
-    const seen = await serverView(deps, key, { request, path: "/cluster/servers?own" });
+    const seen = await serverView(context, call, { server: key, path: "/cluster/servers?own" });
     const rows: readonly unknown[] = Array.isArray(seen?.["servers"]) ? seen["servers"] : [];
     return [id, rows.find((row) => isObject(row) && row["id"] === id)] as const;
   });
   return new Map((await Promise.all(found)).map(([id, row]) => [id, isObject(row) ? row["disk_free_bytes"] : null]));
 }
 
-async function listBackups(deps: Context, { respond }: Call): Promise<Response> {
-  const rows = (await backups(deps)).map(({ at, index, sizeBytes, actor }) => ({
+async function listBackups(context: ServerContext, { respond }: Call): Promise<Response> {
+  const rows = (await backups(context)).map(({ at, index, sizeBytes, actor }) => ({
     time: iso(at),
     index,
     size_bytes: sizeBytes,
@@ -212,7 +216,7 @@ async function listBackups(deps: Context, { respond }: Call): Promise<Response> 
   return respond.json({ backups: rows });
 }
 
-async function times({ history }: Context, { respond }: Call, query: Query): Promise<Response> {
+async function times({ history }: ServerContext, { respond }: Call, query: Query): Promise<Response> {
   if (history === undefined) return respond.json({ times: [] });
   const after = query.index("after") ?? 0;
   const { floor, begun } = await history.state();

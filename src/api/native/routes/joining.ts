@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { admitMember, leaveCluster, type Context } from "../../../app/index.ts";
+import { admitMember, leaveCluster, type Context, type ServerContext } from "../../../app/index.ts";
 import { JOIN_BODY, jsonBody } from "../bodies/bodies.ts";
 import { readFields } from "../bodies/body.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
@@ -20,17 +20,18 @@ export function joiningRoutes(router: Router): void {
     })
     .post("/leave", leaveAndStop, {
       needs: CLUSTER_ADMIN,
+      atClient: "process",
       summary: "This node hands over, leaves the cluster and stops",
       answers: { 200: "it left", 409: "it is the last voter, or needed for the quorum", ...WRITE_FAILURES },
     });
 }
 
-async function join(deps: Context, call: Call): Promise<Response> {
+async function join(context: ServerContext, call: Call): Promise<Response> {
   const { address, node_id: id } = await readFields(call.request, JOIN_BODY, 4096);
-  const { nodeId, status } = await admitMember(deps, call, { address, id });
+  const { nodeId, status } = await admitMember(context, call, { address, id });
   return call.respond.json({ node_id: nodeId, address, status });
 }
 
-async function leaveAndStop(deps: Context, call: Call): Promise<Response> {
-  return call.respond.json(await leaveCluster(deps, call));
+async function leaveAndStop(context: Context, call: Call): Promise<Response> {
+  return call.respond.json(await leaveCluster(context, call));
 }

@@ -14,7 +14,7 @@ import {
   untilReadable,
   write,
   writeStep,
-  type Context,
+  type ServerContext,
   type SkipReason,
   type WriteCall,
 } from "../../../app/index.ts";
@@ -38,26 +38,26 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
   erased: "that version was erased",
 };
 
-export async function pastPage(deps: Context, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
+export async function pastPage(context: ServerContext, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {
   const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
-  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? deps.limits.page;
+  const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
   const after = query.text("after");
-  const { pairs, next } = await keysAt(deps, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
+  const { pairs, next } = await keysAt(context, at, { prefix, limit, ...(after === undefined ? {} : { after }) });
   const items = query.flag("keys")
     ? { keys: pairs.map(({ key }) => gate.keyName(key)) }
     : { entries: pairs.map(({ key, row }) => pastFields(gate.keyName(key), row, gate)) };
   return { ...items, ...(next === undefined ? {} : { next: gate.keyName(next) }), at };
 }
 
-export async function revertKey(deps: Context, call: KeyCall, query: Query): Promise<Response> {
+export async function revertKey(context: ServerContext, call: KeyCall, query: Query): Promise<Response> {
   for (const name of ["flags", "ttl", "acquire", "release"])
     if (query.has(name)) throw badRequest(name, "does not go with revert");
   const { keyText, caller, respond } = call;
   const [key, cas, isDryRun] = [checkKey(call.key), query.index("cas"), query.flag("dry_run")];
-  const target = await targetOf(deps, call, query);
-  const old = await keyAt(deps, key, target.to);
-  const current = deps.replica.fsm.kv.get(key);
-  const step = planRevert(deps, { key, old, current, ttlMs: await ttlOf(deps, old, target.to) });
+  const target = await targetOf(context, call, query);
+  const old = await keyAt(context, key, target.to);
+  const current = context.replica.fsm.kv.get(key);
+  const step = planRevert(context, { key, old, current, ttlMs: await ttlOf(context, old, target.to) });
   if (typeof step === "string")
     throw new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[step]}`, { fields: { reason: step } });
   if (step.kind === "delete")
@@ -75,22 +75,22 @@ export async function revertKey(deps: Context, call: KeyCall, query: Query): Pro
     report.add({ step }, current !== undefined, undefined);
     return respond.json({ message: "Dry run", ...about, ...report.fields });
   }
-  const result = await writeStep(deps, call, { key, step, cas });
+  const result = await writeStep(context, call, { key, step, cas });
   if (result.kind !== "kv-set" && result.kind !== "kv-delete") throw failureOf(result);
   const { modifyIndex } = result;
-  deps.kvCounters[result.kind === "kv-set" ? "put" : "delete"].increase();
+  context.kvCounters[result.kind === "kv-set" ? "put" : "delete"].increase();
   report.add({ step }, result.kind === "kv-delete" || result.createIndex !== modifyIndex, modifyIndex);
   const message = result.kind === "kv-set" ? "Stored" : "Deleted";
   return respond.json({ message, ...about, modify_index: modifyIndex, ...report.fields });
 }
 
-export async function revertPrefix(deps: Context, call: Call, query: Query): Promise<Response> {
+export async function revertPrefix(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const prefix = checkPrefix(query.text("prefix") ?? EMPTY_BYTES);
   const from = query.text("from") ?? prefix;
   const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
   const isDryRun = query.flag("dry_run");
-  const target = await targetOf(deps, call, query);
-  const until = await momentOf(deps, query, "until");
+  const target = await targetOf(context, call, query);
+  const until = await momentOf(context, query, "until");
   const wanted = {
     prefix,
     from: compareBytes(from, prefix) < 0 ? prefix : from,
@@ -99,7 +99,7 @@ export async function revertPrefix(deps: Context, call: Call, query: Query): Pro
     until,
     isDryRun,
   };
-  const { report, next } = await revertKeys(deps, call, wanted);
+  const { report, next } = await revertKeys(context, call, wanted);
   const { gate } = call.caller;
   const skipped = report.skipped.map(({ key, reason }) => ({ key: gate.keyName(key), reason }));
   return call.respond.json({
@@ -114,28 +114,28 @@ export async function revertPrefix(deps: Context, call: Call, query: Query): Pro
 
 /** The point in time of a revert, as it was understood. What differs from it is judged by an up-to-date state. */
 async function targetOf(
-  deps: Context,
+  context: ServerContext,
   { request }: WriteCall,
   query: Query,
 ): Promise<KeyFields & { readonly to: LogIndex }> {
-  const point = pointOf(deps, query, "revert");
+  const point = pointOf(context, query, "revert");
   if (point === undefined) throw badRequest("revert", "must name the point in time to revert to");
-  await untilReadable(deps.replica, { isConsistent: true, signal: request.signal });
-  const to = await indexOf(deps, point);
+  await untilReadable(context.replica, { isConsistent: true, signal: request.signal });
+  const to = await indexOf(context, point);
   return point.kind === "time" ? { to, to_time: new Date(point.timeMs).toISOString() } : { to };
 }
 
 /** Erases the past values of a key, or with `recurse` of all keys that start with it, on all servers. */
-export async function eraseHistory(deps: Context, call: KeyCall, query: Query): Promise<Response> {
+export async function eraseHistory(context: ServerContext, call: KeyCall, query: Query): Promise<Response> {
   for (const name of ["cas", "limit"]) if (query.has(name)) throw badRequest(name, "does not go with history");
   const isPrefix = query.flag("recurse");
   const key = isPrefix ? checkPrefix(call.key) : checkKey(call.key);
-  const { modifyIndex } = await write(deps, call, { kind: "history-erase", key, isPrefix });
-  await deps.history?.finishErasures().catch((cause: unknown) => {
+  const { modifyIndex } = await write(context, call, { kind: "history-erase", key, isPrefix });
+  await context.history?.finishErasures().catch((cause: unknown) => {
     const why = `The erasure is in the log, but this server could not rewrite its history yet and will retry: ${messageOf(cause)}`;
     throw new ApiError("internal", why);
   });
-  const { kv } = deps.replica.fsm;
+  const { kv } = context.replica.fsm;
   const current = isPrefix ? kv.count(key, 1) > 0 : kv.get(key) !== undefined;
   return call.respond.json({ message: "Erased", key: call.keyText, modify_index: modifyIndex, current });
 }

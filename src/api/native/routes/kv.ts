@@ -11,6 +11,7 @@ import {
   write,
   writeOptionsOf,
   type Context,
+  type ServerContext,
   type WriteCall,
 } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
@@ -44,9 +45,9 @@ const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
 const VERSIONS = { usual: 20, max: 1000 };
 
 type KeyOf = (call: Call) => NamedKey;
-type HandleKey = (deps: Context, call: KvCall, query: Query) => Response | Promise<Response>;
+type HandleKey = (context: ServerContext, call: KvCall, query: Query) => Response | Promise<Response>;
 
-/** The route of single keys. Its requests do not pass the router: `app.ts` knows them by their path. */
+/** The route of single keys. Its requests do not pass the router: the route table knows them by their path. */
 export const KEY_PATH = "/kv/:key";
 
 /** Single keys, and all that start alike. */
@@ -103,13 +104,17 @@ export function keyRoutes(router: Router): void {
         ...WRITE_FAILURES,
       },
     })
-    .delete("/kv/", async (deps, call, query) => deleteKey(deps, { ...call, key: utf8(""), keyText: "" }, query), {
+    .delete("/kv/", deleteAll, {
       needs: ({ url }) => toDelete(url, ""),
       summary: "Deletes all keys, with recurse",
       query: DELETED,
       idempotencyKey: "taken",
       answers: { 200: "deleted", 400: "recurse is missing", 413: "too many keys", ...WRITE_FAILURES },
     });
+}
+
+async function deleteAll(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  return deleteKey(context, { ...call, key: utf8(""), keyText: "" }, query);
 }
 
 const DRY_RUN = parameter("dry_run", "boolean", "with revert: only report what it would do");
@@ -135,10 +140,10 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
     (call: Call): readonly AclNeed[] => [{ resource: "kv", capability, scope: { exact: keyOf(call).keyText } }];
   const withKey =
     (handle: HandleKey): Handle =>
-    (deps, call, query) => {
-      const { request, respond, caller } = call;
+    (context, call, query) => {
+      const { request, respond, caller, origin } = call;
       const { key, keyText } = keyOf(call);
-      return handle(deps, { request, respond, caller, key, keyText }, query);
+      return handle(context, { request, respond, caller, origin, key, keyText }, query);
     };
   const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes may stand as they are";
   router
@@ -197,36 +202,36 @@ export interface KvCall extends WriteCall, NamedKey {
   readonly respond: Responder;
 }
 
-async function putKey(deps: Context, call: KvCall, query: Query): Promise<Response> {
-  if (query.has("revert")) return revertKey(deps, call, query);
+async function putKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
+  if (query.has("revert")) return revertKey(context, call, query);
   if (query.has("dry_run")) throw badRequest("dry_run", "goes with revert");
-  const key = checkWrittenKey(call.key, deps.limits.keyBytesMax);
-  const body = await readValue(call.request, deps.limits.valueBytesMax);
+  const key = checkWrittenKey(call.key, context.limits.keyBytesMax);
+  const body = await readValue(call.request, context.limits.valueBytesMax);
   const written =
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;
   const { value, flags } = written;
   const lock = lockTerms(query, cas);
-  if (lock !== undefined) return putLocked(deps, call, { ...lock, key, value, flags });
+  if (lock !== undefined) return putLocked(context, call, { ...lock, key, value, flags });
   const { respond, keyText, request } = call;
   const stores = { respond, keyText, hint: hintOf(request, value) };
   const ttlMs = query.durationMs("ttl");
   if (ttlMs !== undefined) {
     if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be 1s to a year");
     const put = { ttlMs, key, value, flags };
-    return stored(deps, stores, await putWithTtl(deps, call, cas === undefined ? put : { ...put, cas }));
+    return stored(context, stores, await putWithTtl(context, call, cas === undefined ? put : { ...put, cas }));
   }
   const command: KvCommand = { kind: "kv-set", key, value, flags };
-  return stored(deps, stores, await write(deps, call, cas === undefined ? command : { ...command, cas }));
+  return stored(context, stores, await write(context, call, cas === undefined ? command : { ...command, cas }));
 }
 
 /** The answer to a write of a value. @throws ApiError if it did not happen */
 export function stored(
-  deps: Context,
+  context: ServerContext,
   { respond, keyText, hint }: Pick<KvCall, "respond" | "keyText"> & { readonly hint: string | undefined },
   result: KvResult,
 ): Response {
-  deps.kvCounters.put.increase();
+  context.kvCounters.put.increase();
   if (result.kind !== "kv-set") throw failureOf(result);
   return respond.json({ message: "Stored", key: keyText, modify_index: result.modifyIndex, hint });
 }
@@ -248,24 +253,24 @@ function lockTerms(
   return { kind: `lock-${name}`, session };
 }
 
-function getKey(deps: Context, call: KvCall, query: Query): Response | Promise<Response> {
-  const late = prepareRead(deps, call, query, { key: call.key });
-  return late === undefined ? answerKey(deps, call, query) : late.then(() => answerKey(deps, call, query));
+function getKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
+  const late = prepareRead(context, call, query, { key: call.key });
+  return late === undefined ? answerKey(context, call, query) : late.then(() => answerKey(context, call, query));
 }
 
-function answerKey(deps: Context, call: KvCall, query: Query): Response | Promise<Response> {
-  deps.kvCounters.get.increase();
-  if (query.has("versions") || query.has("at")) return answerPast(deps, call, query);
-  return answerRow(deps, call, deps.replica.fsm.kv.get(call.key), query);
+function answerKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
+  context.kvCounters.get.increase();
+  if (query.has("versions") || query.has("at")) return answerPast(context, call, query);
+  return answerRow(context, call, context.replica.fsm.kv.get(call.key), query);
 }
 
-async function answerPast(deps: Context, call: KvCall, query: Query): Promise<Response> {
+async function answerPast(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (!query.flag("versions")) {
-    const at = (await momentOf(deps, query, "at")) ?? 0;
-    return answerRow(deps, call, unerased(await keyAt(deps, call.key, at)), query);
+    const at = (await momentOf(context, query, "at")) ?? 0;
+    return answerRow(context, call, unerased(await keyAt(context, call.key, at)), query);
   }
   const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
-  const found = await versionsOf(deps, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
+  const found = await versionsOf(context, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
   return call.respond.json({ key: call.keyText, ...found });
 }
 
@@ -281,30 +286,30 @@ function answerRow({ replica }: Context, call: KvCall, row: KvRow | undefined, q
   return respond.json({ ...keyFields(keyText, row, gate), ...expiryFields(replica.fsm, row) });
 }
 
-export async function deleteKey(deps: Context, call: KvCall, query: Query): Promise<Response> {
-  if (query.flag("history")) return eraseHistory(deps, call, query);
-  if (query.flag("recurse")) return deleteTree(deps, call, query);
+export async function deleteKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
+  if (query.flag("history")) return eraseHistory(context, call, query);
+  if (query.flag("recurse")) return deleteTree(context, call, query);
   if (query.has("limit")) throw badRequest("limit", "goes with recurse");
   const key = checkKey(call.key);
   const cas = query.index("cas");
-  const result = await write(deps, call, { kind: "kv-delete", key, ...(cas === undefined ? {} : { cas }) });
-  deps.kvCounters.delete.increase();
+  const result = await write(context, call, { kind: "kv-delete", key, ...(cas === undefined ? {} : { cas }) });
+  context.kvCounters.delete.increase();
   if (result.kind !== "kv-delete") throw failureOf(result);
   return call.respond.json({ message: "Deleted", key: call.keyText, modify_index: result.modifyIndex });
 }
 
-async function deleteTree(deps: Context, call: KvCall, query: Query): Promise<Response> {
+async function deleteTree(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.has("cas")) throw badRequest("cas", "does not go with recurse");
   const prefix = checkPrefix(call.key);
   const slice = query.integer("limit", { min: 1, max: KEYS_DELETED_MAX });
-  const limit = slice ?? Math.min(deps.limits.recursiveDeleteMax, KEYS_DELETED_MAX);
+  const limit = slice ?? Math.min(context.limits.recursiveDeleteMax, KEYS_DELETED_MAX);
   const result =
     slice === undefined
-      ? await write(deps, call, { kind: "kv-delete-prefix", prefix, limit, whenMore: "refuse" })
-      : await deleteSlice(deps, call, { prefix, limit });
-  deps.kvCounters["delete-tree"].increase();
+      ? await write(context, call, { kind: "kv-delete-prefix", prefix, limit, whenMore: "refuse" })
+      : await deleteSlice(context, call, { prefix, limit });
+  context.kvCounters["delete-tree"].increase();
   if (result.kind === "too-many") {
-    const count = deps.replica.fsm.kv.count(prefix, Number.MAX_SAFE_INTEGER);
+    const count = context.replica.fsm.kv.count(prefix, Number.MAX_SAFE_INTEGER);
     throw new ApiError(
       "too_large",
       `${count} keys start with this prefix, where at most ${limit} are deleted at once: delete them in slices with ?limit=`,
@@ -321,7 +326,7 @@ async function deleteTree(deps: Context, call: KvCall, query: Query): Promise<Re
  * delete.
  */
 async function deleteSlice(
-  deps: Context,
+  context: Context,
   call: KvCall,
   { prefix, limit }: { readonly prefix: Uint8Array; readonly limit: number },
 ): Promise<KvResult> {
@@ -331,7 +336,7 @@ async function deleteSlice(
   for (;;) {
     const keys = Math.min(step, limit - deleted);
     const command = { kind: "kv-delete-prefix", prefix, limit: keys, whenMore: "slice" } as const;
-    const outcome = await deps.replica.write(command, writeOptionsOf(deps, call));
+    const outcome = await context.replica.write(command, writeOptionsOf(context, call));
     if (outcome.kind === "refused" && last !== undefined) return last;
     const result = resultOf(outcome);
     if (result.kind !== "kv-delete-prefix") throw failureOf(result);
@@ -341,18 +346,18 @@ async function deleteSlice(
   }
 }
 
-async function listKeys(deps: Context, call: Call, query: Query): Promise<Response> {
-  const at = await momentOf(deps, query, "at");
+async function listKeys(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  const at = await momentOf(context, query, "at");
   for (const name of ["folders", "rows", "ending", "search"])
     if (at !== undefined && query.has(name)) throw badRequest(name, "shows the present: it does not go with at");
   const { caller } = call;
-  const list = keyList(deps, query, { at, caller });
+  const list = keyList(context, query, { at, caller });
   if (query.flag("readable"))
     await demandSome(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
-  await prepareRead(deps, call, query, { prefix: list.prefix });
-  deps.kvCounters.list.increase();
-  if (at === undefined || at === 0 || deps.kvMoments.has(at)) return answerList(deps, call, list);
-  const page = await pageElsewhere(deps, call);
+  await prepareRead(context, call, query, { prefix: list.prefix });
+  context.kvCounters.list.increase();
+  if (at === undefined || at === 0 || context.kvMoments.has(at)) return answerList(context, call, list);
+  const page = await pageElsewhere(context, call);
   if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
-  return call.respond.json(await pastPage(deps, query, at, caller.gate));
+  return call.respond.json(await pastPage(context, query, at, caller.gate));
 }

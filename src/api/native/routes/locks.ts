@@ -5,7 +5,7 @@ import {
   withoutIdempotency,
   write,
   writeOptionsOf,
-  type Context,
+  type ServerContext,
   type WriteCall,
 } from "../../../app/index.ts";
 import type { SessionCommand, SessionResult } from "../../../fsm/index.ts";
@@ -18,17 +18,17 @@ export interface LockCall extends WriteCall {
 
 /** Sets a key and takes or gives back its lock in one entry. */
 export async function putLocked(
-  deps: Context,
+  context: ServerContext,
   call: LockCall,
   command: SessionCommand<"lock-acquire" | "lock-release">,
 ): Promise<Response> {
   const isAcquire = command.kind === "lock-acquire";
-  const refused = isAcquire ? fullSession(deps.replica.fsm.sessions, command) : undefined;
+  const refused = isAcquire ? fullSession(context.replica.fsm.sessions, command) : undefined;
   if (refused !== undefined) throw new ApiError("conflict", refused);
-  const terms = writeOptionsOf(deps, call);
+  const terms = writeOptionsOf(context, call);
   // No remembered answer for an acquisition: the lock may have changed hands since. Its holder simply gets it again.
-  const result = await write(deps, call, command, isAcquire ? withoutIdempotency(deps, call) : terms);
-  deps.kvCounters[isAcquire ? "acquire" : "release"].increase();
+  const result = await write(context, call, command, isAcquire ? withoutIdempotency(context, call) : terms);
+  context.kvCounters[isAcquire ? "acquire" : "release"].increase();
   if (result.kind !== "lock-acquired" && result.kind !== "lock-released") throw refusal(command, result);
   const message = isAcquire ? "Acquired" : "Released";
   const { modifyIndex, lockIndex } = result;

@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, withoutIdempotency, write, type Context } from "../../../app/index.ts";
+import { ApiError, withoutIdempotency, write, type Context, type ServerContext } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { emptyLargeNode } from "../../../replica/index.ts";
@@ -36,16 +36,20 @@ export function machineRoutes(router: Router): void {
     });
 }
 
-async function machines(deps: Context, { caller }: Call): Promise<Fields> {
+async function machines(context: ServerContext, { caller }: Call): Promise<Fields> {
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
-  const look = (): ReturnType<typeof rows> => rows(deps, new ReadableNames(reach, "service"), gate);
-  return { machines: await lookOnce(deps, { key: `machines ${reach.rules}`, isOfNow: true, look }) };
+  const look = (): ReturnType<typeof rows> => rows(context, new ReadableNames(reach, "service"), gate);
+  return { machines: await lookOnce(context, { key: `machines ${reach.rules}`, isOfNow: true, look }) };
 }
 
 /** All instances are counted, but only the services that the client may read are named. */
-function* rows(deps: Context, names: ReadableNames, gate: OutputGate): Generator<undefined, readonly object[]> {
-  const moment = deps.replica.fsm.registry.moment();
-  const fieldsOf = machineFields(deps);
+function* rows(
+  context: ServerContext,
+  names: ReadableNames,
+  gate: OutputGate,
+): Generator<undefined, readonly object[]> {
+  const moment = context.replica.fsm.registry.moment();
+  const fieldsOf = machineFields(context);
   const found: object[] = [];
   for (const node of moment.nodes()) {
     yield undefined;
@@ -59,7 +63,7 @@ function* rows(deps: Context, names: ReadableNames, gate: OutputGate): Generator
   return found;
 }
 
-function machineFields({ replica, clock, machines: held }: Context): (node: NodeRow) => Fields {
+function machineFields({ replica, clock, machines: held }: ServerContext): (node: NodeRow) => Fields {
   const stateOf = held.states();
   const { members } = replica.status().core.membership;
   return ({ name, id, address, meta }) => {
@@ -80,22 +84,22 @@ function machineFields({ replica, clock, machines: held }: Context): (node: Node
 }
 
 /** @throws ApiError */
-async function oneMachine(deps: Context, { rawName, caller }: Call): Promise<Fields> {
-  const { registry } = deps.replica.fsm;
+async function oneMachine(context: ServerContext, { rawName, caller }: Call): Promise<Fields> {
+  const { registry } = context.replica.fsm;
   const asked = decodeName(rawName);
   const node = registry.node(asked) ?? registry.nodesAt(asked)[0];
   if (node === undefined) throw new ApiError("not_found", `There is no machine ${asked}`);
   const { name, kind } = node;
   const own = registry.checksOn(name).filter(({ service }) => service === "");
-  const day = await deps.insight.day.get();
+  const day = await context.insight.day.get();
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
-  const runs = await lookOnce(deps, {
+  const runs = await lookOnce(context, {
     key: `machine ${name} ${reach.rules}`,
     isOfNow: true,
-    look: () => runsOn(deps, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
+    look: () => runsOn(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
   });
   return {
-    ...machineFields(deps)(node),
+    ...machineFields(context)(node),
     has_agent: kind === "machine",
     checks: own
       .filter((check) => !isMaintenance(check))
@@ -104,14 +108,14 @@ async function oneMachine(deps: Context, { rawName, caller }: Call): Promise<Fie
   };
 }
 
-async function remove(deps: Context, call: Call): Promise<Response> {
+async function remove(context: Context, call: Call): Promise<Response> {
   const name = decodeName(call.rawName);
-  if (deps.replica.fsm.registry.node(name)?.kind !== "machine")
+  if (context.replica.fsm.registry.node(name)?.kind !== "machine")
     throw new ApiError("not_found", `There is no machine ${name}`);
-  await emptyLargeNode(deps.replica.fsm, name, async (command) =>
-    write(deps, call, command, withoutIdempotency(deps, call)),
+  await emptyLargeNode(context.replica.fsm, name, async (command) =>
+    write(context, call, command, withoutIdempotency(context, call)),
   );
-  await write(deps, call, { kind: "registry-deregister", node: name });
-  deps.logger.info("A machine was removed", { name, request_id: call.respond.requestId });
+  await write(context, call, { kind: "registry-deregister", node: name });
+  context.logger.info("A machine was removed", { name, request_id: call.respond.requestId });
   return call.respond.json({ message: "Removed", name });
 }

@@ -11,6 +11,7 @@ import type { Router } from "../router.ts";
 export function maintenanceRoute(router: Router): void {
   router.put("/services/:name/maintenance", maintain, {
     needs: onNamed("service", "register"),
+    atClient: "local-or-server",
     summary: "Takes an instance out, with a reason, or back in: clients get only the others meanwhile",
     name: "name of the service",
     query: [
@@ -22,14 +23,14 @@ export function maintenanceRoute(router: Router): void {
   });
 }
 
-async function maintain(deps: Context, call: Call, query: Query): Promise<Response> {
+async function maintain(context: Context, call: Call, query: Query): Promise<Response> {
   const name = decodeName(call.rawName);
   const id = query.raw("id") ?? name;
   if (!query.has("enable")) throw badRequest("enable", "must be true or false");
-  const { registry } = deps.replica.fsm;
+  const { registry } = context.replica.fsm;
   if (registry.instance(name, id) === undefined) {
     // It may be so new that this follower has not heard of it.
-    const failure = await deps.replica.prepareRead({ isConsistent: true });
+    const failure = await context.replica.prepareRead({ isConsistent: true });
     if (failure !== undefined) throw readFailure(failure);
   }
   const placed = registry.instance(name, id);
@@ -46,7 +47,7 @@ async function maintain(deps: Context, call: Call, query: Query): Promise<Respon
     status: "critical",
   });
   const result = await write(
-    deps,
+    context,
     call,
     isOut
       ? registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true })

@@ -35,7 +35,7 @@ interface Reason {
   readonly rule: string | null;
 }
 
-async function may(deps: Context, { caller, respond }: Call, query: Query): Promise<Response> {
+async function may(context: Context, { caller, respond }: Call, query: Query): Promise<Response> {
   const given = query.raw("resource") ?? "kv";
   const resource = Object.keys(ACL_CAPABILITIES).find((one): one is AclResource => one === given);
   if (resource === undefined)
@@ -43,19 +43,19 @@ async function may(deps: Context, { caller, respond }: Call, query: Query): Prom
   if (caller.isOff) return respond.json({ enabled: false });
   const accessor = query.raw("accessor") ?? caller.actor;
   if (accessor !== caller.actor) await caller.demand(ACL_ADMIN());
-  const { acl } = deps.replica.fsm;
+  const { acl } = context.replica.fsm;
   const token = acl.token(accessor);
   if (token === undefined && accessor !== ANONYMOUS) throw new ApiError("not_found", "There is no such token");
   const names = token?.policies ?? [];
   const name = query.raw("name") ?? "";
   const asked = { accessor, policies: names };
   const isNamed = resource === "kv" || resource === "service";
-  const { beginnings } = isNamed ? deps.access.reachOf(asked, resource) : { beginnings: [] };
+  const { beginnings } = isNamed ? caller.reachOf(asked, resource) : { beginnings: [] };
   const longer = [...new Set(beginnings)].filter((one) => one.startsWith(name) && one !== name).toSorted();
   const answers = ACL_CAPABILITIES[resource].flatMap((capability) => {
     if (capability === "deny") return [];
     const needOn = (exact: string): AclNeed => ({ resource, capability, scope: { exact } });
-    const mayDo = (exact: string): boolean => deps.access.hasRight(asked, needOn(exact));
+    const mayDo = (exact: string): boolean => caller.allows(asked, needOn(exact));
     const allowed = mayDo(name);
     const below = allowed ? [] : longer.filter(mayDo);
     const reason = reasonOf(acl, names, needOn(name), allowed);

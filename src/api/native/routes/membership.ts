@@ -7,6 +7,7 @@ import {
   refuseUnknown,
   removeMember,
   type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, isObject } from "../../../base/index.ts";
 import { parseJson, readBytes } from "../../http/index.ts";
@@ -61,40 +62,40 @@ export function membershipRoutes(router: Router): void {
     });
 }
 
-async function leave(deps: Context, call: Call): Promise<Response> {
+async function leave(context: ServerContext, call: Call): Promise<Response> {
   const id = idOf(call);
-  await removeMember(deps, call, id);
+  await removeMember(context, call, id);
   return call.respond.json({ message: "Removed", node_id: id });
 }
 
 /** Makes a learner a voter; it must have caught up. */
-export async function promote(deps: Context, call: Call): Promise<Response> {
-  const [key, member] = findMember(deps, idOf(call));
+export async function promote(context: Context, call: Call): Promise<Response> {
+  const [key, member] = findMember(context, idOf(call));
   const voting = { ...member, nonVoter: false };
   const changes = [
     { kind: "update", member: voting },
     { kind: "promote", key },
   ] as const;
-  finish(await deps.replica.change(changes), `${member.id} was not promoted`);
-  deps.logger.info("A node was promoted", { node: member.id, request_id: call.respond.requestId });
+  finish(await context.replica.change(changes), `${member.id} was not promoted`);
+  context.logger.info("A node was promoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Promoted", node_id: member.id, status: "voter" });
 }
 
 /** Makes a voter a learner that stays one until it is promoted again. */
-export async function demote(deps: Context, call: Call): Promise<Response> {
-  const [key, member] = findMember(deps, idOf(call));
+export async function demote(context: Context, call: Call): Promise<Response> {
+  const [key, member] = findMember(context, idOf(call));
   const changes = [
     { kind: "demote", key },
     { kind: "update", member: { ...member, nonVoter: true } },
   ] as const;
-  finish(await deps.replica.change(changes), `${member.id} was not demoted`);
-  deps.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
+  finish(await context.replica.change(changes), `${member.id} was not demoted`);
+  context.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Demoted", node_id: member.id, status: "learner" });
 }
 
-async function transfer(deps: Context, call: Call): Promise<Response> {
+async function transfer(context: Context, call: Call): Promise<Response> {
   const to = await readTarget(call.request);
-  const hasMoved = await moveLead(deps, call, to);
+  const hasMoved = await moveLead(context, call, to);
   return call.respond.json({ message: hasMoved ? "Leadership was handed over" : `${to} leads already` });
 }
 

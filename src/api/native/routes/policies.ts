@@ -45,22 +45,22 @@ export function policyRoutes(router: Router): void {
     });
 }
 
-async function listPolicies(deps: Context, call: Call, query: Query): Promise<Response> {
-  requireEnabled(deps);
-  await prepareRead(deps, call, query);
-  const { acl } = deps.replica.fsm;
-  return answerList(deps, call, {
+async function listPolicies(context: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(context);
+  await prepareRead(context, call, query);
+  const { acl } = context.replica.fsm;
+  return answerList(context, call, {
     scopes: [{ all: "acl" }],
     fields: () => [["policies", Iterator.from(acl.moment().policies()).map(([name, row]) => policyFields(name, row))]],
   });
 }
 
-async function getPolicy(deps: Context, call: Call, query: Query): Promise<Response> {
+async function getPolicy(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond } = call;
-  requireEnabled(deps);
-  await prepareRead(deps, call, query);
+  requireEnabled(context);
+  await prepareRead(context, call, query);
   const name = nameOf(call);
-  const row = deps.replica.fsm.acl.policy(name);
+  const row = context.replica.fsm.acl.policy(name);
   if (row === undefined) throw new ApiError("not_found", `There is no policy ${name}`);
   return respond.json(policyFields(name, row));
 }
@@ -68,26 +68,26 @@ async function getPolicy(deps: Context, call: Call, query: Query): Promise<Respo
 /** The cluster version that knows the capability `backup`. */
 const BACKUP_SINCE = 2;
 
-async function putPolicy(deps: Context, call: Call): Promise<Response> {
+async function putPolicy(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const name = nameOf(call);
   const policy = await readPolicy(request);
-  const has = deps.replica.clusterVersion();
+  const has = context.replica.clusterVersion();
   // Nodes of older releases cannot read this capability.
   if (has < BACKUP_SINCE && policy.rules.some(({ capabilities }) => capabilities.includes("backup"))) {
     const refusal = { kind: "cluster-version", needs: BACKUP_SINCE, has } as const;
     throw writeFailure({ kind: "refused", refusal });
   }
-  const modifyIndex = await changeAcl(deps, call, { kind: "acl-policy-set", name, ...policy });
+  const modifyIndex = await changeAcl(context, call, { kind: "acl-policy-set", name, ...policy });
   return respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
-async function deletePolicy(deps: Context, call: Call): Promise<Response> {
+async function deletePolicy(context: Context, call: Call): Promise<Response> {
   const { respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const name = nameOf(call);
-  const modifyIndex = await changeAcl(deps, call, { kind: "acl-policy-delete", name });
+  const modifyIndex = await changeAcl(context, call, { kind: "acl-policy-delete", name });
   return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
 }
 

@@ -1,6 +1,8 @@
 import {
   ApiError,
   isHeard,
+  isServer,
+  localNode,
   noInstance,
   NotLeading,
   unexpected,
@@ -8,6 +10,7 @@ import {
   writeOptionsOf,
   type Context,
   type Day,
+  type ServerContext,
 } from "../../../app/index.ts";
 import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
@@ -38,6 +41,7 @@ export function serviceRoutes(router: Router): void {
   router
     .put("/register", register, {
       needs: { askedByHandler: { resource: "service", capability: "register" } },
+      atClient: "local",
       summary: "Registers an instance of a service, or changes it",
       body: jsonBody(REGISTRATION_BODY),
       idempotencyKey: "taken",
@@ -45,6 +49,7 @@ export function serviceRoutes(router: Router): void {
     })
     .delete("/deregister/:name", deregister, {
       needs: onNamed("service", "deregister"),
+      atClient: "local-or-server",
       summary: "Removes an instance, or all of the name",
       name: NAME,
       query: [INSTANCE],
@@ -53,6 +58,8 @@ export function serviceRoutes(router: Router): void {
     })
     .put("/heartbeat/:name", heartbeat, {
       needs: onNamed("service", "register"),
+      atClient: "local-or-server",
+      effect: "heartbeat",
       summary: "Renews the TTL of an instance",
       name: NAME,
       query: [INSTANCE],
@@ -61,12 +68,14 @@ export function serviceRoutes(router: Router): void {
     })
     .get("/services/", listServices, {
       needs: toListServices,
+      atClient: "cache",
       summary: "Lists services",
       query: [DETAIL, READABLE, MAX_AGE, ...FILTERS, ...READ],
       answers: { 200: "the services" },
     })
     .get("/services/:name", getService, {
       needs: onNamed("service", "read"),
+      atClient: "cache",
       summary: "Lists the instances of a service",
       name: NAME,
       query: [DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],
@@ -74,31 +83,31 @@ export function serviceRoutes(router: Router): void {
     });
 }
 
-export async function register(deps: Context, call: Call): Promise<Response> {
+export async function register(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
-  const address = deps.replica.fsm.registry.node(deps.ownNodeName())?.address;
-  const read = await readRegistration(request, { ...deps.services, address });
+  const address = context.replica.fsm.registry.node(localNode(context, call))?.address;
+  const read = await readRegistration(request, { ...context.services, address });
   const { name, id, instance, cas, saysRemoval, isHere } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
   const given = cas === undefined ? {} : { cas };
-  const isChecked = saysRemoval && deps.replica.fsm.registry.isConverted;
+  const isChecked = saysRemoval && context.replica.fsm.registry.isConverted;
   const kind = isChecked ? "service-register-checked" : "service-register";
-  const terms = writeOptionsOf(deps, call);
+  const terms = writeOptionsOf(context, call);
   const command = { kind, name, id, instance, ...given } as const;
   const result = isHere
-    ? await write(deps, call, command, { ...terms, handsOver: true }).catch(neverAtLeader)
-    : await write(deps, call, command, terms);
+    ? await write(context, call, command, { ...terms, forwards: true }).catch(neverAtLeader)
+    : await write(context, call, command, terms);
   if (result.kind === "service-registered") {
     return respond.json({ message: "Registered", name, id, modify_index: result.modifyIndex });
   }
   throw conflictOf(result);
 }
 
-async function deregister(deps: Context, call: Call, query: Query): Promise<Response> {
+async function deregister(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
   const id = idOf(query);
   const one = id === undefined ? {} : { id };
-  const result = await write(deps, call, { kind: "service-deregister", name, ...one });
+  const result = await write(context, call, { kind: "service-deregister", name, ...one });
   if (result.kind !== "service-deregistered") throw conflictOf(result);
   return call.respond.json({ message: "Deregistered", name, count: result.count, modify_index: result.modifyIndex });
 }
@@ -110,43 +119,48 @@ function neverAtLeader(cause: unknown): never {
   throw new ApiError("no_leader", `${why}: try again, or name its address`, { headers: { "Retry-After": "1" } });
 }
 
-async function heartbeat(deps: Context, call: Call, query: Query): Promise<Response> {
+async function heartbeat(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond } = call;
   const name = nameOf(call);
   const id = idOf(query) ?? name;
-  const outcome = await deps.registry.heartbeat(name, id);
+  const outcome = await context.registry.heartbeat(name, id);
   if (!isHeard(outcome)) throw noInstance(name, id);
   return respond.json({ message: "Renewed", name, id, status: outcome.status });
 }
 
-async function listServices(deps: Context, call: Call, query: Query): Promise<Response> {
-  const isOfNow = query.flag("detail");
+async function listServices(context: Context, call: Call, query: Query): Promise<Response> {
+  const server = serverForDetail(context, query);
   let day: Day | undefined;
-  return answerInstances(deps, call, query, {
-    prepare: async () => void (day = isOfNow ? await deps.insight.day.get() : undefined),
-    fields: (instances) => [["services", summaries(instances, day && new ServiceDetails(deps, day))]],
-    isOfNow,
+  return answerInstances(context, call, query, {
+    prepare: async () => void (day = await server?.insight.day.get()),
+    fields: (instances) => [["services", summaries(instances, server && day && new ServiceDetails(server, day))]],
+    isOfNow: server !== undefined,
   });
 }
 
-async function getService(deps: Context, call: Call, query: Query): Promise<Response> {
+async function getService(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
-  const isOfNow = query.flag("detail");
+  const server = serverForDetail(context, query);
   let day: Day | undefined;
   const show = (entry: ServiceEntry): object => ({
     ...instanceFields(entry),
-    ...(day === undefined ? {} : instanceDetail(deps, day, entry)),
+    ...(server === undefined || day === undefined ? {} : instanceDetail(server, day, entry)),
   });
-  return answerInstances(deps, call, query, {
+  return answerInstances(context, call, query, {
     name,
-    prepare: async () => void (day = isOfNow ? await deps.insight.day.get() : undefined),
+    prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [
       ["name", name],
       ["instances", instances.map((entry) => entry && show(entry))],
       ...(day === undefined ? [] : [["events", serviceEvents(day, name)] as const]),
     ],
-    isOfNow,
+    isOfNow: server !== undefined,
   });
+}
+
+/** `?detail` needs the history, so a client agent forwards such a request. Undefined: no detail is requested. */
+function serverForDetail(context: Context, query: Query): ServerContext | undefined {
+  return query.flag("detail") && isServer(context) ? context : undefined;
 }
 
 function nameOf({ rawName }: Call): string {

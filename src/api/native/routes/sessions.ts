@@ -7,6 +7,7 @@ import {
   write,
   writeFailure,
   type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, utf8 } from "../../../base/index.ts";
 import type { OutputGate, SessionEntry, SessionQueries } from "../../../fsm/index.ts";
@@ -53,58 +54,59 @@ export function sessionRoutes(router: Router): void {
     })
     .put("/sessions/:id/renew", renewSession, {
       needs: SESSION_WRITE,
+      effect: "heartbeat",
       summary: "Gives a session its full TTL again",
       name: ID,
       answers: { 200: "the session", 404: "it ended", ...WRITE_FAILURES },
     });
 }
 
-export async function createSession(deps: Context, call: Call): Promise<Response> {
+export async function createSession(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   const terms = await readSessionTerms(request);
   const id = crypto.randomUUID();
-  const result = await write(deps, call, { kind: "session-create", id, terms }, withoutIdempotency(deps, call));
+  const result = await write(context, call, { kind: "session-create", id, terms }, withoutIdempotency(context, call));
   if (result.kind !== "session-created") throw new ApiError("internal", `The session was not made: ${result.kind}`);
-  return respond.json(oneSession(deps, call, { id, row: { ...terms, createIndex: result.createIndex } }));
+  return respond.json(oneSession(context, call, { id, row: { ...terms, createIndex: result.createIndex } }));
 }
 
-async function listSessions(deps: Context, call: Call, query: Query): Promise<Response> {
-  await prepareRead(deps, call, query);
-  return answerList(deps, call, {
+async function listSessions(context: Context, call: Call, query: Query): Promise<Response> {
+  await prepareRead(context, call, query);
+  return answerList(context, call, {
     // Keys that get a lock or lose it change the list, too.
     scopes: [{ all: "sessions" }, { prefix: utf8("") }],
     reach: () => call.caller.reach("kv"),
-    fields: (gate, reach) => [["sessions", rows(deps.replica.fsm.sessions, { gate, reach })]],
+    fields: (gate, reach) => [["sessions", rows(context.replica.fsm.sessions, { gate, reach })]],
   });
 }
 
-async function getSession(deps: Context, call: Call, query: Query): Promise<Response> {
-  await prepareRead(deps, call, query);
+async function getSession(context: Context, call: Call, query: Query): Promise<Response> {
+  await prepareRead(context, call, query);
   const id = idOf(call);
-  const row = deps.replica.fsm.sessions.get(id);
+  const row = context.replica.fsm.sessions.get(id);
   if (row === undefined) throw noSession(id);
-  return call.respond.json(oneSession(deps, call, { id, row }));
+  return call.respond.json(oneSession(context, call, { id, row }));
 }
 
-export async function destroySession(deps: Context, call: Call): Promise<Response> {
+export async function destroySession(context: Context, call: Call): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
-  const result = await write(deps, call, { kind: "session-destroy", id }, withoutIdempotency(deps, call));
+  const result = await write(context, call, { kind: "session-destroy", id }, withoutIdempotency(context, call));
   if (result.kind !== "session-destroyed") throw noSession(id);
   return respond.json({ message: "Ended", id, locks: result.locks });
 }
 
 /** Only the leader knows when each session was renewed, and it answers only once a quorum confirmed that it leads. */
-export async function renewSession(deps: Context, call: Call): Promise<Response> {
+export async function renewSession(context: ServerContext, call: Call): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
-  const outcome = await deps.sessions.renew(id);
+  const outcome = await context.sessions.renew(id);
   if (outcome.kind === "failed") throw readFailure(outcome.failure);
   if (outcome.kind === "not-found") throw noSession(id);
-  if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: deps.replica.whereToWrite() });
-  const row = deps.replica.fsm.sessions.get(id);
+  if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: context.replica.whereToWrite() });
+  const row = context.replica.fsm.sessions.get(id);
   if (row === undefined) throw noSession(id);
-  return respond.json(oneSession(deps, call, { id, row }));
+  return respond.json(oneSession(context, call, { id, row }));
 }
 
 /** Whose view of the keys. */

@@ -16,7 +16,7 @@ test("a consistent read of tokens waits for what the leader has: who changes a t
     return Promise.resolve(undefined);
   };
   const lists = new SharedLists(fsm, { now: () => 0, defer: setImmediate });
-  const deps = { access: { isEnabled: true }, replica: { fsm, prepareRead, lists } };
+  const context = { access: { isEnabled: true }, replica: { fsm, prepareRead, lists } };
   const callOf = (rawName: string): Call => ({
     request: new Request("http://localhost/"),
     respond,
@@ -24,9 +24,9 @@ test("a consistent read of tokens waits for what the leader has: who changes a t
     caller: { sharedGate: OutputGate.OPEN },
   });
   const list = async (query: string): Promise<unknown> =>
-    (await listTokens(deps, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
+    (await listTokens(context, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
   expect(await list("")).toEqual({ tokens: [] });
-  const answer = await getToken(deps, callOf("a"), new Query(new URL("http://localhost/?consistent")));
+  const answer = await getToken(context, callOf("a"), new Query(new URL("http://localhost/?consistent")));
   expect(await answer.json()).toMatchObject({ accessor_id: "a" });
   expect(await list("?consistent")).toMatchObject({ tokens: [{ accessor_id: "a" }] });
 });

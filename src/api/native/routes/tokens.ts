@@ -1,4 +1,4 @@
-import { ApiError, hashSecret, write, type Context } from "../../../app/index.ts";
+import { ApiError, hashSecret, write, type Context, type ServerContext } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
 import { changeAcl, changeFrom, failureOf, requireEnabled } from "../acl-writes.ts";
@@ -73,24 +73,24 @@ export function tokenRoutes(router: Router): void {
  * The first token. Any client may ask for it, once. Later the client must be able to write a file on the leader's
  * machine, with the number that the refusal gave.
  */
-async function bootstrapAcl(deps: Context, call: Call): Promise<Response> {
+async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
   const { request, respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const { accessor, secret, secretHash } = mint(await readFirstSecret(request));
-  const resetIndex = readReset(deps);
-  const done = deps.replica.leadingTerm() === undefined ? undefined : deps.replica.fsm.acl.bootstrapIndex;
+  const resetIndex = readReset(context);
+  const done = context.replica.leadingTerm() === undefined ? undefined : context.replica.fsm.acl.bootstrapIndex;
   // Refused without a log entry, as any client may ask as often as it likes.
-  if (done !== undefined && done !== resetIndex) throw madeAlready(deps, done);
+  if (done !== undefined && done !== resetIndex) throw madeAlready(context, done);
   const command = { kind: "acl-bootstrap", accessor, secretHash, resetIndex } as const;
-  const result = await write(deps, call, command, { handsOver: false });
-  if (result.kind === "acl-bootstrapped") throw madeAlready(deps, result.index);
+  const result = await write(context, call, command, { forwards: false });
+  if (result.kind === "acl-bootstrapped") throw madeAlready(context, result.index);
   if (result.kind !== "acl-changed") throw failureOf(result);
-  clearReset(deps);
-  deps.logger.warn("The first token of access control was made", { accessor, request_id: respond.requestId });
+  clearReset(context);
+  context.logger.warn("The first token of access control was made", { accessor, request_id: respond.requestId });
   return respond.json({ accessor_id: accessor, secret, policies: [MANAGEMENT_POLICY] });
 }
 
-function madeAlready({ aclReset }: Context, index: number): ApiError {
+function madeAlready({ aclReset }: ServerContext, index: number): ApiError {
   return new ApiError(
     "conflict",
     `The first token was made already. If it is lost, write ${index} into the file ${aclReset.file} on the ` +
@@ -103,7 +103,7 @@ function madeAlready({ aclReset }: Context, index: number): ApiError {
  * Reads the file that asks for a new first token. Root often creates it, and then the agent may not be allowed to read
  * it.
  */
-function readReset({ aclReset }: Context): number {
+function readReset({ aclReset }: ServerContext): number {
   try {
     return aclReset.read();
   } catch (cause) {
@@ -115,7 +115,7 @@ function readReset({ aclReset }: Context): number {
 }
 
 /** The token is made by now, and only this answer has its secret. The number in the file is worth nothing any more. */
-function clearReset({ aclReset, logger }: Context): void {
+function clearReset({ aclReset, logger }: ServerContext): void {
   try {
     aclReset.clear();
   } catch (cause) {
@@ -123,11 +123,11 @@ function clearReset({ aclReset, logger }: Context): void {
   }
 }
 
-export async function listTokens(deps: Context, call: Call, query: Query): Promise<Response> {
-  requireEnabled(deps);
-  await prepareRead(deps, call, query);
-  const { acl } = deps.replica.fsm;
-  return answerList(deps, call, {
+export async function listTokens(context: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(context);
+  await prepareRead(context, call, query);
+  const { acl } = context.replica.fsm;
+  return answerList(context, call, {
     scopes: [{ all: "acl" }],
     fields: () => [
       ["tokens", Iterator.from(acl.moment().tokens()).map(([accessor, row]) => tokenFields(accessor, row))],
@@ -136,51 +136,51 @@ export async function listTokens(deps: Context, call: Call, query: Query): Promi
 }
 
 /** The secret is in this answer and nowhere else. */
-async function createToken(deps: Context, call: Call): Promise<Response> {
+async function createToken(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const { description, policies, ttlMs } = await readToken(request);
   const { accessor, secret, secretHash } = mint();
-  const expiresAt = ttlMs === undefined ? 0 : deps.clock.wall() + ttlMs;
+  const expiresAt = ttlMs === undefined ? 0 : context.clock.wall() + ttlMs;
   const command = { accessor, secretHash, description, policies, expiresAt } as const;
-  const modifyIndex = await changeAcl(deps, call, { kind: "acl-token-create", ...command });
+  const modifyIndex = await changeAcl(context, call, { kind: "acl-token-create", ...command });
   const row = { ...command, createIndex: modifyIndex, modifyIndex };
   return respond.json({ ...tokenFields(accessor, row), secret });
 }
 
-export async function getToken(deps: Context, call: Call, query: Query): Promise<Response> {
-  requireEnabled(deps);
-  await prepareRead(deps, call, query);
-  return tokenAnswer(deps, call.respond, nameOf(call));
+export async function getToken(context: Context, call: Call, query: Query): Promise<Response> {
+  requireEnabled(context);
+  await prepareRead(context, call, query);
+  return tokenAnswer(context, call.respond, nameOf(call));
 }
 
 /** The caller's own token. */
-async function ownToken(deps: Context, call: Call, query: Query): Promise<Response> {
+async function ownToken(context: Context, call: Call, query: Query): Promise<Response> {
   const { respond, caller } = call;
-  requireEnabled(deps);
-  await prepareRead(deps, call, query);
+  requireEnabled(context);
+  await prepareRead(context, call, query);
   if (caller.actor === ANONYMOUS) return respond.json({ accessor_id: ANONYMOUS, policies: [] });
-  return tokenAnswer(deps, respond, caller.actor);
+  return tokenAnswer(context, respond, caller.actor);
 }
 
-async function updateToken(deps: Context, call: Call): Promise<Response> {
+async function updateToken(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const accessor = nameOf(call);
   const { description, policies } = await readTokenChange(request);
   const change = { kind: "acl-token-update", accessor, description } as const;
   const modifyIndex =
     policies === undefined
-      ? await changeFrom(deps, call, (look) => [{ ...change, policies: look.token(accessor)?.policies ?? [] }])
-      : await changeAcl(deps, call, { ...change, policies });
+      ? await changeFrom(context, call, (look) => [{ ...change, policies: look.token(accessor)?.policies ?? [] }])
+      : await changeAcl(context, call, { ...change, policies });
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }
 
-async function deleteToken(deps: Context, call: Call): Promise<Response> {
+async function deleteToken(context: Context, call: Call): Promise<Response> {
   const { respond } = call;
-  requireEnabled(deps);
+  requireEnabled(context);
   const accessor = nameOf(call);
-  const modifyIndex = await changeAcl(deps, call, { kind: "acl-token-delete", accessor });
+  const modifyIndex = await changeAcl(context, call, { kind: "acl-token-delete", accessor });
   return respond.json({ message: "Deleted", accessor_id: accessor, modify_index: modifyIndex });
 }
 

@@ -12,6 +12,7 @@ import {
   write,
   writeOptionsOf,
   type Context,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, isObject, utf8 } from "../../../base/index.ts";
 import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../../fsm/index.ts";
@@ -47,8 +48,8 @@ export function transactionRoute(router: Router): void {
 const CAPABILITY = { set: "write", delete: "delete", get: "read", "check-index": "read" } as const;
 
 /** Up to 128 operations, all or nothing. */
-export async function transact(deps: Context, call: Call, query: Query): Promise<Response> {
-  const bytesMax = deps.limits.txnBytesMax;
+export async function transact(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  const bytesMax = context.limits.txnBytesMax;
   if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
   const body = parseJson(await readBytes(call.request, JSON_GROWTH * bytesMax + 65_536));
   if (isObject(body)) refuseUnknown(body, TXN_BODY);
@@ -60,7 +61,7 @@ export async function transact(deps: Context, call: Call, query: Query): Promise
       "too_large",
       `The transaction has ${list.length} operations, where at most ${OPERATIONS_MAX} are allowed`,
     );
-  const operations = list.map((one: unknown, at) => operation(deps, one, at));
+  const operations = list.map((one: unknown, at) => operation(context, one, at));
   await call.caller.demand(
     operations.map(({ op, key }) => ({ resource: "kv", capability: CAPABILITY[op], scope: { exact: fromUtf8(key) } })),
   );
@@ -71,20 +72,20 @@ export async function transact(deps: Context, call: Call, query: Query): Promise
       `The transaction has ${size} bytes of keys and values, where at most ${bytesMax} are allowed`,
     );
   if (query.flag("dry_run")) {
-    await untilReadable(deps.replica, { isConsistent: true, signal: call.request.signal });
-    return call.respond.json({ results: previewOf(deps.replica.fsm, call.caller, operations) });
+    await untilReadable(context.replica, { isConsistent: true, signal: call.request.signal });
+    return call.respond.json({ results: previewOf(context.replica.fsm, call.caller, operations) });
   }
-  refuseLargeRead(deps, operations);
+  refuseLargeRead(context, operations);
   const command: KvCommand = { kind: "kv-txn", operations };
   const isReading = operations.every(({ op }) => op === "get" || op === "check-index");
   // A transaction that only reads may be repeated, so its idempotency key is not remembered.
   const result = await write(
-    deps,
+    context,
     call,
     command,
-    isReading ? withoutIdempotency(deps, call) : writeOptionsOf(deps, call),
+    isReading ? withoutIdempotency(context, call) : writeOptionsOf(context, call),
   );
-  deps.kvCounters.txn.increase();
+  context.kvCounters.txn.increase();
   if (result.kind === "kv-txn") {
     const { gate } = call.caller;
     return call.respond.json({
@@ -108,7 +109,7 @@ export async function transact(deps: Context, call: Call, query: Query): Promise
   });
 }
 
-function operation(deps: Context, one: unknown, at: number): KvOperation {
+function operation(context: Context, one: unknown, at: number): KvOperation {
   const field = `operations[${at}]`;
   if (!isObject(one)) throw badRequest(field, "must be an object");
   const { op, key: text } = one;
@@ -124,8 +125,8 @@ function operation(deps: Context, one: unknown, at: number): KvOperation {
   const key = checkKey(utf8(text));
   if (op === "delete" || op === "get") return { op, key };
   if (op === "set") {
-    checkWrittenKey(key, deps.limits.keyBytesMax);
-    return { op, key, value: checkSize(valueOf(one), deps.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
+    checkWrittenKey(key, context.limits.keyBytesMax);
+    return { op, key, value: checkSize(valueOf(one), context.limits.valueBytesMax), flags: parseFlags(one["flags"]) };
   }
   const { index } = one;
   if (typeof index === "number" && Number.isSafeInteger(index) && index >= 0) return { op, key, index };

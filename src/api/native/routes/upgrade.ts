@@ -46,9 +46,9 @@ export function membersNow({ replica }: Context) {
   });
 }
 
-function standing(deps: Context): Standing {
-  const { membership } = deps.replica.status().core;
-  const members = membersNow(deps).map(({ member }) => member);
+function standing(context: Context): Standing {
+  const { membership } = context.replica.status().core;
+  const members = membersNow(context).map(({ member }) => member);
   const known = members.map(({ commandVersion }) => commandVersion);
   const best = Math.max(...known);
   const behind = members
@@ -57,15 +57,15 @@ function standing(deps: Context): Standing {
   return { current: membership.clusterVersion, reachable: Math.min(...known), behind };
 }
 
-function upgradeStatus(deps: Context, { respond }: Call): Response {
-  const { current, reachable, behind } = standing(deps);
-  const { membership } = deps.replica.status().core;
+function upgradeStatus(context: Context, { respond }: Call): Response {
+  const { current, reachable, behind } = standing(context);
+  const { membership } = context.replica.status().core;
   return respond.json({
     cluster_version: current,
     /** The version that `finalize` would set. */
     next_version: reachable > current ? reachable : null,
     behind,
-    members: membersNow(deps).map(({ key, member: { id, version, commandVersion } }) => ({
+    members: membersNow(context).map(({ key, member: { id, version, commandVersion } }) => ({
       id,
       version,
       voter: membership.voters.includes(key),
@@ -75,20 +75,20 @@ function upgradeStatus(deps: Context, { respond }: Call): Response {
 }
 
 /** Raises the cluster version to the highest one that all members understand. Older releases can never join again. */
-async function finalizeUpgrade(deps: Context, { respond }: Call): Promise<Response> {
-  if (deps.replica.status().core.role !== "leader") throw notLeading(deps);
-  const { current, reachable, behind } = standing(deps);
+async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Response> {
+  if (context.replica.status().core.role !== "leader") throw notLeading(context);
+  const { current, reachable, behind } = standing(context);
   if (reachable <= current) {
     if (behind.length === 0) return respond.json({ message: "Nothing to raise", cluster_version: current });
     const why = `Nothing was raised: ${behind.join(", ")}. Upgrade it first, or let it leave`;
     throw new ApiError("conflict", why, { fields: { reason: "unsupported-version" } });
   }
-  const outcome = await deps.replica.change([
-    ...membersNow(deps).map(({ member }) => ({ kind: "update", member }) as const),
+  const outcome = await context.replica.change([
+    ...membersNow(context).map(({ member }) => ({ kind: "update", member }) as const),
     { kind: "raise-version", version: reachable },
   ]);
   finish(outcome, "The cluster version was not raised");
-  deps.logger.warn("The cluster version was raised: older releases cannot be part of it any more", {
+  context.logger.warn("The cluster version was raised: older releases cannot be part of it any more", {
     cluster_version: reachable,
     request_id: respond.requestId,
   });

@@ -46,7 +46,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
       endWait = () => resolve(undefined);
     });
   };
-  const deps = {
+  const context = {
     clock: { defer: setImmediate },
     limits: { watchersMax: 1 },
     replica: { fsm, watcherCount: 0, prepareRead, freshness: () => freshness, clusterVersion: () => version },
@@ -59,7 +59,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
       return denial;
     },
   };
-  const answer = await watch(deps, { request, respond, caller }, new Query(new URL(HREF)));
+  const answer = await watch(context, { request, respond, caller }, new Query(new URL(HREF)));
   const reader = answer.body?.getReader();
   return {
     put,

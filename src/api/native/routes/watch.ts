@@ -2,9 +2,9 @@ import { ApiError, badRequest, checkKey, checkPrefix, readFailure, type Context 
 import { CLUSTER_VERSION_MIN, fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
 import type { ReadFailure } from "../../../replica/index.ts";
-import { EVENTS, parameter, WATCH_PATH } from "../../http/index.ts";
+import { parameter } from "../../http/index.ts";
 import { eventId, positionOf, type Position } from "../event-id.ts";
-import { event, EVENT_HEADERS } from "../event-stream.ts";
+import { event, EVENT_HEADERS, EVENTS, WATCH_PATH } from "../event-stream.ts";
 import { keyFields } from "../keys/key-fields.ts";
 import type { Query } from "../query.ts";
 import type { Responder } from "../respond.ts";
@@ -20,6 +20,7 @@ export interface WatchCall {
 export function watchRoute(router: Router): void {
   router.get(WATCH_PATH, watch, {
     needs: toWatch,
+    waits: true,
     summary: "Every change under a prefix, as server-sent events",
     query: [
       parameter("prefix", "string", "only keys that start with it"),
@@ -46,24 +47,28 @@ const CHANGES_AT_ONCE = 500;
  * Every change under a prefix (or of one key), in order, as server-sent events. Pulled by the reader: one that is slow
  * holds no memory here, and gets one `reset` when the changes it has not seen are gone. Never a silent gap.
  */
-export async function watch(deps: Context, call: WatchCall, query: Query): Promise<Response> {
+export async function watch(context: Context, call: WatchCall, query: Query): Promise<Response> {
   const { request, respond, caller } = call;
   if (query.has("key") && query.has("prefix")) throw badRequest("key", "does not go with prefix");
   const key = query.text("key");
   const scope = key === undefined ? { prefix: checkPrefix(query.text("prefix") ?? utf8("")) } : { key: checkKey(key) };
   const last = request.headers.get("last-event-id") ?? query.raw("last_event_id");
-  const { lineage } = deps.replica.freshness();
+  const { lineage } = context.replica.freshness();
   const resumed = last === undefined ? undefined : (positionOf("last_event_id", last, lineage) ?? ELSEWHERE);
-  const cut = cutOff(deps);
+  const cut = cutOff(context);
   if (cut !== undefined) throw cut;
-  const failure = await reach(deps, resumed === undefined || resumed === ELSEWHERE ? 0 : resumed.index, request.signal);
+  const failure = await reach(
+    context,
+    resumed === undefined || resumed === ELSEWHERE ? 0 : resumed.index,
+    request.signal,
+  );
   if (failure !== undefined) throw readFailure(failure);
   // The server reads an answer to its end before it sends the head alone, and a watch has none.
   if (request.method === "HEAD") return respond.bytes(new Uint8Array(0), { type: EVENTS, headers: EVENT_HEADERS });
-  if (deps.replica.watcherCount >= deps.limits.watchersMax) throw readFailure({ kind: "too-many-watchers" });
-  const stream = new WatchStream(deps, scope, {
+  if (context.replica.watcherCount >= context.limits.watchersMax) throw readFailure({ kind: "too-many-watchers" });
+  const stream = new WatchStream(context, scope, {
     caller,
-    position: resumed ?? { index: deps.replica.fsm.stateIndex },
+    position: resumed ?? { index: context.replica.fsm.stateIndex },
   });
   return respond.bytes(stream.open(request.signal), { type: EVENTS, headers: EVENT_HEADERS });
 }
@@ -89,7 +94,7 @@ async function reach({ replica }: Context, index: LogIndex, signal: AbortSignal)
 type KeyScope = Extract<StateScope, { key: Uint8Array } | { prefix: Uint8Array }>;
 
 class WatchStream {
-  readonly #deps: Context;
+  readonly #context: Context;
   readonly #scope: KeyScope;
   readonly #covered: CoveredKeys;
   readonly #caller: WatchCall["caller"];
@@ -97,11 +102,11 @@ class WatchStream {
   #position: Position;
 
   constructor(
-    deps: Context,
+    context: Context,
     scope: KeyScope,
     { caller, position }: { readonly caller: WatchCall["caller"]; readonly position: Position },
   ) {
-    this.#deps = deps;
+    this.#context = context;
     this.#scope = scope;
     this.#covered =
       "key" in scope ? { table: "kv", prefix: scope.key, isWhole: true } : { table: "kv", prefix: scope.prefix };
@@ -117,7 +122,7 @@ class WatchStream {
         pull: async (controller) => {
           // A reader that is far behind asks for more at once. Without this, no other request would have a turn until
           // it has everything.
-          await new Promise<void>((resolve) => this.#deps.clock.defer(resolve));
+          await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
           const from = this.#position;
           let text = this.#take() ?? (await this.#wait());
           if (this.#left.signal.aborted) return;
@@ -139,12 +144,12 @@ class WatchStream {
 
   /** Data are lost with the process of an agent with `--dev`, for example. */
   #opening(): string {
-    return this.#position.index > this.#deps.replica.fsm.stateIndex ? this.#reset() : this.#comment("watching");
+    return this.#position.index > this.#context.replica.fsm.stateIndex ? this.#reset() : this.#comment("watching");
   }
 
   /** The events to send now; undefined: there are none. */
   #take(): { readonly events: string; readonly isLast: boolean } | undefined {
-    const { fsm } = this.#deps.replica;
+    const { fsm } = this.#context.replica;
     // A snapshot is taking the place of the state: to go on from here would send all changes again and again until it
     // has.
     if (fsm.stateIndex === 0) return undefined;
@@ -160,14 +165,14 @@ class WatchStream {
 
   /** The event `reset`: the client must read its keys again. Later events follow from this moment. */
   #reset(): string {
-    const { stateIndex: index } = this.#deps.replica.fsm;
+    const { stateIndex: index } = this.#context.replica.fsm;
     this.#position = { index };
     return event("reset", this.#id(), { index });
   }
 
   async #wait(): Promise<{ readonly events: string; readonly isLast: boolean }> {
     const { index } = this.#position;
-    const { replica, clock } = this.#deps;
+    const { replica, clock } = this.#context;
     const rights = new AbortController();
     let isAsked = false;
     // Thousands of streams may wait. So only those that lost their rights are woken, and changes of rights that come
@@ -195,7 +200,7 @@ class WatchStream {
       signal: AbortSignal.any([this.#left.signal, rights.signal]),
     });
     forget();
-    const end = failure === undefined ? cutOff(this.#deps) : readFailure(failure);
+    const end = failure === undefined ? cutOff(this.#context) : readFailure(failure);
     if (end !== undefined) return this.#end(end);
     return this.#take() ?? { events: this.#comment("nothing new"), isLast: false };
   }
@@ -215,7 +220,7 @@ class WatchStream {
 
   /** Empty while nodes of release 0.1.0 may be members: they refuse ids that name a lineage. */
   #lineage(): string {
-    const { replica } = this.#deps;
+    const { replica } = this.#context;
     return replica.clusterVersion() === CLUSTER_VERSION_MIN ? "" : replica.freshness().lineage;
   }
 }

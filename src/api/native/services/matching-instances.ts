@@ -23,22 +23,22 @@ interface InstanceList extends Pick<List, "isOfNow"> {
  * service has none at all
  */
 export async function answerInstances(
-  deps: Context,
+  context: Context,
   call: Call,
   query: Query,
   { name, prepare, fields, ...list }: InstanceList,
 ): Promise<Response> {
   const [isWanted, ageMsMax] = [filterOf(query), ageMsMaxOf(query)];
   const scope = name === undefined ? registryScope.everything : registryScope.serviceHealth(name);
-  await prepareRead(deps, call, query, scope);
+  await prepareRead(context, call, query, scope);
   await prepare?.();
   const readable = await readableServices(call, query);
   const found: List["fields"] = (gate, reach) => {
     const isSeen = shownServices(reach);
     const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isSeen(entry.name);
-    return fields(matching(deps.replica.fsm.services.list(name), isShown, name, gate));
+    return fields(matching(context.replica.fsm.services.list(name), isShown, name, gate));
   };
-  return answerList(deps, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
+  return answerList(context, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
 }
 
 function* matching(

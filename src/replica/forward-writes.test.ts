@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { format, utf8 } from "../base/index.ts";
-import { HandOver, type FollowersOutcome, type MemberAnswer } from "./hand-over.ts";
-import { batchFormat, encodeOutcomes, type HandedOutcome } from "./hand-over-wire.ts";
+import { batchFormat, encodeOutcomes, type HandedOutcome } from "./forward-wire.ts";
+import { WriteForwarder, type FollowersOutcome, type MemberAnswer } from "./forward-writes.ts";
 
 /** A follower with a simulated leader, and the answers to the follower's clients. */
 class Follower {
@@ -11,10 +11,10 @@ class Follower {
   readonly calls: string[][] = [];
   readonly told: FollowersOutcome[] = [];
   leader: string | undefined = "leader";
-  readonly #handOver: HandOver;
+  readonly #handOver: WriteForwarder;
 
   constructor(answer: (commands: readonly string[]) => MemberAnswer) {
-    this.#handOver = new HandOver({
+    this.#handOver = new WriteForwarder({
       clock: {
         now: () => 0,
         wall: () => 0,

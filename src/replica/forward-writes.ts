@@ -5,7 +5,7 @@ import {
   type HandedBatch,
   type HandedOutcome,
   type HandedProposal,
-} from "./hand-over-wire.ts";
+} from "./forward-wire.ts";
 
 /**
  * A follower waits this much longer than the leader's own request timeout, so that it gets the leader's answer and not
@@ -30,7 +30,7 @@ export type CallMember = (
   done: (answer: MemberAnswer) => void,
 ) => void;
 
-export interface HandOverOptions {
+export interface WriteForwarderOptions {
   readonly clock: Clock;
   readonly limits: { readonly requestTimeoutMs: number };
   readonly callMember: CallMember;
@@ -50,15 +50,15 @@ interface Waiting {
 }
 
 /** Sends a follower's proposals to the leader: all proposals of one turn in one call. */
-export class HandOver {
-  readonly #options: HandOverOptions;
+export class WriteForwarder {
+  readonly #options: WriteForwarderOptions;
   #waiting: Waiting[] = [];
   /**
    * The applied index when the first waiting proposal came: the clients' rights were checked at this index or later.
    */
   #decidedAt = 0;
 
-  constructor(options: HandOverOptions) {
+  constructor(options: WriteForwarderOptions) {
     this.#options = options;
   }
 

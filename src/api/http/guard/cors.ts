@@ -40,8 +40,9 @@ export class Cors {
   }
 
   /** Lets the page see the answer, if it may. */
-  allow(request: Request, response: Response): void {
+  allow(request: Request, response: Response): Response {
     for (const [name, value] of Object.entries(this.#headers(request) ?? {})) response.headers.set(name, value);
+    return response;
   }
 
   #headers(request: Request): Readonly<Record<string, string>> | undefined {

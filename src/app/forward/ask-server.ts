@@ -1,0 +1,31 @@
+import type { MemberKey } from "../../base/index.ts";
+import type { ForwardedAnswer } from "../../cluster/index.ts";
+import type { Context } from "../context.ts";
+import { toForwarded, type Forwardable } from "./messages.ts";
+
+export interface ServerQuery {
+  /** Missing: the leader. */
+  readonly server?: MemberKey;
+  /** With its query. */
+  readonly path: string;
+  /** Missing: the request timeout. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Reads from another server what only that server knows, with the client's token. Undefined: it did not respond in time.
+ */
+export async function askServer(
+  context: Pick<Context, "forwarder" | "clock">,
+  incoming: Forwardable,
+  { server, path, timeoutMs }: ServerQuery,
+): Promise<ForwardedAnswer | undefined> {
+  const { forwarder, clock } = context;
+  const request = toForwarded(incoming, { method: "GET", path });
+  const sent = server === undefined ? forwarder?.toLeader(request) : forwarder?.toServer(server, request);
+  const late = Promise.withResolvers<undefined>();
+  const timer = timeoutMs === undefined ? undefined : clock.at(clock.now() + timeoutMs, () => late.resolve(undefined));
+  const outcome = await Promise.race([sent, late.promise]);
+  timer?.cancel();
+  return outcome?.kind === "answer" ? outcome.answer : undefined;
+}
