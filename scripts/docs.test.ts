@@ -14,6 +14,7 @@ import { readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbo
 import { GENERATED, regenerate } from "./docs.ts";
 import { EXAMPLES } from "./docs/cli-examples.ts";
 import { anchorOf } from "./docs/markdown.ts";
+import { MODULES } from "./lint/modules.js";
 
 const TOP = join(import.meta.dir, "..");
 const read = (...path: readonly string[]): string => readFileSync(join(TOP, ...path), "utf8");
@@ -251,7 +252,7 @@ describe("commands in pages", () => {
 });
 
 test("every module of src/ has a README", () => {
-  const modules = readdirSync(join(TOP, "src"), { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  const modules = Object.keys(MODULES).filter((name) => name !== "main");
   expect(modules.length).toBeGreaterThan(10);
-  for (const { name } of modules) expect([name, existsSync(join(TOP, "src", name, "README.md"))]).toEqual([name, true]);
+  for (const name of modules) expect([name, existsSync(join(TOP, "src", name, "README.md"))]).toEqual([name, true]);
 });

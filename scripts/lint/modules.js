@@ -35,7 +35,7 @@ export const MODULES = {
   "agent/client": [...UNDER_AGENT, "agent", "agent/protocol"],
   "agent/server": [...UNDER_AGENT, "agent", "agent/protocol"],
   "agent/offline": [...CORE, "history", "agent"],
-  agent: [...UNDER_AGENT, "agent/client", "agent/server", "agent/offline"],
+  agent: [...UNDER_AGENT, "agent/protocol", "agent/client", "agent/server", "agent/offline"],
   cli: UNDER_CLI,
   "cli/consul": [...UNDER_CLI, "cli"],
   main: ["cli", "cli/consul"],

@@ -28,7 +28,7 @@ test("a folder of another user is named, with this process's user", () => {
   chmodSync(top, 0o755);
   // Permissions do not stop root. Its child becomes another user only after the import: that user may not reach the clone.
   const code = `
-    const { dataFolderProblem } = await import(${JSON.stringify(join(import.meta.dir, "data-folder.ts"))});
+    const { dataFolderProblem } = await import(${JSON.stringify(join(import.meta.dir, "data-directory.ts"))});
     if (process.getuid() === 0) process.setuid(65534);
     console.log(dataFolderProblem(${JSON.stringify(folder)}));`;
   const problem = spawnSync(process.execPath, ["-e", code], { encoding: "utf8" }).stdout;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { createKonsulFsm, encodeCommand, isAllowed, type AclNeed, type Command } from "../fsm/index.ts";
+import { createKonsulFsm, encodeCommand, type AclNeed, type Command } from "../fsm/index.ts";
 import { Caller, hashSecret } from "./caller.ts";
 
 test("a follower that has no state yet, as a snapshot takes its place, denies nothing that the snapshot allows", async () => {

@@ -1,11 +1,11 @@
-import type { Context, Failure, RequestUrl, ServerContext } from "../../app/index.ts";
+import type { Context, Effect, Failure, Origin, RequestUrl, ServerContext } from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
 import type { Described } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
+import type { Listener } from "./listener.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics, RouteMetrics } from "./request-metrics.ts";
-import type { Routed } from "./routed.ts";
 
 /**
  * An API of the agent: its routes, and how it speaks. All else is the same for every API: guards, the caller's
@@ -113,4 +113,27 @@ export function refuseEarly(
 
 export function bearerOf(headers: Headers): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(headers.get("authorization") ?? "")?.[1];
+}
+
+/** A request whose route is known. */
+export interface Routed {
+  readonly request: Request;
+  /** A copy of `request.method`, which would call into the runtime each time. */
+  readonly method: string;
+  readonly url: RequestUrl;
+  readonly target: Target;
+  /** Undefined: the path is unknown, or has no route for the method. */
+  readonly endpoint: Endpoint | undefined;
+  readonly effect: Effect;
+  readonly origin: Origin;
+  /** Missing: another node forwarded the request, or a test made it. */
+  readonly listener: Listener | undefined;
+}
+
+/** A stage of the request pipeline. Without a wait it returns no promise, which keeps local reads cheap. */
+export type Stage = (routed: Routed) => Response | Promise<Response>;
+
+/** The client's address, or the name of the client agent through which the request came. */
+export function addressOf({ request, origin, listener }: Routed): string {
+  return origin.kind === "client-agent" ? origin.node : (listener?.requestIP(request)?.address ?? "");
 }

@@ -1,20 +1,15 @@
 import { FROM_CLIENT, isServer, type Context, type Origin } from "../../app/index.ts";
-import { endpointOf, type Target } from "./api.ts";
+import { endpointOf, type Routed, type Stage, type Target } from "./api.ts";
 import { audited, type AuditLine } from "./audit.ts";
 import { createDispatch, type Execute } from "./dispatch.ts";
 import { effectOf, mayTakeLong } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
+import type { App, Listener } from "./listener.ts";
 import { PlainReads } from "./plain-reads.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { badHost, INVALID_URL, RequestUrls } from "./request-url.ts";
 import type { RouteTable } from "./route-table.ts";
-import type { Listener, Routed, Stage } from "./routed.ts";
-
-export interface App {
-  /** Handles the request of a client. */
-  readonly fetch: (request: Request, listener?: Listener) => Response | Promise<Response>;
-}
 
 export interface NodeApp extends App {
   /** Handles a request that another node has forwarded, and has guarded already. */

@@ -1,6 +1,6 @@
 import { AUDIT_HEADER, AuditTrail, Caller, type AuditNames, type CallerContext } from "../../app/index.ts";
+import { addressOf, type Routed, type Stage } from "./api.ts";
 import { INVALID_URL } from "./request-url.ts";
-import { addressOf, type Routed, type Stage } from "./routed.ts";
 
 /** A request that may have changed something, with the names of what it asked to change; or one that was denied. */
 export interface AuditLine extends AuditNames {

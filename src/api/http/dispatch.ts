@@ -1,13 +1,13 @@
 import { ApiError, Caller, Failure, noRoute, type Context, type RequestContext } from "../../app/index.ts";
 import { assert } from "../../base/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
+import type { Routed, Stage } from "./api.ts";
 import { refuseEncoded } from "./body.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
 import { hasBody, type Endpoint } from "./endpoint.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
-import type { Routed, Stage } from "./routed.ts";
 import { traceRequest } from "./trace-request.ts";
 
 /** The accessor id of the token whose view an administrator wants to see. */

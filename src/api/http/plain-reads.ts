@@ -1,8 +1,7 @@
 import { plainKey, type ServerContext } from "../../app/index.ts";
-import type { KeyRoute, Target } from "./api.ts";
+import type { KeyRoute, Routed, Target } from "./api.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
-import type { Routed } from "./routed.ts";
 
 /**
  * Answers the most frequent request of an API at once: a key that exists, by its path alone, from this node's state. The

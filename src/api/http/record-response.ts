@@ -1,6 +1,6 @@
 import type { Context, RequestContext } from "../../app/index.ts";
+import type { Routed } from "./api.ts";
 import { mayTakeLong } from "./endpoint.ts";
-import type { Routed } from "./routed.ts";
 
 /** Slower responses are logged, unless the route or the client has asked for the wait. */
 const SLOW_SECONDS = 1;

@@ -1,6 +1,5 @@
-import type { App } from "./app.ts";
+import type { App, Listener } from "./listener.ts";
 import { withUsualUrl } from "./request-url.ts";
-import type { Listener } from "./routed.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;

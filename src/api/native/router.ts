@@ -1,11 +1,11 @@
-import type { Context, ServerContext } from "../../app/index.ts";
+import type { Context } from "../../app/index.ts";
 import type { AtClient, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
 import { isOperatorAction } from "./rights.ts";
 import type { Handle, RouteOptions } from "./route.ts";
 import { runRoute } from "./run-route.ts";
 
 type ForAllAgents = readonly [handle: Handle<Context>, options: RouteOptions & { readonly atClient: AtClient }];
-type ForServers = readonly [handle: Handle<ServerContext>, options: RouteOptions & { readonly atClient?: undefined }];
+type ForServers = readonly [handle: Handle, options: RouteOptions & { readonly atClient?: undefined }];
 type Declaration = ForAllAgents | ForServers;
 
 /** Declares the routes of the native API. Each is one statement: path, handler and options. */

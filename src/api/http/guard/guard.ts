@@ -1,9 +1,9 @@
 import { ApiError } from "../../../app/index.ts";
-import type { App } from "../app.ts";
+import { addressOf, type Routed, type Stage } from "../api.ts";
 import { mayWait } from "../endpoint.ts";
+import type { App } from "../listener.ts";
 import { requestId } from "../request-id.ts";
 import { INVALID_URL } from "../request-url.ts";
-import { addressOf, type Routed, type Stage } from "../routed.ts";
 import type { Cors } from "./cors.ts";
 import type { RateLimit } from "./rate-limit.ts";
 import type { WaitingLimit } from "./waiting-limit.ts";

@@ -1,6 +1,6 @@
 import { ApiError } from "../../../app/index.ts";
 import { refuseEarly, type Api } from "../api.ts";
-import type { App } from "../app.ts";
+import type { App } from "../listener.ts";
 
 /**
  * Protects an agent that listens on loopback only and wants no tokens against DNS rebinding. A web page can make its

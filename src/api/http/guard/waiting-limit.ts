@@ -1,4 +1,4 @@
-import type { Routed, Stage } from "../routed.ts";
+import type { Routed, Stage } from "../api.ts";
 
 const EVENT_STREAM = "text/event-stream";
 

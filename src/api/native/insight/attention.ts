@@ -35,7 +35,7 @@ function* serverItems(context: ServerContext): IterableIterator<Item> {
   const { core } = status;
   for (const [key, { id }] of core.membership.members) {
     if (context.hasFullDisk(key)) {
-      const toFree = context.fullDisks?.bytesToFree(key) ?? 0;
+      const toFree = context.fullDisks.bytesToFree(key);
       yield {
         kind: "disk_full",
         level: "critical",

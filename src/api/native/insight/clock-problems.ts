@@ -11,12 +11,12 @@ const UNITS = [
 
 /** Clocks of servers that differ by more than a minute. */
 export function clockItems({ clocks, replica }: Pick<ServerContext, "clocks" | "replica">): readonly Item[] {
-  const deviations = (clocks?.deviations() ?? []).map(({ key, aheadMs }) => {
+  const deviations = clocks.deviations().map(({ key, aheadMs }) => {
     const { id } = parseMemberKey(key);
     return { id, text: `The clock of ${id} is ${spanText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}` };
   });
   const common = { level: "warning", since: undefined, command: "timedatectl" } as const;
-  if (clocks?.isDisputed !== true) {
+  if (!clocks.isDisputed) {
     return deviations.map(({ id, text }) => ({
       ...common,
       kind: "clock_wrong",

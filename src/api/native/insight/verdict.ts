@@ -96,7 +96,7 @@ function standstill(context: ServerContext): Verdict | undefined {
 /** On the leader, while a majority has full disks. `tolerance`: how many voters a write can do without. */
 function whatWorks({ replica, fullDisks }: ServerContext, tolerance: number): string {
   const { core, self } = replica.status();
-  const toFree = (key: MemberKey): number => fullDisks?.bytesToFree(key) ?? 0;
+  const toFree = (key: MemberKey): number => fullDisks.bytesToFree(key);
   const exhausted = core.membership.voters.filter((key) => toFree(key) > 0);
   if (exhausted.length <= tolerance && !exhausted.includes(self)) return "Reads and deletes go on.";
   const amount = freeSpaceAdvice(Math.max(...exhausted.map(toFree)));

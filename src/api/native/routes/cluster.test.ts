@@ -19,6 +19,7 @@ async function statusOf(
   const core = { role: "leader", leader: A, peers, membership, committedMembership: membership };
   const context = {
     health: { lastContactMsMax: 2_000 },
+    clocks: { isDisputed: false },
     hasFullDisk: (key: string) => key === full,
     autopilot: { health: () => ({ isHealthy: true, servers: new Map() }) },
     replica: {

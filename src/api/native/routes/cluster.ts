@@ -96,7 +96,7 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const isHealthy = (key: MemberKey): boolean => isWorking(context, status, key);
   const healthy = core.membership.voters.filter(isHealthy).length;
   const leader = context.replica.leader();
-  const isTimeDisputed = context.clocks?.isDisputed === true;
+  const isTimeDisputed = context.clocks.isDisputed;
   const isSound = isLeader && healthy === voters && !isTimeDisputed;
   return {
     cluster_id: context.clusterId,

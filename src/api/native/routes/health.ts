@@ -65,7 +65,7 @@ function storageCheck({ replica, insight, limits, fullDisks }: ServerContext): C
   const { condition, self } = replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted")
     return { status: "fail", message: condition.reason };
-  const toFree = fullDisks?.bytesToFree(self) ?? 0;
+  const toFree = fullDisks.bytesToFree(self);
   if (toFree > 0)
     return {
       status: "fail",

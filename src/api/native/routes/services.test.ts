@@ -5,7 +5,6 @@ import { register } from "./services.ts";
 test("a service without an address is never sent to a leader, which would register it with its own", async () => {
   const leader = { id: "b", name: "", address: "", httpAddress: "10.0.0.2:8888" };
   const context = {
-    forwards: () => false,
     ownNodeName: () => "a",
     services: { ttlMs: 0 },
     replica: {
@@ -21,7 +20,7 @@ test("a service without an address is never sent to a leader, which would regist
       body: JSON.stringify(body),
     });
     const caller = { demand: () => undefined };
-    return register(context, { request, caller }).catch((cause: unknown) => cause);
+    return register(context, { request, caller, origin: { kind: "client" } }).catch((cause: unknown) => cause);
   };
   const web = { name: "web", port: 80 };
   expect(await failureOf({ ...web, address: "10.0.0.3" })).toBeInstanceOf(NotLeading);
