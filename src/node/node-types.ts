@@ -55,6 +55,8 @@ export interface NodeStatus {
   /** The highest commit index that this node knows, its own or a leader's. A ready node has applied up to here. */
   readonly leaderCommit: LogIndex;
   readonly now: number;
+  /** Only on the leader: the cluster time of an entry that is appended now. */
+  readonly clusterTime?: number | undefined;
 }
 
 /** One durable transaction. */

@@ -184,13 +184,15 @@ class Node implements RaftNode {
 
   status(): NodeStatus {
     const core = this.#turn.core.status();
+    const now = this.#options.clock.now();
     return {
       condition: this.#condition,
       core,
       isDiskFull: this.#turn.disk.isFull,
       self: this.#options.self,
       leaderCommit: Math.max(core.commit, this.#leaderCommit),
-      now: this.#options.clock.now(),
+      now,
+      clusterTime: this.#turn.core.clusterTimeAt(now),
     };
   }
 

@@ -116,6 +116,8 @@ export interface RaftCore {
   readonly leader: MemberKey | undefined;
   /** The term that this node leads in; undefined: it does not lead. */
   readonly leadingTerm: Term | undefined;
+  /** The cluster time of an entry that is appended at this monotonic time; undefined: this node is not the leader. */
+  clusterTimeAt(now: number): number | undefined;
   status(): CoreStatus;
   /**
    * Committed and locally durable entries from `from` on that are in memory, at most `bytesMax` (at least one);

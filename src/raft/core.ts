@@ -8,7 +8,7 @@ import { onLeaderGone } from "./failover.ts";
 import { retire } from "./admit.ts";
 import { becomeFollower } from "./follower.ts";
 import { Invariants } from "./invariants.ts";
-import { advanceTime } from "./leader.ts";
+import { advanceTime, clusterTimeAt } from "./leader.ts";
 import { onEntriesLoaded, orderLoad } from "./load.ts";
 import type { MembershipPoint } from "./membership-history.ts";
 import { onChange } from "./membership-leader.ts";
@@ -65,6 +65,11 @@ class Core implements RaftCore {
 
   get leadingTerm(): Term | undefined {
     return shownRole(this.#state) === "leader" ? this.#state.hard.term : undefined;
+  }
+
+  clusterTimeAt(now: number): number | undefined {
+    const { leading } = this.#state;
+    return leading && clusterTimeAt(leading, now);
   }
 
   status(): CoreStatus {

@@ -87,8 +87,18 @@ export function appendMembership(s: State, leading: Leading, encoded: Uint8Array
 
 /** Lets the leader's stamp follow its monotonic clock. */
 export function advanceTime(s: State, leading: Leading): void {
-  leading.time += Math.min(s.now - leading.timeAt, TIME_STEP_MS_MAX);
+  leading.time = clusterTimeAt(leading, s.now);
   leading.timeAt = s.now;
+}
+
+/** The stamp of an entry that is appended at this monotonic time. */
+export function clusterTimeAt(leading: Leading, now: number): number {
+  return leading.time + Math.min(now - leading.timeAt, TIME_STEP_MS_MAX);
+}
+
+/** When an idle leader must read its clock again, so that long heartbeat intervals do not count as pauses. */
+export function nextTimeStep(leading: Leading): number {
+  return leading.timeAt + TIME_STEP_MS_MAX / 2;
 }
 
 /** Tracks exactly the members in force, other than this node. */

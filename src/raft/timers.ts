@@ -2,6 +2,7 @@ import type { MemberKey } from "../base/index.ts";
 import { isElectable, startPreVote } from "./election.ts";
 import { tryFastFailover } from "./failover.ts";
 import { becomeFollower, restartElectionTimer, setLeader } from "./follower.ts";
+import { nextTimeStep } from "./leader.ts";
 import { hasQuorum } from "./quorum.ts";
 import { nextResend, resendReads } from "./read-index.ts";
 import { isSoleVoter } from "./role.ts";
@@ -26,7 +27,8 @@ export function nextWake(s: State): number {
   let at = transferRequest?.deadline ?? Infinity;
   if (s.loadRetryAt > s.now) at = Math.min(at, s.loadRetryAt);
   if (leading !== undefined) {
-    return Math.min(at, leading.heartbeatAt, leading.commitNoticeAt, leading.transfer?.deadline ?? Infinity);
+    const { heartbeatAt, commitNoticeAt, transfer } = leading;
+    return Math.min(at, heartbeatAt, commitNoticeAt, nextTimeStep(leading), transfer?.deadline ?? Infinity);
   }
   if (fast !== undefined) at = Math.min(at, fast.at);
   at = Math.min(at, nextResend(s));

@@ -118,6 +118,11 @@ export class Replica {
     return this.#writes.write(command, terms) as Promise<WriteOutcome<ResultOf<C>>>;
   }
 
+  /** Sets the function that runs before each proposal. What it writes precedes that proposal in the log. */
+  beforePropose(hook: () => void): void {
+    this.#writes.beforePropose = hook;
+  }
+
   /** Takes commands that a follower hands to this node, the leader. */
   takeOver(from: MemberKey, body: Uint8Array, answer: (body: Uint8Array) => void): void {
     this.#writes.takeOver(from, body, answer);

@@ -1,66 +1,78 @@
-import type { Clock, Term } from "../base/index.ts";
-import { commandSince, TIME_OF_DAY, type Command, type KonsulFsm } from "../fsm/index.ts";
-import { AwakeClock } from "./awake-clock.ts";
-import { ClusterTime } from "./cluster-time.ts";
-import { WhileLeading } from "./while-leading.ts";
+import { repeat, type Clock, type Term } from "../base/index.ts";
+import { commandSince, TIME_OF_DAY } from "../fsm/index.ts";
+import type { Replica } from "./replica.ts";
 
 export interface TimeKeeperOptions {
-  readonly fsm: Pick<KonsulFsm, "appliedIndex" | "appliedTime" | "settings">;
+  readonly replica: Replica;
   /** With the time of day that the servers agree on. */
   readonly clock: Clock;
-  /** Whether a majority of the servers has the time that `clock` says. */
+  /** Whether a majority of the servers agrees with `clock`. */
   readonly isTimeAgreed: () => boolean;
-  readonly clusterVersion: () => number;
-  readonly leadingTerm: () => Term | undefined;
-  readonly isSettledLeader: () => boolean;
-  readonly write: (command: Command) => Promise<{ readonly kind: string }>;
 }
 
-const LOOK_MS = 200;
-/** A smaller difference is not worth an entry in the log. */
-const DIFFERENCE_MS = 1000;
+const POLL_MS = 200;
+/** Proposals within this time share one check. */
+const CHECK_MS_MIN = 1;
+/** A smaller drift is not worth a log entry. */
+const DRIFT_MS_MAX = 1000;
 
 /**
- * Keeps in the state at which time of day cluster time began. Cluster time stands still while nobody leads, so each new
- * leader writes it, and entries before that have no known date. With it, every server gives an entry the same date.
+ * Keeps the offset between cluster time and the time of day in the log, so that every server gives an entry the same
+ * date. Cluster time stands still while there is no leader or the leader is paused, and the wall clock may be set. So
+ * the leader checks the offset before it proposes a write, and the correction precedes that write in the log.
  */
 export class TimeKeeper {
-  readonly leading: WhileLeading;
+  readonly stop: () => void;
   readonly #options: TimeKeeperOptions;
-  readonly #time: ClusterTime;
+  /** The agreed time of day at monotonic time 0. It is kept, as a long pause expires the other servers' readings. */
+  #origin: number | undefined;
+  #proposed: { readonly term: Term; readonly offset: number; isApplied: boolean } | undefined;
+  #checkedAt = -Infinity;
   #settledTerm: Term | undefined;
-  #isWrittenInTerm = false;
-  #isWriting = false;
 
   constructor(options: TimeKeeperOptions) {
     this.#options = options;
-    const awake = new AwakeClock(options.clock);
-    this.#time = new ClusterTime(options.fsm, awake);
-    this.leading = new WhileLeading(
-      { ...options, everyMs: LOOK_MS },
-      { begin: () => (this.#isWrittenInTerm = false), look: async () => this.#look(), always: () => awake.tick() },
-    );
+    const { replica, clock } = options;
+    this.stop = repeat(clock, POLL_MS, () => this.#check());
+    replica.beforePropose(() => {
+      if (clock.now() - this.#checkedAt >= CHECK_MS_MIN) this.#check();
+    });
   }
 
-  /** Call this when entries were applied: it makes the offset exact, and a new leader writes it at once. */
+  /** Call this when entries were applied, so that a new leader writes its offset at once. */
   onApplied(): void {
-    this.#time.now();
-    const { clock, leadingTerm, isSettledLeader } = this.#options;
-    if (leadingTerm() === this.#settledTerm || !isSettledLeader()) return;
-    this.#settledTerm = leadingTerm();
-    clock.defer(() => void this.leading.look());
+    const { clock, replica } = this.#options;
+    if (replica.leadingTerm() === this.#settledTerm || !replica.isSettledLeader()) return;
+    this.#settledTerm = replica.leadingTerm();
+    clock.defer(() => this.#check());
   }
 
-  async #look(): Promise<void> {
-    const { fsm, clock, isTimeAgreed, isSettledLeader, clusterVersion, write } = this.#options;
-    if (this.#isWriting || !isTimeAgreed() || !isSettledLeader()) return;
-    // The release before would take the setting of a backup for one of its own.
-    if (clusterVersion() < commandSince("authored")) return;
-    const began = Math.round(clock.wall() - this.#time.now());
-    if (this.#isWrittenInTerm && Math.abs(began - Number(fsm.settings(TIME_OF_DAY) ?? 0)) < DIFFERENCE_MS) return;
-    this.#isWriting = true;
-    const outcome = await write({ kind: "settings-set", name: TIME_OF_DAY, text: String(began) });
-    this.#isWriting = false;
-    this.#isWrittenInTerm = outcome.kind === "done";
+  #check(): void {
+    const { replica, clock, isTimeAgreed } = this.#options;
+    this.#checkedAt = clock.now();
+    if (isTimeAgreed()) this.#origin = clock.wall() - this.#checkedAt;
+    const term = replica.leadingTerm();
+    if (term === undefined || this.#origin === undefined) return;
+    const { core, now, clusterTime } = replica.status();
+    // 0.2.0 would take this setting in a backup for one of its own.
+    if (clusterTime === undefined || core.committedMembership.clusterVersion < commandSince("authored")) return;
+    const offset = Math.round(this.#origin + now - clusterTime);
+    if (!this.#isInLog(term, offset)) void this.#propose(term, offset);
+  }
+
+  #isInLog(term: Term, offset: number): boolean {
+    const proposed = this.#proposed;
+    if (proposed?.term !== term || Math.abs(offset - proposed.offset) >= DRIFT_MS_MAX) return false;
+    // A restore brings the offset of the backup.
+    return !proposed.isApplied || this.#options.replica.fsm.settings(TIME_OF_DAY) === String(proposed.offset);
+  }
+
+  async #propose(term: Term, offset: number): Promise<void> {
+    const proposed = { term, offset, isApplied: false };
+    this.#proposed = proposed;
+    const { replica } = this.#options;
+    const outcome = await replica.write({ kind: "settings-set", name: TIME_OF_DAY, text: String(offset) });
+    if (outcome.kind === "done") proposed.isApplied = true;
+    else if (this.#proposed === proposed) this.#proposed = undefined;
   }
 }

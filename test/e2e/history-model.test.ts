@@ -69,6 +69,18 @@ class Cluster {
     writeFileSync(this.#offsetFile, offset);
   }
 
+  signal(name) {
+    for (const { child } of this.nodes) child.kill(name);
+  }
+
+  /** Each server's changes with their times, to explain a failure. */
+  async printHistories() {
+    for (const url of this.upgradedUrls) {
+      const text = fetch(`${url}/changes?since=0&kind=all&limit=1000`).then(async (response) => response.text());
+      console.error(url, await text.catch(String));
+    }
+  }
+
   /** Stops servers, does something meanwhile, and starts them again. */
   async restart(places, signal, meanwhile?) {
     await Promise.all(places.map(async (at) => this.nodes[at].end(signal)));
@@ -150,6 +162,15 @@ function stepsOf(cluster, model, prng) {
       await Bun.sleep(QUIET_MS);
       model.points.at(-1).time = new Date().toISOString();
       await Bun.sleep(QUIET_MS);
+    },
+    // The write is waiting when the servers resume, and cluster time has stood still.
+    pause: async () => {
+      cluster.signal("SIGSTOP");
+      await steps.mark();
+      const written = steps.put();
+      await Bun.sleep(100);
+      cluster.signal("SIGCONT");
+      await written;
     },
     kill: async () => cluster.restart(prng.pick([[0], [1], [2], [0, 1, 2]]), "SIGKILL"),
     snapshot: async () =>
@@ -259,8 +280,7 @@ async function check(cluster, model, prng, { where, counts }) {
   }
 }
 
-// Only on request: under load, a change is sometimes dated more than QUIET_MS too early. The cause is not known.
-test.if(requires("--long", RELEASE_HISTORY, ["libfaketime", FAKETIME !== undefined])).each(SEEDS)(
+test.if(requires(RELEASE_HISTORY, ["libfaketime", FAKETIME !== undefined])).each(SEEDS)(
   "keys and their history are the model's, or unknown, whatever happens in whatever order (seed %i)",
   async (seed) => {
     const [prng, cluster, model, counts] = [createPrng(seed), new Cluster(), new Model(), {}];
@@ -286,6 +306,7 @@ test.if(requires("--long", RELEASE_HISTORY, ["libfaketime", FAKETIME !== undefin
         "snapshot",
         "clock",
       ]),
+      "pause",
     ];
     const waiting = shuffled([0, 1, 2]);
     const all = {
@@ -298,10 +319,17 @@ test.if(requires("--long", RELEASE_HISTORY, ["libfaketime", FAKETIME !== undefin
         ),
     };
     await steps.put();
+    const stepTimes = [];
+    const explain = async (failure) => {
+      console.error(stepTimes.join("\n"));
+      await cluster.printHistories();
+      throw failure;
+    };
     for (const [at, name] of ["put", ...plan].entries()) {
+      stepTimes.push(`${new Date().toISOString()} step ${at}: ${name}, after index ${model.points.at(-1)?.index}`);
       const outcome = await all[name]();
       if (name === "revert") counts[`revert ${outcome}`] = (counts[`revert ${outcome}`] ?? 0) + 1;
-      await check(cluster, model, prng, { where: `step ${at}: ${name}`, counts });
+      await check(cluster, model, prng, { where: `step ${at}: ${name}`, counts }).catch(explain);
     }
     if (process.env["SEEDS"] !== undefined) console.log(seed, counts);
     // A history that knows nothing would pass otherwise.

@@ -78,12 +78,7 @@ export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers 
   const initialToken = keepInitialToken(options, replica);
   const leader = noteLeader(options.clock, replica);
   const restores = new RestoreKeeper(leading);
-  const time = new TimeKeeper({
-    ...leading,
-    isTimeAgreed,
-    isSettledLeader: replica.isSettledLeader.bind(replica),
-    clusterVersion: replica.clusterVersion.bind(replica),
-  });
+  const time = new TimeKeeper({ replica, clock: options.clock, isTimeAgreed });
   node.observe({ onApplied: () => time.onApplied() });
   const { autopilot, settings } = keepAutopilot(options, { node, replica, hasFullDisk });
   const servers = new ServerNodes({
@@ -111,7 +106,7 @@ export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers 
       tokens.leading.stop();
       initialToken.stop();
       restores.leading.stop();
-      time.leading.stop();
+      time.stop();
       leader.stop();
       checks.stop();
       servers.stop();

@@ -37,7 +37,7 @@ export const SELF: Member = {
 };
 
 /** The log of a newly founded cluster: its membership, with one voter and these learners. */
-export function foundedLog(learners: readonly Member[] = []): StoredState {
+export function foundedLog(learners: readonly Member[] = [], clusterVersion = 1): StoredState {
   const first: Omit<Entry, "chain"> = {
     index: 1,
     term: 1,
@@ -45,6 +45,7 @@ export function foundedLog(learners: readonly Member[] = []): StoredState {
     time: 0,
     data: encodeMembership({
       ...EMPTY_MEMBERSHIP,
+      clusterVersion,
       voters: [keyOf(SELF)],
       learners: learners.map(keyOf),
       members: new Map([...learners, SELF].map((one) => [keyOf(one), one])),
@@ -90,12 +91,13 @@ export interface ClusterOfOneOptions extends Pick<
   "stored" | "clock" | "log" | "snapshots" | "transport" | "machine" | "random"
 > {
   readonly cacheBytesMax: number;
+  readonly settings?: Partial<Pick<RaftNodeOptions, "timing" | "commandVersion">> | undefined;
   /** By default neither snapshots nor trims happen. */
   readonly snapshotPolicy: Partial<SnapshotPolicy>;
 }
 
 /** The node is not started. @throws Error when it does not open within this call */
-export function openClusterOfOne({ cacheBytesMax, snapshotPolicy, ...given }: ClusterOfOneOptions): RaftNode {
+export function openClusterOfOne({ cacheBytesMax, snapshotPolicy, settings, ...given }: ClusterOfOneOptions): RaftNode {
   let opened: RaftNode | undefined;
   openRaftNode(
     {
@@ -124,6 +126,7 @@ export function openClusterOfOne({ cacheBytesMax, snapshotPolicy, ...given }: Cl
       },
       commandVersion: 1,
       note: () => undefined,
+      ...settings,
     },
     (result) => {
       if (result.ok) opened = result.value;

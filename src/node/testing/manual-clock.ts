@@ -5,6 +5,8 @@ import type { Clock, Timer } from "../../base/index.ts";
 export interface ManualClock extends Clock {
   /** Moves time on by `ms` and runs the due tasks in order. Deferred tasks and promise callbacks run first. */
   advance(ms: number): void;
+  /** Moves time on without running any task, as SIGSTOP does. */
+  pause(ms: number): void;
 }
 
 interface Task {
@@ -35,6 +37,7 @@ export function createManualClock(): ManualClock {
     wall: () => now,
     at: (at, task) => add(Math.max(at, now), task),
     defer: (task) => void add(now, task),
+    pause: (ms) => void (now += ms),
     advance: (ms) => {
       const until = now + ms;
       drainMicrotasks();

@@ -2,7 +2,7 @@ import { createPrng, fromUtf8, ok, utf8, type Steps } from "../../base/index.ts"
 import type { Member, Message } from "../../raft/index.ts";
 import type { ProposeOutcome, RaftNode } from "../node-types.ts";
 import type { LogStore, SnapshotStore, StateMachine, StoredState, Transport } from "../ports.ts";
-import { foundedLog, openClusterOfOne, SELF } from "./cluster-of-one.ts";
+import { foundedLog, openClusterOfOne, SELF, type ClusterOfOneOptions } from "./cluster-of-one.ts";
 import { createManualClock, type ManualClock } from "./manual-clock.ts";
 
 /** Beside the only voter, `SELF`. */
@@ -22,6 +22,8 @@ interface Unusual {
   readonly snapshots?: Partial<SnapshotStore>;
   readonly cacheBytesMax?: number;
   readonly transport?: Partial<Transport>;
+  readonly settings?: ClusterOfOneOptions["settings"];
+  readonly machine?: StateMachine;
   readonly freeze?: StateMachine["freeze"];
   readonly thresholdBytes?: number;
   readonly beforeStart?: (node: RaftNode) => void;
@@ -40,7 +42,8 @@ export function startNode(unusual: Unusual = {}): StartedNode {
     log,
     snapshots: { ...NO_SNAPSHOTS, ...unusual.snapshots },
     transport: { ...NO_PEERS, ...unusual.transport },
-    machine: machineOf(applied, unusual),
+    settings: unusual.settings,
+    machine: unusual.machine ?? machineOf(applied, unusual),
     random: () => prng.float(),
     cacheBytesMax: unusual.cacheBytesMax ?? 1 << 26,
     snapshotPolicy: unusual.thresholdBytes === undefined ? {} : { thresholdBytes: unusual.thresholdBytes },
