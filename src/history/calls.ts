@@ -5,8 +5,7 @@ import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import type { IndexAt } from "./index-at.ts";
 import type { IndexTime } from "./times-table.ts";
 import type { Tally } from "./tally.ts";
-import type { BatchQuery, FoundBatches } from "./segments.ts";
-import type { ChangeQuery, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
+import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
 
 /** How much is kept. */
 export interface HistoryLimits {

@@ -9,8 +9,7 @@ import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
 import type { IndexTime } from "./times-table.ts";
 import type { Tally } from "./tally.ts";
-import type { BatchQuery, FoundBatches } from "./segments.ts";
-import type { ChangeQuery, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
+import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
 
 export interface HistoryOptions extends HistoryLimits {
   readonly path: string;

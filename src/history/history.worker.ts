@@ -3,8 +3,10 @@ import { SQLiteError } from "bun:sqlite";
 import { messageOf } from "../base/index.ts";
 import { goBehindOtherThreads } from "../storage/index.ts";
 import type { Calls, Op, Question, Reply } from "./calls.ts";
+import { UnsupportedFormat } from "./history-file.ts";
 import { Retained } from "./retained.ts";
-import { OtherFormat, Segments } from "./segments.ts";
+import { findBatches } from "./scan.ts";
+import { Segments } from "./segments.ts";
 
 // The thread that owns the file of the history. While it searches, it takes new changes.
 declare const self: Worker;
@@ -39,8 +41,8 @@ const handlers: Handlers = {
   health: (query, now) => fileAt(now).health(query),
   times: (after, now) => fileAt(now).times(after),
   tallies: async (since) => inSteps(file().segments.tallies(since)),
-  batches: async (query) => inSteps(file().segments.batches(query)),
-  adopt: (lineage) => file().segments.setFact("lineage", lineage),
+  batches: async (query) => inSteps(findBatches(file().segments, query)),
+  adopt: (lineage) => file().segments.file.setFact("lineage", lineage),
   close: () => file().segments.close(),
 };
 
@@ -79,19 +81,19 @@ function openFile(path: string, lineage: string): { readonly segments: Segments;
   let note: string;
   try {
     const found = new Segments(path);
-    const owner = found.fact("lineage") ?? lineage;
-    found.setFact("lineage", lineage);
+    const owner = found.file.fact("lineage") ?? lineage;
+    found.file.setFact("lineage", lineage);
     if (owner === lineage) return { segments: found };
     found.close();
     note = "The history was that of another cluster, and begins anew";
   } catch (cause) {
-    if (cause instanceof OtherFormat) note = "The history has the format of another release, and begins anew";
+    if (cause instanceof UnsupportedFormat) note = "The history has the format of another release, and begins anew";
     else if (!(cause instanceof SQLiteError) || !DAMAGE.test(cause.code ?? "")) throw cause;
     else note = `The history was damaged, and begins anew: ${cause.message}`;
   }
   for (const end of ["", "-wal", "-shm"]) rmSync(`${path}${end}`, { force: true });
   const fresh = new Segments(path);
-  fresh.setFact("lineage", lineage);
+  fresh.file.setFact("lineage", lineage);
   return { segments: fresh, note };
 }
 

@@ -29,9 +29,9 @@ export class Retained {
     this.#limits = limits;
     this.#pages = new RowPages(segments);
     // 0.3.0 wrote clock readings only among the changes.
-    const unnoted = { behind: Number(segments.fact("noted_until") ?? 0), until: segments.until };
+    const unnoted = { behind: Number(segments.file.fact("noted_until") ?? 0), until: segments.until };
     for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY)))) this.#note(newsIn(bytes).readings);
-    segments.setFact("noted_until", segments.until);
+    segments.file.setFact("noted_until", segments.until);
   }
 
   /** Call this before each read, with the time of day. */
@@ -44,10 +44,10 @@ export class Retained {
   }
 
   get state(): HistoryState {
-    const { until, gaps, sizeBytes } = this.segments;
+    const { until, gaps, file } = this.segments;
     const floor = this.#floor;
     const begun = floor > this.segments.floor ? this.#expired?.time : this.#begun();
-    return { floor, until, gaps: gaps.filter((gap) => gap.until > floor), sizeBytes, begun };
+    return { floor, until, gaps: gaps.filter((gap) => gap.until > floor), sizeBytes: file.sizeBytes, begun };
   }
 
   /** The time of the newest change, if it is exact and in the last batch; otherwise 0. */
@@ -80,13 +80,13 @@ export class Retained {
 
   /** Carries out those erasures of the state that were missed or have failed. `erasures`: oldest first. */
   catchUp(erasures: readonly Erasure[]): void {
-    const done = Number(this.segments.fact("erased_until") ?? 0);
+    const done = Number(this.segments.file.fact("erased_until") ?? 0);
     const open = erasures.filter(({ index }) => index > done && !this.#erased.has(index));
     this.#erase(open);
     // Changes that the file lacks may come again after a restart, and their erasure must then be repeated.
     const newest = erasures.findLast(({ index }) => index <= this.segments.until)?.index ?? 0;
     for (const index of this.#erased) if (index <= newest) this.#erased.delete(index);
-    if (newest > done) this.segments.setFact("erased_until", newest);
+    if (newest > done) this.segments.file.setFact("erased_until", newest);
   }
 
   /** Deletes what exceeds the limits. `isClockSure`: also what is too old. */

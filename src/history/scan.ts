@@ -1,4 +1,13 @@
-import { readBatch, type ChangeFilter, type DatedEntry, type RowChange, type Stretch } from "./batch.ts";
+import type { LogIndex } from "../base/index.ts";
+import {
+  cutBatch,
+  readBatch,
+  type Batch,
+  type ChangeFilter,
+  type DatedEntry,
+  type RowChange,
+  type Stretch,
+} from "./batch.ts";
 import type { Segments } from "./segments.ts";
 import { hashOfKey } from "./summary.ts";
 
@@ -141,4 +150,42 @@ function rowSize({ key, row, last }: OldRow): number {
 
 function sizeOf(row: RowChange["before" | "after"]): number {
   return row instanceof Uint8Array ? row.length : 0;
+}
+
+export interface BatchQuery extends Stretch {
+  readonly bytesMax: number;
+  /** The number of batches that the caller already has. */
+  readonly skip?: number;
+}
+
+export interface FoundBatches {
+  /** The batches after the skipped ones, up to `bytesMax` and one more. */
+  readonly batches: readonly Batch[];
+  /** The number, size and oldest index of all batches, including the skipped ones. */
+  readonly count: number;
+  readonly size: number;
+  readonly first: LogIndex;
+}
+
+/**
+ * The changes of a range as they are stored, newest first, until they have `bytesMax`. The changes of one entry stay
+ * together. Yields after each segment.
+ */
+export function* findBatches(segments: Segments, query: BatchQuery): Generator<undefined, FoundBatches> {
+  const { behind, until, bytesMax, skip = 0 } = query;
+  const batches: Batch[] = [];
+  let [count, size, takenBytes, first] = [0, 0, 0, until + 1];
+  for (const bytes of segments.read({ behind, until }, true)) {
+    yield undefined;
+    const batch = cutBatch(bytes, { behind, until });
+    if (batch === undefined) continue;
+    if (size >= bytesMax && batch.last < first) break;
+    // A restore is one entry, whose changes may not fit in memory.
+    if (count >= skip && takenBytes < bytesMax) {
+      batches.push(batch);
+      takenBytes += batch.bytes.length;
+    }
+    [count, size, first] = [count + 1, size + batch.bytes.length, batch.first];
+  }
+  return { batches, count, size, first };
 }

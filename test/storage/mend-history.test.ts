@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { backfillHistory, partOfHistory } from "../../src/agent/server/backfill-history.ts";
 import { ByteReader, format, fromUtf8, utf8 } from "../../src/base/index.ts";
 import { BatchWriter, readBatch } from "../../src/history/batch.ts";
+import { findBatches } from "../../src/history/scan.ts";
 import { Segments } from "../../src/history/segments.ts";
 import { FRAME_BYTES_MAX } from "../../src/transport/index.ts";
 
@@ -21,7 +22,7 @@ function given(size, count) {
   }
   const taken = [];
   const batches = async (query) => {
-    const steps = segments.batches(query);
+    const steps = findBatches(segments, query);
     for (;;) {
       const step = steps.next();
       if (step.done !== true) continue;

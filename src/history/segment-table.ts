@@ -1,0 +1,143 @@
+import type { Database, Statement } from "bun:sqlite";
+import { EMPTY_BYTES, type LogIndex } from "../base/index.ts";
+import { cutBatch, type Batch, type Stretch } from "./batch.ts";
+import { holdsHash } from "./summary.ts";
+import { tallyOf, type Tally } from "./tally.ts";
+
+const SCHEMA = `
+  CREATE TABLE IF NOT EXISTS segments (
+    first INTEGER NOT NULL, last INTEGER NOT NULL, begun INTEGER NOT NULL, ended INTEGER NOT NULL,
+    bytes BLOB NOT NULL, keys BLOB NOT NULL
+  ) STRICT;
+  CREATE INDEX IF NOT EXISTS places ON segments (first, last);
+`;
+
+export type BatchBounds = Omit<Batch, "bytes">;
+
+interface SegmentRow {
+  readonly rowid: number;
+  readonly first: number;
+  readonly keys: Uint8Array;
+}
+
+/** The segments on disk: compressed batches, each with the hashes of its keys. */
+export class SegmentTable {
+  readonly #database: Database;
+  readonly #insert: Statement<unknown, [number, number, number, number, number, Uint8Array, Uint8Array]>;
+  /** By row ID. */
+  readonly #tallies = new Map<number, readonly Tally[]>();
+  #lastRowId: number;
+
+  /** Segments beyond `until` hold a part of an entry. They are deleted, as the entry is replayed from the log. */
+  constructor(database: Database, until: LogIndex) {
+    this.#database = database;
+    database.run(SCHEMA);
+    this.#insert = database.prepare(
+      "INSERT INTO segments (rowid, first, last, begun, ended, bytes, keys) VALUES (?, ?, ?, ?, ?, ?, ?)",
+    );
+    database.run("DELETE FROM segments WHERE last > ?", [until]);
+    this.#lastRowId =
+      database.query<{ last: number | null }, []>("SELECT max(rowid) AS last FROM segments").get()?.last ?? 0;
+  }
+
+  get oldest(): BatchBounds | undefined {
+    const sql = "SELECT first, last, begun, ended FROM segments ORDER BY first, rowid LIMIT 1";
+    return this.#database.query<BatchBounds, []>(sql).get() ?? undefined;
+  }
+
+  /** The last segment that begins at or before this index. */
+  lastBegunBy(index: LogIndex): BatchBounds | undefined {
+    const sql = "SELECT first, last, begun, ended FROM segments WHERE first <= ? ORDER BY first DESC LIMIT 1";
+    return this.#database.query<BatchBounds, [number]>(sql).get(index) ?? undefined;
+  }
+
+  add({ first, last, begun, ended, bytes }: Batch, keyHashes: Uint8Array): void {
+    this.#lastRowId += 1;
+    this.#insert.run(this.#lastRowId, first, last, begun, ended, compress(bytes), keyHashes);
+  }
+
+  /** The segments that overlap the range and may have a key of this hash. Those added after this call are left out. */
+  read(range: Stretch, isNewestFirst: boolean, hash?: number): Generator<Uint8Array, void> {
+    return this.#read({ ...range, lastRowId: this.#lastRowId }, isNewestFirst, hash);
+  }
+
+  /** The counts of the segments that end at or after this Unix time in ms. Yields after each one that is not cached. */
+  *tallies(since: number): Generator<undefined, Tally[]> {
+    const rows = this.#database
+      .query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE ended >= ? ORDER BY first, rowid")
+      .all(since);
+    const counted = new Map<number, readonly Tally[]>();
+    for (const { rowid } of rows) {
+      const stored = this.#tallies.has(rowid) ? undefined : this.#bytesOf(rowid);
+      counted.set(rowid, this.#tallies.get(rowid) ?? (stored === undefined ? [] : tallyOf(stored)));
+      if (stored !== undefined) yield undefined;
+    }
+    for (const [rowid, tally] of counted) this.#tallies.set(rowid, tally);
+    return [...counted.values()].flat();
+  }
+
+  /** Replaces the bytes for which `edit` returns new ones. Skips segments without a key of these hashes. */
+  rewrite(edit: (bytes: Uint8Array) => Uint8Array | undefined, hashes?: readonly number[]): void {
+    const next = this.#database.query<SegmentRow, [number]>(
+      "SELECT rowid, first, keys FROM segments WHERE rowid > ? ORDER BY rowid LIMIT 1",
+    );
+    for (let found = next.get(0); found !== null; found = next.get(found.rowid)) {
+      const { rowid, keys } = found;
+      if (hashes?.some((hash) => holdsHash(keys, hash)) === false) continue;
+      const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
+      if (bytes !== undefined)
+        this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [compress(bytes), rowid]);
+    }
+  }
+
+  /** Deletes the changes up to this index. A segment keeps its `first`, by which running searches find their position. */
+  deleteUntil(floor: LogIndex): void {
+    const found = this.#database.query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE first <= ?");
+    for (const { rowid } of found.all(floor)) {
+      this.#tallies.delete(rowid);
+      if (this.#database.run("DELETE FROM segments WHERE rowid = ? AND last <= ?", [rowid, floor]).changes > 0)
+        continue;
+      const rest = cutBatch(this.#bytesOf(rowid) ?? EMPTY_BYTES, { behind: floor, until: Infinity });
+      const values = [rest?.begun ?? 0, compress(rest?.bytes ?? EMPTY_BYTES), rowid];
+      this.#database.run("UPDATE segments SET begun = ?, bytes = ? WHERE rowid = ?", values);
+    }
+  }
+
+  /** With an open statement, the file would stay open, and change later. */
+  close(): void {
+    this.#insert.finalize();
+  }
+
+  *#read(
+    { behind, until, lastRowId }: Stretch & { readonly lastRowId: number },
+    isNewestFirst: boolean,
+    hash?: number,
+  ): Generator<Uint8Array, void> {
+    const [than, order] = isNewestFirst ? ["<", "DESC"] : [">", "ASC"];
+    // The bounds of `first` let each search begin where the previous one ended.
+    const next = this.#database.query<SegmentRow, [number, number, number, number, number, number]>(`
+      SELECT rowid, first, keys FROM segments
+      WHERE last > ? AND first BETWEEN ? AND ? AND (first, rowid) ${than} (?, ?) AND rowid <= ?
+      ORDER BY first ${order}, rowid ${order} LIMIT 1`);
+    let cursor = { first: isNewestFirst ? Number.MAX_SAFE_INTEGER : -1, rowid: 0 };
+    for (;;) {
+      const [from, to] = isNewestFirst ? [0, Math.min(until, cursor.first)] : [cursor.first, until];
+      const found = next.get(behind, from, to, cursor.first, cursor.rowid, lastRowId);
+      if (found === null) return;
+      cursor = found;
+      if (hash !== undefined && !holdsHash(found.keys, hash)) continue;
+      const bytes = this.#bytesOf(found.rowid);
+      if (bytes !== undefined) yield bytes;
+    }
+  }
+
+  #bytesOf(rowid: number): Uint8Array | undefined {
+    const stored = this.#database.query<{ bytes: Uint8Array }, [number]>("SELECT bytes FROM segments WHERE rowid = ?");
+    const compressed = stored.get(rowid)?.bytes;
+    return compressed && Bun.zstdDecompressSync(compressed);
+  }
+}
+
+function compress(bytes: Uint8Array): Uint8Array {
+  return Bun.zstdCompressSync(bytes, { level: 1 });
+}
