@@ -11,7 +11,7 @@ export function aliasResult(registry: Pick<RegistryQueries, "instanceOn" | "chec
       : registry.instanceOn(node, target)?.checks;
   if (checks === undefined)
     return { status: "critical", output: `Service ${target} could not be found on node ${node}` };
-  // An alias of its own service or node must not count itself, or it would stay critical for ever.
+  // An alias of its own service or node must not count itself, or it would stay critical forever.
   const others = checks.filter(({ id, definition }) => id !== row.id && definition.kind !== "alias");
   const worst = others.find(({ status }) => status === "critical") ?? others.find(({ status }) => status === "warning");
   if (worst === undefined) return { status: "passing", output: "All checks passing." };

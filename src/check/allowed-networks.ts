@@ -1,6 +1,6 @@
 import { BlockList, isIP } from "node:net";
 
-/** Link-local addresses, and the metadata addresses at which clouds give secrets to their machines. */
+/** Link-local addresses, and the addresses of cloud metadata services, which hand out credentials. */
 const GUARDED: readonly (readonly [address: string, bits: number])[] = [
   ["169.254.0.0", 16],
   ["100.100.100.200", 32],
@@ -9,11 +9,11 @@ const GUARDED: readonly (readonly [address: string, bits: number])[] = [
   ["fd00:ec2::254", 128],
   ["fd20:ce::254", 128],
   ["fd00:c1::a9fe:a9fe", 128],
-  // 169.254.0.0/16 behind a gateway from IPv6 to IPv4.
+  // 169.254.0.0/16 through NAT64.
   ["64:ff9b::a9fe:0", 112],
 ];
 
-/** A range of addresses, by the length of its prefix. */
+/** A CIDR range. */
 export interface Network {
   readonly address: string;
   readonly bits: number;
@@ -26,9 +26,9 @@ function listOf(networks: readonly Network[]): BlockList {
 }
 
 /**
- * The networks that checks may connect to. Clients choose the targets of checks, so no network is allowed unless the
- * settings name it. A named network includes link-local and metadata addresses only if it lies entirely within one of
- * their ranges.
+ * The network allowlist for health checks, `checks.allow`. Clients choose the targets of checks, so it is empty by
+ * default. An allowed network includes link-local and metadata addresses only if it lies entirely within one of their
+ * ranges.
  */
 export class AllowedNetworks {
   readonly #isAny: boolean;
@@ -48,12 +48,12 @@ export class AllowedNetworks {
     this.#wide = listOf(networks);
   }
 
-  /** Whether the settings name any network. */
+  /** Whether any network is allowed. */
   get isAny(): boolean {
     return this.#isAny;
   }
 
-  /** @param address of IPv4 or IPv6 */
+  /** `address`: IPv4 or IPv6. */
   allows(address: string): boolean {
     if (isIP(address) === 0) return false;
     const family = familyOf(address);

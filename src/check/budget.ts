@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 const AT_ONCE_MAX = 4000;
 /** Each run needs a file descriptor. The rest is kept for clients and other servers. */
 const SHARE_OF_FILES = 1 / 2;
-/** The most runs at once of checks that got no answer last time. The rest is kept for checks that answer. */
+/** The share for checks whose last run timed out. The rest is reserved for responsive ones. */
 const SHARE_OF_SILENT = 3 / 4;
 
 /**
@@ -15,15 +15,12 @@ export class Budget {
   #all = 0;
   #silent = 0;
 
-  /** `filesMax`: the number of files that this process may have open. */
+  /** `filesMax`: the open file limit of this process. */
   constructor(filesMax = openFilesMax()) {
     this.#max = Math.min(AT_ONCE_MAX, filesMax * SHARE_OF_FILES);
   }
 
-  /**
-   * Whether a check may run now. If so, call `release` at its end. `isSilent`: the last run of this check got no answer
-   * in time.
-   */
+  /** Whether a check may run now. If so, call `release` when it ends. `hasTimedOut`: its last run timed out. */
   take(isSilent: boolean): boolean {
     if (this.#all >= this.#max || (isSilent && this.#silent >= this.#max * SHARE_OF_SILENT)) return false;
     this.#all += 1;

@@ -22,9 +22,9 @@ import { Verdict } from "./verdict.ts";
 export interface CheckRunnerOptions {
   readonly fsm: Pick<KonsulFsm, "services" | "registry" | "sessions">;
   readonly clock: Clock;
-  /** The term in which this server leads; undefined: it does not lead. */
+  /** Undefined: this server is not the leader. */
   readonly leadingTerm: () => Term | undefined;
-  /** Whether this server hears a leader, or leads. */
+  /** Whether this server is the leader, or in contact with it. */
   readonly isInContact: () => boolean;
   /** The name of this server's node. */
   readonly ownNode: () => string;
@@ -35,7 +35,7 @@ export interface CheckRunnerOptions {
   readonly onUnrun?: (unrun: UnrunChecks) => void;
 }
 
-/** A check while this server may have to run it. */
+/** The state of a check that this server may have to run. */
 interface Running {
   readonly key: string;
   row: CheckRow;
@@ -43,7 +43,7 @@ interface Running {
   isSilent: boolean;
   /** The last result did not count, so the check was run again at once. */
   isRepeated: boolean;
-  /** Time from which on this server should have run the check, but was not allowed to. */
+  /** Since when this server should have run the check, but could not. */
   notRunSince: number | undefined;
 }
 
@@ -58,18 +58,18 @@ const SWEEP_MS = 100;
 /** A run ends with its timeout. If it takes this much longer, this process was paused. */
 const LATE_MS = 50;
 const UPDATES_MAX = 1000;
-/** Number of checks that a new leader reads in one sweep, which takes some 20 ms. */
+/** The number of checks that a new leader loads in one sweep, which takes about 20 ms. */
 const LEARNED_MAX = 2500;
-/** How often checks are judged whose status follows from the state. */
+/** The interval of alias and session checks, whose status is derived from the state. */
 const DERIVED_MS = 1000;
 /** The status of a check that this server may not run counts as unknown after this many intervals. */
 const UNRUN_INTERVALS = 3;
 const IDLE = new Set(["none", "ttl"]);
 
 /**
- * Runs checks, each on its own schedule. A server runs the checks on its own node, as `localhost` in their targets
- * means that machine. The leader runs the checks of the native API, and those of nodes whose server is out of contact.
- * Only changes are written to the log.
+ * Runs health checks, each on its own schedule. A server runs the checks of its own node, since `localhost` in their
+ * targets means that host. The leader runs the checks of the native API, and those of nodes whose server is
+ * unreachable. Only changes are written to the log.
  */
 export class CheckRunner {
   readonly #options: CheckRunnerOptions;
@@ -80,7 +80,7 @@ export class CheckRunner {
   readonly #stopListening: () => void;
   #changed: CheckChange[] = [];
   #unrun: UnrunChecks = { count: 0, reason: "" };
-  /** The term in which this server leads. Undefined before the first sweep; `none`: it does not lead. */
+  /** The term in which this server is the leader. Undefined before the first sweep; `none`: it is not the leader. */
   #term: Term | "none" | undefined;
   #node = "";
   #isWriting = false;
@@ -128,7 +128,7 @@ export class CheckRunner {
     if (this.#changed.length > 0 && !this.#isWriting) void this.#flush();
   }
 
-  /** Begins anew: a leader learns all checks, another server those on its own node. */
+  /** Reloads the checks: all on the leader, and those of its own node on another server. */
   #begin(): void {
     this.#checks.clear();
     this.#schedule.clear();
@@ -148,7 +148,7 @@ export class CheckRunner {
     }
   }
 
-  /** Schedules a new check at a random moment of its first interval. A known check keeps its schedule. */
+  /** Schedules a new check at a random time in its first interval. A known check keeps its schedule. */
   #learn(row: CheckRow): void {
     const key = checkKeyText(row);
     const known = this.#checks.get(key);
@@ -225,7 +225,7 @@ export class CheckRunner {
     const tookMs = clock.now() - startedAt;
     running.isSilent = tookMs >= definition.timeoutMs;
     if (!this.#isCurrent(running)) return;
-    // If this process was paused, it may have missed the answer. So run the check again, and count that result in any
+    // If this process was paused, it may have missed the response. So run the check again, and count that result in any
     // case.
     const isLate = tookMs > definition.timeoutMs + LATE_MS;
     running.isRepeated = isLate && result.status === "critical" && !running.isRepeated;
@@ -238,7 +238,9 @@ export class CheckRunner {
     this.#judge(running, result);
   }
 
-  /** Notes that a check could not be run. After a while its output says so, and a passing check turns to `warning`. */
+  /**
+   * Records that a check could not be run. After a while its output says so, and a passing check turns to `warning`.
+   */
   #noteUnrun(running: Running, { output: reason }: NotRun): void {
     const now = this.#options.clock.now();
     if (running.notRunSince === undefined) this.#setUnrun(this.#unrun.count + 1, reason);
@@ -260,7 +262,8 @@ export class CheckRunner {
 
   #judge({ row, verdict }: Running, result: ProbeResult): void {
     const change = verdict.take(row, result, this.#options.clock.now());
-    // At cluster version 1 the output is part of the instance: each change of it would count as one of the instance.
+    // At cluster version 1 the output is part of the instance, so each new output would count as a change of the
+    // instance.
     const isKept =
       this.#options.fsm.registry.isConverted || change?.status !== row.status || !isKnownStatus(row.output);
     if (change !== undefined && isKept) this.#changed.push({ row, ...change, isExpiry: false });

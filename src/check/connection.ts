@@ -7,7 +7,7 @@ export interface ConnectionTarget {
   readonly host: string;
   readonly port: number;
   readonly usesTls: boolean;
-  /** The protocols to offer in the TLS handshake, the best one first. */
+  /** The ALPN protocols to offer, in order of preference. */
   readonly protocols?: readonly string[];
 }
 
@@ -18,8 +18,8 @@ export interface Connection {
 }
 
 /**
- * Connects to one of the host's allowed addresses, talks, and closes the connection. The connection also ends when the
- * time is over. @throws Error
+ * Connects to one of the host's allowed addresses, runs `talk`, and closes the connection. A timeout closes it too.
+ * @throws Error
  */
 export async function overConnection<Result>(
   { host, port, usesTls, protocols }: ConnectionTarget,
@@ -45,7 +45,7 @@ export async function overConnection<Result>(
       });
       return await talk({ socket, isHttp2: secure?.alpnProtocol === "h2" });
     } finally {
-      // The kernel would go on trying for minutes, and keep the descriptor.
+      // Otherwise the kernel would retry for minutes, and keep the descriptor.
       socket.destroy();
     }
   });

@@ -13,15 +13,14 @@ export type Resolve = (host: string) => Promise<readonly string[]>;
 export interface Dialling {
   readonly resolve: Resolve;
   readonly networks: AllowedNetworks;
-  /** Aborted when the time of the whole check is over. */
+  /** Aborted when the check times out. */
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
 
 /**
- * Tries the allowed addresses of a host in turn, each with its share of the remaining time. `attempt` gets the address
- * that was checked and not the name, because the name could have another address a moment later. @throws NotAllowed, or
- * the error of the last attempt
+ * Tries the allowed addresses of a host in turn, each with its share of the remaining time. `attempt` gets the checked
+ * address and not the name, to prevent DNS rebinding. @throws NotAllowed, or the error of the last attempt
  */
 export async function dial<T>(
   host: string,
@@ -71,7 +70,7 @@ const WORDS: Readonly<Record<string, string>> = {
   ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL: "it speaks no HTTP/2",
 };
 
-/** Explains an error in words for operators, without terms of the runtime. */
+/** Explains an error for operators, without the runtime's codes. */
 export function reasonOf(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   const code = "code" in cause && typeof cause.code === "string" ? cause.code : "";

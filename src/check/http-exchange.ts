@@ -9,7 +9,7 @@ import { parseTarget } from "./target.ts";
 
 export interface HttpAnswer {
   readonly code: number;
-  /** The words behind the code, such as `Not Found`. */
+  /** The reason phrase, such as `Not Found`. */
   readonly words: string;
   readonly location: string | undefined;
   /** The beginning of the body. */
@@ -28,15 +28,14 @@ const HEAD_BYTES_MAX = 64 * 1024;
 /** The longest wait for the body. The status has decided the result already. */
 const BODY_MS_MAX = 1000;
 
-/** Both versions of HTTP write these themselves, and HTTP/2 forbids most of them. */
+/** Hop-by-hop headers. The HTTP client sets them itself, and HTTP/2 forbids most of them. */
 const OF_THE_CONNECTION = new Set(
   "connection content-length keep-alive proxy-connection te trailer transfer-encoding upgrade".split(" "),
 );
 
 /**
- * Sends one request over a connection of its own. A server with TLS chooses the version of HTTP, as it does for
- * browsers. The runtime's `fetch` would not do: it sends 256 requests at once, so that targets that hang would delay all
- * others. @throws Error
+ * Sends one request over a new connection. With TLS, ALPN selects the HTTP version. The runtime's `fetch` is not used:
+ * it runs at most 256 requests at once, so targets that hang would delay all others. @throws Error
  */
 export async function askByHttp(definition: CheckDefinition, dialling: Dialling): Promise<HttpAnswer> {
   const { url, host, port } = parseTarget("http", definition.target) ?? {};
@@ -51,7 +50,7 @@ export async function askByHttp(definition: CheckDefinition, dialling: Dialling)
   );
 }
 
-/** In small letters. A header with several values is sent several times. */
+/** Names are lowercase. A header with several values is sent several times. */
 function headersOf({ headers: given }: CheckDefinition, url: URL): HttpRequest["headers"] {
   const named = given
     .map(([name, values]) => [name.toLowerCase(), values.length === 1 ? values.join() : values] as const)
@@ -78,7 +77,7 @@ async function byHttp1(
         path: `${url.pathname}${url.search}`,
         method,
         headers: { ...headers, ...(body === "" ? {} : { "content-length": Buffer.byteLength(body) }) },
-        // Old and small servers are not strict: a health check asks whether they work.
+        // Old and embedded servers may not follow the standard, and can be healthy nevertheless.
         insecureHTTPParser: true,
         maxHeaderSize: HEAD_BYTES_MAX,
       },

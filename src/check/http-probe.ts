@@ -6,7 +6,7 @@ import type { ProbeResult } from "./probe-result.ts";
 const REDIRECTS_MAX = 10;
 const TOO_MANY_REQUESTS = 429;
 
-/** Answers that send a client elsewhere, and whether it asks there by GET. */
+/** Redirect status codes, and whether the next request is a GET. */
 const REDIRECTS: ReadonlyMap<number, { readonly byGet: boolean }> = new Map([
   [301, { byGet: true }],
   [302, { byGet: true }],
@@ -14,7 +14,7 @@ const REDIRECTS: ReadonlyMap<number, { readonly byGet: boolean }> = new Map([
   [307, { byGet: false }],
   [308, { byGet: false }],
 ]);
-/** Headers that are for the first server alone. */
+/** Headers that are not sent to another host after a redirect. */
 const FOR_ONE_SERVER = new Set(["host", "authorization", "cookie"]);
 
 /**
@@ -32,7 +32,7 @@ export async function probeHttp(definition: CheckDefinition, dialling: Dialling)
       next = redirected(next, new URL(location, next.target), redirect.byGet);
       continue;
     }
-    // Consul's API always names a method, and its clients know these words.
+    // Consul's API always sets a method, and its clients expect this format.
     const output =
       method === "" ? `HTTP ${code} ${words}: ${body}` : `HTTP ${method} ${target}: ${code} ${words} Output: ${body}`;
     if (code >= 200 && code < 300) return { status: "passing", output };

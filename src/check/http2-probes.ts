@@ -15,7 +15,7 @@ const STATUS_WORDS: Readonly<Record<string, string>> = {
   12: "it has no health service",
 };
 
-/** Passes when the server answers a ping of HTTP/2. */
+/** Passes when the server responds to an HTTP/2 ping. */
 export async function probeH2Ping(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
   return within(definition, dialling, async (session) => {
     await new Promise<void>((resolve, reject) => {
@@ -25,7 +25,7 @@ export async function probeH2Ping(definition: CheckDefinition, dialling: Diallin
   });
 }
 
-/** Asks by gRPC's health protocol. The target is HOST:PORT/SERVICE, and the service may be missing. */
+/** Uses the gRPC health checking protocol. The target is HOST:PORT or HOST:PORT/SERVICE. */
 export async function probeGrpc(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
   const { target } = definition;
   const at = target.indexOf("/");
@@ -44,14 +44,14 @@ async function within(
 ): Promise<ProbeResult> {
   const { usesTls, tlsServerName } = definition;
   const target = { ...targetOf(definition), usesTls, protocols: ["h2"] };
-  // What the service's clients ask for: proxies choose the server by it.
+  // The authority that the service's clients would send: proxies route by it.
   const host = isIP(target.host) === 6 ? `[${target.host}]` : target.host;
   const authority = usesTls && tlsServerName !== "" ? tlsServerName : `${host}:${target.port}`;
   const origin = `${usesTls ? "https" : "http"}://${authority}`;
   return overConnection(target, { definition, dialling }, async ({ socket }) => overHttp2(socket, origin, talk));
 }
 
-/** The server's answer: an index of `STATES`. */
+/** Returns an index into `STATES`. */
 async function ask(session: ClientHttp2Session, service: string): Promise<number> {
   const stream = session.request({
     ":method": "POST",
@@ -63,7 +63,7 @@ async function ask(session: ClientHttp2Session, service: string): Promise<number
   const parts: Uint8Array[] = [];
   const headers: Record<string, string | number | undefined> = {};
   await new Promise<void>((resolve, reject) => {
-    // An error has no message: its status is in the first headers instead of the trailers.
+    // An error response has no message, and its status is in the headers instead of the trailers.
     for (const event of ["response", "trailers"] as const)
       stream.on(event, (some: typeof headers) => Object.assign(headers, some));
     stream.on("data", (part: Uint8Array) => parts.push(part));
@@ -79,10 +79,10 @@ async function ask(session: ClientHttp2Session, service: string): Promise<number
   return stateIn(new Uint8Array(Buffer.concat(parts)));
 }
 
-/** A byte for "not compressed", the length of the message, and a message whose one field is the name. */
+/** A gRPC frame: the compression flag, the length, and a message whose only field is the service name. */
 function requestFor(service: string): Uint8Array {
   const name = utf8(service);
-  // Of a length, each byte holds 7 bits, the lowest first. The highest bit says that another byte follows.
+  // The length as a protobuf varint.
   const length = name.length < 128 ? [name.length] : [(name.length & 127) | 128, name.length >> 7];
   const message = name.length === 0 ? [] : [0x0a, ...length, ...name];
   return Uint8Array.of(0, 0, 0, message.length >> 8, message.length & 255, ...message);

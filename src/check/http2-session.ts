@@ -1,14 +1,14 @@
 import { connect, type ClientHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 
-/** Talks HTTP/2 over a connection. `origin` is what is asked, such as `https://shop:8443`. @throws Error */
+/** Runs an HTTP/2 session over a connection. `origin`: such as `https://shop:8443`. @throws Error */
 export async function overHttp2<Result>(
   socket: Socket,
   origin: string,
   talk: (session: ClientHttp2Session) => Promise<Result>,
 ): Promise<Result> {
   const session = connect(origin, { createConnection: () => socket });
-  // It also ends the streams and pings of the session, with less to say.
+  // A session error also fails its streams and pings, but with a less specific error.
   let failure: unknown;
   session.on("error", (cause: unknown) => (failure ??= cause));
   try {

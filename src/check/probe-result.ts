@@ -2,6 +2,6 @@ import type { CheckStatus } from "../fsm/index.ts";
 
 export interface ProbeResult {
   readonly status: CheckStatus;
-  /** For people; of no more bytes than the definition of the check says. */
+  /** Human-readable, and at most `outputBytesMax` of the check's definition. */
   readonly output: string;
 }

@@ -31,7 +31,7 @@ export function createProbe({ networks, resolve = resolveForCheck, ...scripts }:
     const signal = AbortSignal.timeout(timeoutMs);
     const late = new Promise<ProbeResult>((done) => {
       const end = (): void => done({ status: "critical", output: `no answer within ${timeoutMs} ms` });
-      // A moment later, as the probe may have a status already, and lack only the rest of the answer.
+      // Slightly later, since the probe may already have the status, and lack only the rest of the body.
       signal.addEventListener("abort", () => setTimeout(end, 1), { once: true });
     });
     try {
@@ -61,7 +61,7 @@ const LACKS: ReadonlyMap<unknown, string> = new Map([
   ["ENOBUFS", "this server has no memory left"],
 ]);
 
-/** What this server had too little of to run the check; undefined: the check failed for another reason. */
+/** The resource that this server lacked to run the check; undefined: the check failed for another reason. */
 function lackOf(cause: unknown): string | undefined {
   if (!canOpenFiles()) return "this server can open no more files";
   return cause instanceof Error && "code" in cause ? LACKS.get(cause.code) : undefined;

@@ -25,7 +25,7 @@ export async function probeScript(
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     } catch {
-      // The command has just ended by itself.
+      // The command has just exited.
     }
   };
   signal.addEventListener("abort", kill, { once: true });

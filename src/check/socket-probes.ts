@@ -13,7 +13,7 @@ export function targetOf({ kind, target }: CheckDefinition): Target {
   return found;
 }
 
-/** Passes when the connection is there, and with TLS, when the certificate is right. */
+/** Passes when the connection is established and, with TLS, the certificate is valid. */
 export async function probeTcp(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
   const target = { ...targetOf(definition), usesTls: definition.usesTls };
   return overConnection(target, { definition, dialling }, async () =>
@@ -21,7 +21,7 @@ export async function probeTcp(definition: CheckDefinition, dialling: Dialling):
   );
 }
 
-/** Passes with any answer. Silence says nothing: a machine that is off is silent, too. */
+/** Passes with any response. No response is a failure, since a host that is down sends none either. */
 export async function probeUdp(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
   const { host, port } = targetOf(definition);
   return dial(host, dialling, async (address, signal) => {

@@ -10,7 +10,7 @@ export interface Target {
   readonly url?: URL;
 }
 
-/** Undefined: not of the form that the kind wants. */
+/** Undefined: the target is not valid for this kind of check. */
 export function parseTarget(kind: "http" | "tcp", text: string): Target | undefined {
   if (kind === "tcp") {
     const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]/\s@]+)):(\d{1,5})$/.exec(text);
@@ -26,9 +26,7 @@ export function parseTarget(kind: "http" | "tcp", text: string): Target | undefi
   return { host: url.hostname.replace(/^\[(.*)\]$/, "$1"), port, url };
 }
 
-/**
- * Why a check with this target would not be run; undefined: it would, as far as can be said before a name is looked up.
- */
+/** Why a check with this target is rejected; undefined: it is allowed, as far as is known without a DNS lookup. */
 export function refuseTarget(networks: AllowedNetworks, kind: "http" | "tcp", text: string): string | undefined {
   if (!networks.isAny)
     return "makes this server connect somewhere: checks.allow must name the networks, and names none. Set checks.allow: [127.0.0.0/8], or wider networks, on every node, and send SIGHUP";
@@ -41,11 +39,11 @@ export function refuseTarget(networks: AllowedNetworks, kind: "http" | "tcp", te
   return isRefused ? `connects to ${target.host}, which is in no network of checks.allow` : undefined;
 }
 
-/** Which commands of script checks may run on a machine. */
+/** Which script checks an agent may run. */
 export interface ScriptRules {
-  /** All. */
+  /** Allows all commands. */
   readonly runsScripts: boolean;
-  /** These anyway, each as JSON of its words. */
+  /** Commands that are allowed in any case, each as the JSON of its arguments. */
   readonly commands?: readonly string[];
 }
 
@@ -53,7 +51,7 @@ export function mayRun({ runsScripts, commands = [] }: ScriptRules, args: readon
   return runsScripts || commands.includes(JSON.stringify(args));
 }
 
-/** The same for a check of any kind. */
+/** Why a check of any kind is rejected; undefined: it is allowed. */
 export function refuseCheck(
   rules: ScriptRules & { readonly networks: AllowedNetworks },
   { kind, target, args }: CheckDefinition,

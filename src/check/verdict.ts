@@ -9,7 +9,7 @@ const REASON_MS = 5000;
 /** The same, if only numbers in the output have changed: times and counters change with every run. */
 const OUTPUT_MS = 5 * 60_000;
 
-/** Counts successes and failures in a row, and decides when the status of a check changes. */
+/** Counts consecutive successes and failures, and decides when the status of a check changes. */
 export class Verdict {
   #successes = 0;
   #failures = 0;
@@ -34,7 +34,7 @@ export class Verdict {
     return { status: next, output };
   }
 
-  /** The status after this result; undefined: too few equal results in a row for a decision. */
+  /** The status after this result; undefined: the threshold of consecutive results is not reached. */
   #next({ definition, runner, createIndex, modifyIndex }: CheckRow, status: CheckStatus): CheckStatus | undefined {
     // For checks of Consul's API, the first result after the registration counts at once.
     if (runner === "node" && createIndex === modifyIndex && this.#successes + this.#failures === 1) return status;
@@ -46,7 +46,7 @@ export class Verdict {
 }
 
 function withoutNumbers(output: string): string {
-  // Keep the numbers of an HTTP status. Numbers behind it may be times and counters.
+  // Keep the HTTP status code. Numbers after it may be times and counters.
   const [head = "", ...rest] = output.split(/(?<=\b\d{3} [A-Za-z ]*:)/);
   return head + rest.join("").replace(/\d+/g, "#");
 }

@@ -2,7 +2,7 @@ import { memberKey, type Clock, type MemberKey } from "../base/index.ts";
 import type { ChangeOutcome, Identity, Member, MembershipChange, RaftNode } from "../node/index.ts";
 import { WAS_REMOVED, type AdmissionAnswer, type Applicant } from "./wire.ts";
 
-/** An admission is one log entry; it is answered within this time or not at all. */
+/** The timeout for the log entry that admits a node. */
 const ADMISSION_MS_MAX = 10_000;
 
 export interface AdmissionOptions {
@@ -12,9 +12,9 @@ export interface AdmissionOptions {
 }
 
 /**
- * The leader lets a node in, as learner. The same id with another incarnation, or the same address under another id,
- * is a node that lost its disk: the old pair leaves and the new one enters in one change, which the core allows only
- * when the old pair has not been heard and a quorum of the result is in contact.
+ * On the leader: adds a node as a learner. The same ID with another incarnation, or the same address with another ID,
+ * means a node that lost its disk. It replaces the old member in one change, which the core allows only if the old
+ * member is unreachable and a quorum of the new membership is in contact.
  */
 export function admit(
   options: AdmissionOptions,
@@ -32,14 +32,13 @@ export function admit(
     return done({ kind: "ask-leader", address: leader?.address ?? "" });
   }
   const admitted: AdmissionAnswer = { kind: "admitted", clusterId: identity.clusterId, epoch: identity.epoch };
-  // The node is a member already and asks again. Its new address or name is ignored, as it has not proved that it is
-  // this member.
+  // The node is already a member. Its new address or name is ignored, since it has not proved its identity.
   if (core.membership.members.has(memberKey(member.id, member.incarnation))) return done(admitted);
   const change = changeFor(core.membership.members, member);
   const old = change.kind === "replace" ? core.membership.members.get(change.old) : undefined;
   node.change({ changes: [change] }, clock.now() + ADMISSION_MS_MAX, (outcome) => {
     const answer = answerFor(outcome, admitted);
-    // A new member that replaces no other can only be refused as `in-use` if it was a member before and was removed.
+    // A node that replaces no member can only be rejected as `in-use` if it is a removed member.
     if (answer.kind === "refused" && answer.code === "in-use" && old === undefined) {
       return done({ ...answer, code: WAS_REMOVED });
     }
@@ -56,7 +55,7 @@ function changeFor(members: ReadonlyMap<MemberKey, Member>, member: Member): Mem
   return { kind: "add-learner", member };
 }
 
-/** Two nodes that want one name or one address: the operator must be told which of them is there already. */
+/** Two nodes claim one ID or address. Tells the operator which one is the member. */
 function explainInUse(
   answer: Extract<AdmissionAnswer, { kind: "refused" }>,
   old: Member,

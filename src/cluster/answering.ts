@@ -26,14 +26,17 @@ export interface AnsweringOptions {
   /** Undefined: this node belongs to no cluster yet. */
   readonly identity: () => Identity | undefined;
   readonly node: () => RaftNode | undefined;
-  /** A leader wants this node in its cluster, and is reached there. */
+  /** A leader has invited this node, and is reachable at this address. */
   readonly onInvited: (address: string) => void;
   readonly onRefused: (refusal: { readonly code: string; readonly reason: string }) => void;
-  /** This node serves a second cluster beside the right one. */
+  /** This node has bootstrapped a second cluster beside the one that it belongs to. */
   readonly onClaimed: (foreign: Foreign) => void;
 }
 
-/** Answers the calls of other nodes about clusters. False: this call belongs to another room. @throws MalformedBytes */
+/**
+ * Handles peer calls about bootstrapping and joining. False: the method belongs to another module. @throws
+ * MalformedBytes
+ */
 export function answerPeer(
   options: AnsweringOptions,
   { method, body, peer }: { readonly method: string; readonly body: Uint8Array; readonly peer: PeerIdentity },
@@ -88,7 +91,7 @@ function answerInvitation(
   return encode(invitationAnswerFormat, { kind: "free", applicant: { member: self, formerCluster } });
 }
 
-/** A node that lost its data is not empty: it must not help to make a cluster without that data. */
+/** A node that lost its data must not help to bootstrap a cluster without that data. */
 function answerFormation(
   { formations, expect, formerCluster, identity }: AnsweringOptions,
   body: Uint8Array,

@@ -6,11 +6,10 @@ const ASK_MS_MAX = 3_000;
 
 export interface Answered {
   readonly outcome: PeerOutcome;
-  /** The node that answered or refused; undefined: none did. */
+  /** The node that responded or rejected the call; undefined: none did. */
   readonly peer: PeerIdentity | undefined;
 }
 
-/** Asks the node at this address. */
 export async function ask(
   calls: Pick<PeerCalls, "ask">,
   address: string,
@@ -21,7 +20,10 @@ export async function ask(
   });
 }
 
-/** To which cluster a node belongs, if any; `standing` undefined: no answer that this release understands. */
+/**
+ * Asks a node which cluster it belongs to, if any. `standing` is undefined without a response that this release
+ * understands.
+ */
 export async function askStanding(
   calls: Pick<PeerCalls, "ask">,
   address: string,
@@ -31,7 +33,7 @@ export async function askStanding(
   return { ...answered, standing: outcome.kind === "answer" ? tryDecode(standingFormat, outcome.body) : undefined };
 }
 
-/** Undefined: a peer of another release wrote it, which is as good as no answer. */
+/** Undefined: the bytes are in another release's format, which counts as no response. */
 export function tryDecode<T>(as: format.Format<T>, body: Uint8Array): T | undefined {
   try {
     return format.decode(as, body);

@@ -16,16 +16,15 @@ interface Pristine {
 interface Survey {
   readonly pristine: readonly Pristine[];
   readonly silent: readonly string[];
-  /** Addresses of nodes that have lost the data of a cluster. That cluster may still live, so no new one is started. */
+  /** The addresses of nodes that lost the data of a cluster. That cluster may still exist, so none is bootstrapped. */
   readonly former: readonly string[];
-  /** The cluster of the first member that answered, and that member's address. */
+  /** The cluster of the first member that responded, and that member's address. */
   readonly cluster: { readonly clusterId: string; readonly address: string } | undefined;
 }
 
 /**
- * Forms a cluster with `bootstrap_expect`. The node with the smallest key proposes the cluster. It makes the cluster
- * only when `expect` nodes, itself included, have promised on disk to be part of no other one. Undefined: there is a
- * cluster to join.
+ * Bootstraps a cluster with `bootstrap_expect`. The node with the smallest key proposes it, and creates it only when
+ * `expect` nodes, itself included, have promised on disk to join no other. Undefined: there is a cluster to join.
  */
 export async function expectCluster(options: FormingOptions): Promise<Formed | undefined> {
   const { clock, random, formations, note } = options;
@@ -34,7 +33,7 @@ export async function expectCluster(options: FormingOptions): Promise<Formed | u
     const before = formations.read();
     const seen = await survey(options);
     if (seen.cluster !== undefined) {
-      // This node now belongs to that cluster: while it joins, it must not help to start another one.
+      // While this node joins that cluster, it must not help to bootstrap another one.
       const { clusterId, address } = seen.cluster;
       formations.write({ id: clusterId, isOwn: false, proposer: address });
       options.found.add([address]);
@@ -70,10 +69,7 @@ function waitingFor({ expect }: FormingOptions, { pristine, silent, former }: Su
   return `Waiting for ${expect} empty nodes to start a cluster: ${pristine.length + 1} are here${missing}${different}`;
 }
 
-/**
- * Whether this node may withdraw its promise: every address has answered, and none of them proposes that formation any
- * more.
- */
+/** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
 function isForsaken(
   before: Formation | undefined,
   now: Formation | undefined,
@@ -100,7 +96,7 @@ function isAccepted({ outcome }: Answered): boolean {
   return outcome.kind === "answer" && outcome.body[0] === 1;
 }
 
-/** Asks the others for their promise. True: all have promised, so this node makes the cluster. */
+/** Asks the others for their promise. True: all have promised, so this node creates the cluster. */
 async function propose(options: FormingOptions, others: readonly Pristine[]): Promise<boolean> {
   const { calls, formations, expect, random } = options;
   const id =
@@ -135,7 +131,7 @@ async function survey({ calls, self, joinAddresses, found, formations }: Forming
   return { pristine: [...pristine.values()], silent, former, cluster };
 }
 
-/** The empty nodes that this one knows. An older release tells none. */
+/** The empty nodes that a peer has discovered. An older release reports none. */
 async function askFound(calls: FormingOptions["calls"], address: string): Promise<readonly string[]> {
   const { outcome } = await ask(calls, address, { method: "found-nodes" });
   return (outcome.kind === "answer" ? tryDecode(foundNodesFormat, outcome.body) : undefined) ?? [];

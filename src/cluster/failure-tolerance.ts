@@ -4,9 +4,9 @@ import { spareVoters, type NodeStatus } from "../node/index.ts";
 type Memberships = Pick<NodeStatus["core"], "membership" | "committedMembership">;
 
 /**
- * Number of voters that may fail, whichever they are, without losing the quorum. While the voters change, both the old
- * and the new set need a majority. So a cluster that grows from one voter to three cannot lose the first one until the
- * change is over.
+ * The number of voters that can fail, whichever they are, without loss of the quorum. During joint consensus both the
+ * old and the new set need a majority. So a cluster that grows from one voter to three cannot lose the first one until
+ * the change is complete.
  */
 export function failureTolerance(
   { membership, committedMembership }: Memberships,

@@ -2,12 +2,12 @@ import { format } from "../base/index.ts";
 
 const { record, text, u32, versioned } = format;
 
-/** A promise about the one cluster that this empty node will be part of. Kept on disk: it outlives the process. */
+/** An empty node's promise to bootstrap one cluster and no other. It is stored on disk, to survive a restart. */
 export interface Formation {
   readonly id: string;
-  /** This node proposed it, and will make the cluster. */
+  /** This node proposed it, and will create the cluster. */
   readonly isOwn: boolean;
-  /** Peer address of the node that makes or made the cluster. This node asks there before it goes back on its promise. */
+  /** The peer address of the node that creates the cluster. This node asks there before it withdraws its promise. */
   readonly proposer?: string;
 }
 
@@ -17,11 +17,11 @@ export interface FormationStore {
   write(formation: Formation | undefined): void;
 }
 
-/** Asks a node to accept a formation, or to forget it. */
+/** Asks a node to accept a formation, or to abort it. */
 export const formationRequestFormat = versioned(1, "a formation", record({ id: text(), expect: u32 }));
 export type FormationRequest = format.ValueOf<typeof formationRequestFormat>;
 
-/** An empty node's answer to a proposal. It accepts the first one, and a repetition of it. */
+/** An empty node accepts the first proposal, and retries of it. */
 export function acceptFormation(
   store: FormationStore,
   { id, expect, proposer }: FormationRequest & { readonly proposer: string },
@@ -33,7 +33,7 @@ export function acceptFormation(
   return true;
 }
 
-/** The proposer gave it up: this node is free again. */
+/** The proposer has aborted, which releases this node from its promise. */
 export function abortFormation(store: FormationStore, id: string): void {
   const known = store.read();
   if (known?.id === id && !known.isOwn) store.write(undefined);

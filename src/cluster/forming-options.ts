@@ -6,10 +6,10 @@ import type { PeerCalls } from "./peer-calls.ts";
 
 /** How a node without data becomes part of a cluster. */
 export type Formed =
-  /** There is no cluster yet: this node makes it. */
+  /** There is no cluster yet: this node creates it. */
   | { readonly kind: "create" }
   | { readonly kind: "joined"; readonly clusterId: ClusterId; readonly epoch: Epoch }
-  /** Going on would risk two clusters. */
+  /** Continuing would risk a split brain. */
   | { readonly kind: "stop"; readonly reason: string };
 
 export interface FormingOptions {
@@ -20,7 +20,7 @@ export interface FormingOptions {
   readonly isBootstrap: boolean;
   /** The cluster that this node belonged to before it lost its data. It may join no other one. Empty: none. */
   readonly formerCluster: string;
-  /** Where others are asked; grows by one when this node is invited. */
+  /** An invitation adds one. */
   readonly joinAddresses: () => readonly string[];
   /** `bootstrap_expect`; 0: off. */
   readonly expect: number;

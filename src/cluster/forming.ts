@@ -15,14 +15,12 @@ const FAILURE_NOTE_EVERY = 5;
 /** Attempts to join, before a node with `bootstrap_expect` looks again whether a cluster must be formed. */
 const ATTEMPTS_MAX = 5;
 
-/**
- * Makes or joins a cluster, at the start of a node with an empty folder. A node that belonged to a cluster makes none.
- */
+/** Bootstraps or joins a cluster, for a node with an empty data directory. A former member never bootstraps. */
 export async function form(options: FormingOptions): Promise<Formed> {
   const isExpecting = options.expect > 0 && !options.isBootstrap && options.formerCluster === "";
   for (;;) {
-    // A cluster that does not admit this node may have died with its only node. Then look again whether a cluster must
-    // be formed.
+    // A cluster that does not admit this node may have died with its only server. Then check again whether to
+    // bootstrap.
     const formed = (await start(options)) ?? (await join(options, isExpecting ? ATTEMPTS_MAX : Infinity));
     if (formed !== undefined) return formed;
   }
@@ -36,7 +34,8 @@ async function start(options: FormingOptions): Promise<Formed | undefined> {
 }
 
 /**
- * Makes a cluster only after every join address has answered that it belongs to none. A silent node may belong to one.
+ * Creates a cluster only after every join address has reported that it belongs to none. An unreachable node may belong
+ * to one.
  */
 async function bootstrap(options: FormingOptions): Promise<Formed | undefined> {
   const { calls, clock, note, self } = options;
@@ -101,7 +100,7 @@ async function join(options: FormingOptions, attemptsMax: number): Promise<Forme
 interface AdmissionAttempt {
   /** Undefined: no leader has decided. */
   readonly answer: Exclude<AdmissionAnswer, { kind: "ask-leader" }> | undefined;
-  /** Why the silent addresses could not be asked. */
+  /** Why the unreachable addresses failed. */
   readonly failures: readonly string[];
 }
 

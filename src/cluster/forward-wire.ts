@@ -2,11 +2,10 @@ import { format } from "../base/index.ts";
 
 const { bytes, list, pair, record, text, u32, u8, versioned, where, whole } = format;
 
-/** Pairs of name and value. */
 const headers = list(pair(text(), text()), 64, u8);
 export type HeaderList = format.ValueOf<typeof headers>;
 
-/** A request of a client, as one node hands it to another that leads. */
+/** A client's HTTP request, as a server forwards it to another one. */
 export const forwardedRequestFormat = versioned(
   1,
   "a forwarded request",
@@ -31,7 +30,7 @@ export const forwardedAnswerFormat = versioned(
 );
 export type ForwardedAnswer = format.ValueOf<typeof forwardedAnswerFormat>;
 
-/** The outcome of a request that was handed to another server. `lost`: that server may have done it. */
+/** The outcome of a forwarded request. `lost`: the other server may have executed it. */
 export type ForwardOutcome =
   | { readonly kind: "answer"; readonly answer: ForwardedAnswer }
   | { readonly kind: "not-sent"; readonly reason: string }

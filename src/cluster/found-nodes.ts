@@ -4,13 +4,13 @@ const { encode, list, text, versioned } = format;
 
 const ADDRESSES_MAX = 64;
 
-/** Peer addresses of empty nodes, as one tells another. */
+/** The peer addresses of empty nodes, as they are exchanged. */
 export const foundNodesFormat = versioned(1, "addresses of empty nodes", list(text()));
 
 /**
- * Empty nodes that the settings of this one do not name: those that have asked it, and those that they know. So nodes
- * which are all told of a single one find each other. None is forgotten while this node waits: a silent one may have
- * made a cluster.
+ * Empty nodes that are not among the join addresses: those that have called this node, and those that they know. So
+ * nodes that all have one join address discover each other. None is dropped while this node waits, since an unreachable
+ * one may have created a cluster.
  */
 export class FoundNodes {
   readonly #addresses = new Set<string>();

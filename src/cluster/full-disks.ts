@@ -4,9 +4,9 @@ import { tryDecode } from "./asking.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 
 const TELL_EVERY_MS = 500;
-/** A member that has not repeated it for so long has room again, or is gone. */
+/** A report that is not repeated within this time expires: the member has space again, or is down. */
 const BELIEVED_MS = 5_000;
-/** Each write asks. */
+/** The result is cached, since each write checks it. */
 const COUNT_EVERY_MS = 50;
 
 /** Releases before 0.4.0 send nothing, and ignore it. */
@@ -23,9 +23,9 @@ export interface FullDisksOptions {
 }
 
 /**
- * Knows the members whose disks are full. Such a member tells all others, not only the leader: it cannot store the term
- * of a new leader, so it may not know one. Without its word, a follower that still answers heartbeats would count as
- * healthy, and one that cannot follow a new leader as dead. Members of older releases ignore the call.
+ * Tracks the members whose disks are full. Such a member reports to all others, since it cannot store a new term and so
+ * may not know the leader. Without the report, a follower that still responds to heartbeats would count as healthy, and
+ * one that cannot follow a new leader as dead. Older releases ignore the call.
  */
 export class FullDisks {
   readonly #options: FullDisksOptions;
@@ -46,13 +46,13 @@ export class FullDisks {
     return key === status().self ? isOwnFull() : clock.now() - (this.#toldAt.get(key) ?? -Infinity) < BELIEVED_MS;
   }
 
-  /** How much must be freed on a member's disk before it takes deletes; 0: it takes them. */
+  /** How much must be freed on a member's disk before it accepts deletes; 0: it accepts them. */
   bytesToFree(key: MemberKey): number {
     if (key === this.#options.status().self) return this.#options.ownBytesToFree?.() ?? 0;
     return this.has(key) ? (this.#toFree.get(key) ?? 0) : 0;
   }
 
-  /** More data would have no majority: so many voters have no room for it. */
+  /** No majority of the voters has space for more data. */
   get isQuorumFull(): boolean {
     const now = this.#options.clock.now();
     if (now - this.#counted.at >= COUNT_EVERY_MS) {
@@ -63,7 +63,7 @@ export class FullDisks {
     return this.#counted.isQuorumFull;
   }
 
-  /** A member says that its disk is full. */
+  /** Records a member's report of a full disk. */
   note(key: MemberKey, body: Uint8Array = EMPTY_BYTES): void {
     this.#toFree.set(key, tryDecode(toFreeFormat, body) ?? 0);
     this.#toldAt.set(key, this.#options.clock.now());

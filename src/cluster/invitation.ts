@@ -12,7 +12,7 @@ const INVITE_MS_MAX = 5_000;
 /** The address where the invited node can ask the leader for admission. */
 export const invitationFormat = versioned(1, "an invitation", text());
 
-/** A node's answer to an invitation: its record if it is free, or the cluster to which it belongs. */
+/** The response to an invitation: the node's record if it is empty, or the cluster that it belongs to. */
 export const invitationAnswerFormat = versioned(
   1,
   "an answer to an invitation",
@@ -25,9 +25,9 @@ type InvitationAnswer = format.ValueOf<typeof invitationAnswerFormat>;
 
 export type InviteOutcome =
   | { readonly kind: "in"; readonly nodeId: string; readonly status: "learner" | "voter" }
-  /** No node answers there, or another one than the wanted one. */
+  /** No node responds there, or not the expected one. */
   | { readonly kind: "wrong-address"; readonly reason: string }
-  /** A node answers, but one of the two refuses the other: because of join token, certificate or protocol. */
+  /** The handshake failed because of the join token, certificate or protocol. */
   | { readonly kind: "turned-away"; readonly reason: string }
   | { readonly kind: "refused"; readonly reason: string; readonly nodeId: string }
   /** The leader has just changed: ask the new one. */
@@ -42,7 +42,7 @@ export interface InviteOptions {
   readonly ownAddress: string;
 }
 
-/** As the leader: calls the node at an address, and admits it as a learner. */
+/** On the leader: calls the node at an address, and admits it as a learner. */
 export async function invite(
   options: InviteOptions,
   asked: { readonly address: string; readonly id: string | undefined },

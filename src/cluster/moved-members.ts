@@ -11,13 +11,13 @@ export interface MovedMembersOptions {
   readonly identity: Identity;
   readonly node: Pick<RaftNode, "status">;
   readonly joinAddresses: readonly string[];
-  /** The member says that it is reached there; it has to prove its key when it is dialed. */
+  /** The member claims this address. It must prove its key when it is dialed. */
   readonly onFound: (member: MemberKey, address: string) => void;
 }
 
 /**
- * Looks for members at the join addresses while this node hears no leader. If all members have moved, they must find
- * each other before a leader can change the addresses in the membership. Returns a function that stops the search.
+ * Searches the join addresses for members while there is no leader. If all members have new addresses, they must find
+ * each other before a leader can update the membership. Returns a function that stops the search.
  */
 export function findMovedMembers(options: MovedMembersOptions): () => void {
   const { clock, calls, identity, node, joinAddresses, onFound } = options;

@@ -3,21 +3,21 @@ import type { Identity, Member, NodeStatus, RaftNode } from "../node/index.ts";
 import { ask, askStanding } from "./asking.ts";
 import type { PeerCalls, PeerIdentity } from "./peer-calls.ts";
 
-/** Which member should answer at the address that was dialed. */
+/** The ID of the member that is expected at the dialed address. */
 export const claimFormat = format.versioned(1, "a claim", nodeIdFormat);
 const ASK_AGAIN_MS = 5_000;
 const CLAIM_EVERY_MS = 5_000;
 /**
- * After this number of answers from another cluster, a member stops if it had no leader of its own at each of them, and
- * so does a cluster of one: the other one may give way until then.
+ * A member without a leader, or a cluster of one, stops after this many responses from another cluster. Until then the
+ * other cluster may stop instead.
  */
 const ANSWERS_MAX = 3;
-/** After this silence, a member may have been started again with an empty folder. */
+/** A member that is unreachable for this long may have restarted with an empty data directory. */
 const SILENT_MS = 3_000;
 
-/** The other cluster, which is the right one for this node. */
+/** Another cluster, to which this node should belong. */
 export interface Foreign {
-  /** A sentence for the operator. */
+  /** A message for the operator. */
   readonly reason: string;
   /** Peer address of a member. */
   readonly address: string;
@@ -30,22 +30,22 @@ export interface OtherClustersOptions {
   readonly node: RaftNode;
   readonly self: Member;
   readonly joinAddresses: readonly string[];
-  /** Whether this node's cluster holds nothing. Then it can give way to the other one at once. */
+  /** Whether this node's cluster has no data. Then it can be abandoned at once. */
   readonly isEmpty: () => boolean;
-  /** Called when this node must not go on in its cluster. */
+  /** Called when this node must not continue in its cluster. */
   readonly onForeign: (foreign: Foreign) => void;
 }
 
 /**
- * Finds a second cluster where there should be one. Returns a function that stops the watch. A node with data does
- * this:
+ * Detects a split brain: a second cluster where there should be one. Returns a function that stops this. A node with
+ * data:
  *
- * - It compares its cluster with the one of each join address, until that has answered once. Another cluster means that
- *   this node has the wrong folder or the wrong addresses.
- * - It calls the addresses of silent members. If a node of another cluster answers, it is told where it belongs: it may
- *   have lost its disk and started a cluster by itself.
- * - If an answer comes from a later epoch, the cluster was recovered without this node. Then this node stops, because the
- *   nodes of the old epoch may still be a majority and serve old data.
+ * - compares its cluster with that of each join address, until it has responded once. Another cluster means that this
+ *   node has the wrong data directory or the wrong addresses.
+ * - calls the addresses of unreachable members. If a node of another cluster responds, it is told where it belongs: it
+ *   may have lost its disk and bootstrapped by itself.
+ * - stops if a response comes from a later epoch. The cluster was then recovered without this node, and the nodes of
+ *   the old epoch may still be a majority and serve old data.
  */
 export function watchOtherClusters(options: OtherClustersOptions): () => void {
   const watch: Watch = { isOver: false };
@@ -103,7 +103,7 @@ async function claimAgain(
   }
 }
 
-/** Undefined: the peer is of no later epoch of this cluster, which only `konsul recover` begins. */
+/** Undefined: the peer is not in a later epoch of this cluster. Only `konsul recover` begins one. */
 function whyLeftOut({ clusterId, epoch }: Identity, peer: PeerIdentity | undefined): string | undefined {
   if (peer?.clusterId !== clusterId || peer.epoch.counter <= epoch.counter) return undefined;
   return (
@@ -113,15 +113,15 @@ function whyLeftOut({ clusterId, epoch }: Identity, peer: PeerIdentity | undefin
   );
 }
 
-/** Members that the leader does not hear. Without a leader, all other members may be silent. */
+/** The members that the leader cannot reach. Without a leader, that may be all of them. */
 function silentMembers({ core, now }: NodeStatus): readonly MemberKey[] {
   if (core.leader === undefined) return [...core.membership.members.keys()];
   return core.peers.filter(({ lastContact }) => now - lastContact >= SILENT_MS).map(({ key }) => key);
 }
 
 /**
- * Why this node must stop; undefined: it need not. Only a cluster of one stops, and only if its node has the id of a
- * member of the other cluster: then this node was started again with an empty folder. @throws MalformedBytes
+ * Why this node must stop; undefined: it need not. Only a cluster of one stops, and only if its node has the ID of a
+ * member of the other cluster: then it was restarted with an empty data directory. @throws MalformedBytes
  */
 export function answerClaim(
   own: { readonly identity: () => Identity | undefined; readonly node: () => RaftNode | undefined },

@@ -6,9 +6,12 @@ import type { PeerCalls } from "./peer-calls.ts";
 const { decode, encode, record, u53, versioned } = format;
 const LOOK_MS = 1_000;
 
-/** Asks whether a pair is still a member. `index`: of the newest committed membership that it knows. */
+/**
+ * Asks whether a member key is still in the membership. `index`: of the newest committed membership that the caller
+ * knows.
+ */
 const questionFormat = versioned(1, "a question about a member", record({ key: memberKeyFormat, index: u53 }));
-/** Index of a later membership without the pair; 0: none is known here. */
+/** The index of a later membership without that key; 0: none is known. */
 const answerFormat = versioned(1, "an answer about a member", u53);
 
 export interface OwnRemovalOptions {
@@ -20,8 +23,8 @@ export interface OwnRemovalOptions {
 }
 
 /**
- * Asks the other members, while this node hears no leader, whether it was removed: it may have been away at that time,
- * and they forget former members. Returns a function that stops this.
+ * While there is no leader, asks the other members whether this node was removed: it may have been down then, and they
+ * do not contact former members. Returns a function that stops this.
  */
 export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }: OwnRemovalOptions): () => void {
   const watch = { isOver: false };
@@ -37,7 +40,7 @@ export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }:
       await pause(clock, LOOK_MS);
       const status = node.status();
       const { leader, role, committedMembership } = status.core;
-      // A node that was just let in does not know itself as a member yet, and others may know it even later.
+      // A node that was just admitted does not know itself as a member yet, and others may learn it even later.
       if (leader !== undefined || role === "removed" || !committedMembership.members.has(status.self)) continue;
       const others = [...committedMembership.members].flatMap(([key, { address }]) =>
         key === status.self || address === "" ? [] : address,
@@ -51,7 +54,7 @@ export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }:
   };
 }
 
-/** A pair never becomes a member again, so a later membership without it is proof enough. @throws MalformedBytes */
+/** A member key is never readmitted, so a later membership without it proves the removal. @throws MalformedBytes */
 export function answerMembership(node: Pick<RaftNode, "status"> | undefined, body: Uint8Array): Uint8Array {
   const { key, index } = decode(questionFormat, body);
   const core = node?.status().core;

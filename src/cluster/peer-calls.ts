@@ -3,7 +3,7 @@ import type { Epoch, MemberKey } from "../base/index.ts";
 /** The outcome of a call. `not-sent`: it has certainly reached no node. `lost`: it may have reached one. */
 export type PeerOutcome =
   | { readonly kind: "answer"; readonly body: Uint8Array }
-  /** `isTurnedAway`: a process answered, but one of the two sides refused the other. */
+  /** `isTurnedAway`: a process responded, but the handshake was rejected. */
   | { readonly kind: "not-sent"; readonly reason: string; readonly isTurnedAway?: boolean }
   | { readonly kind: "lost"; readonly reason: string };
 
@@ -13,7 +13,7 @@ export interface PeerRequest {
   readonly timeoutMs: number;
 }
 
-/** The peer that called or answered, as it proved itself in the handshake. */
+/** The caller or callee, as authenticated by the handshake. */
 export interface PeerIdentity {
   readonly key: MemberKey;
   readonly address: string;
@@ -24,7 +24,7 @@ export interface PeerIdentity {
 /** Requests between nodes, each sent at most once. */
 export interface PeerCalls {
   call(to: MemberKey, request: PeerRequest, done: (outcome: PeerOutcome) => void): void;
-  /** Calls the node at an address over a connection of its own. */
+  /** Calls the node at an address over a new connection. */
   ask(
     address: string,
     request: PeerRequest,

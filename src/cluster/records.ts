@@ -5,8 +5,8 @@ import type { PeerCalls } from "./peer-calls.ts";
 const CHANGE_MS_MAX = 10_000;
 const ASK_MS_MAX = 3_000;
 /**
- * Shortest time between two changes of a member's address. A copied folder in two places must not change it back and
- * forth.
+ * The minimum time between two changes of a member's address, so that two copies of a data directory cannot make it
+ * flap.
  */
 const BETWEEN_MOVES_MS = 60_000;
 
@@ -40,8 +40,8 @@ export function putRecord(
 }
 
 /**
- * As the leader: takes the records that members send over a connection on which they have proved their key. A new
- * address is accepted only if the member does not answer at the old one, and if no other member has the new one.
+ * On the leader: accepts the records that authenticated members send. A new address is accepted only if the member does
+ * not respond at the old one, and no other member has the new one.
  */
 export class RecordKeeper {
   readonly #options: RecordOptions;
@@ -55,8 +55,8 @@ export class RecordKeeper {
     const { core } = this.#options.node.status();
     const known = core.membership.members.get(memberKey(said.id, said.incarnation));
     if (core.role !== "leader" || known === undefined || isSameRecord(known, said)) return;
-    // With another address, the sender may be a copy of the member's folder. Accept nothing of its record until the
-    // move is confirmed.
+    // With another address, the sender may run on a copy of the member's data directory. Accept nothing until the move
+    // is confirmed.
     if (known.address === said.address) return putRecord(this.#options, { known, said });
     const isTaken = [...core.membership.members.values()].some(({ address }) => address === said.address);
     if (known.publicKey !== "" && !isTaken) this.#move(known, said);

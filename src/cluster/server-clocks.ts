@@ -4,26 +4,26 @@ import { tryDecode } from "./asking.ts";
 import type { PeerCalls } from "./peer-calls.ts";
 
 const LOOK_MS = 5_000;
-/** A new member, or one that has just come back, is asked soon. */
+/** A new or restarted member is polled soon. */
 const FIRST_LOOKS_MS = 500;
 const ANSWER_MS_MAX = 2_000;
-/** The clock of a member that has been silent for longer does not count. */
+/** The clock of a member that has been unreachable for longer does not count. */
 const KNOWN_MS = 60_000;
-/** Clocks that are set by NTP differ by much less, and no lifetime of a token is shorter. */
+/** The tolerated clock skew. Clocks with NTP differ by much less, and no token has a shorter lifetime. */
 const SAME_TIME_MS = 60_000;
 
 /** A server's clock: ms since 1970. */
 const timeFormat = format.versioned(1, "a server's time", format.u53);
 
 export interface ServerClocksOptions {
-  /** Of this machine. */
+  /** This host's clock. */
   readonly clock: Clock;
   readonly status: () => NodeStatus;
   /** Undefined: there is no peer port, so this node is alone. */
   readonly calls: Pick<PeerCalls, "call"> | undefined;
 }
 
-/** What a clock said, as the ms between 1970 and the start of this node's monotonic clock. */
+/** A clock reading, as the Unix time in ms at which this node's monotonic clock was 0. */
 interface Reading {
   readonly began: number;
   /** Monotonic ms. */
@@ -31,8 +31,8 @@ interface Reading {
 }
 
 /**
- * The time that the servers agree on. A server whose clock is wrong takes it from the others, so no single clock decides
- * what has expired. Without a majority that agrees, each server has its own clock alone.
+ * The time that a majority of the servers agrees on. A server with clock skew uses it instead of its own, so no single
+ * clock decides what has expired. Without such a majority, each server uses its own clock.
  */
 export class ServerClocks {
   readonly #options: ServerClocksOptions;
@@ -49,7 +49,7 @@ export class ServerClocks {
     this.#end = repeat(options.clock, restMs, () => this.#look());
   }
 
-  /** The machine's clock, with the time of day that the servers agree on. */
+  /** The host's clock, with the agreed time of day. */
   get clock(): Clock {
     return { ...this.#options.clock, wall: () => this.wall() };
   }
@@ -69,7 +69,7 @@ export class ServerClocks {
     return !this.areAgreed && this.#known().length > this.#voters.length / 2;
   }
 
-  /** How far the machine's clock is ahead of the time that the servers agree on; 0: it is right, or nobody knows. */
+  /** How far the host's clock is ahead of the agreed time; 0: it is right, or there is no agreement. */
   get aheadMs(): number {
     const { clock } = this.#options;
     const began = this.#agreedBegin();
@@ -86,7 +86,7 @@ export class ServerClocks {
       .filter(({ aheadMs }) => Math.abs(aheadMs) > SAME_TIME_MS);
   }
 
-  /** The answer to another member. */
+  /** The response to another member's `time` call. */
   encode(): Uint8Array {
     return format.encode(timeFormat, Math.max(0, Math.round(this.#options.clock.wall())));
   }
@@ -117,7 +117,7 @@ export class ServerClocks {
     return this.#voters.length > 0 && this.#known().length === this.#voters.length;
   }
 
-  /** Of the present voters, this node included. */
+  /** The readings of the current voters, including this node. */
   #known(): readonly number[] {
     return this.#voters.flatMap((key) => this.#beginOf(key) ?? []);
   }
@@ -130,7 +130,7 @@ export class ServerClocks {
     return reading === undefined || now - reading.at > KNOWN_MS ? undefined : reading.began;
   }
 
-  /** The middle of the readings that a majority shares; undefined: there is no such majority. */
+  /** The median of the readings that a majority shares; undefined: there is no such majority. */
   #agreedBegin(): number | undefined {
     const sorted = this.#known().toSorted((a, b) => a - b);
     const quorum = Math.floor(this.#voters.length / 2) + 1;

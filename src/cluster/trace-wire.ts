@@ -13,7 +13,7 @@ export function encodeTraces(entries: readonly TracedEntry[]): Uint8Array {
   return encode(traces, entries.slice(0, ENTRIES_MAX));
 }
 
-/** Empty for an unknown version, as a trace must never cause a refusal. @throws MalformedBytes */
+/** Empty for an unknown version, since tracing must never fail a call. @throws MalformedBytes */
 export function decodeTraces(bytes: Uint8Array): readonly TracedEntry[] {
   return bytes[0] === VERSION ? decode(traces, bytes) : [];
 }

@@ -26,7 +26,7 @@ export const standingFormat = versioned(
 );
 export type StandingAnswer = format.ValueOf<typeof standingFormat>;
 
-/** Takes no bytes: only the entry that admits a member gives it this index. */
+/** Not encoded: a member gets this index from the entry that admits it. */
 const notAdmitted: format.Format<LogIndex> = { write: () => undefined, read: () => 0 };
 
 /** A node that asks for admission. The leader will dial it at the address in `member`. */
@@ -42,7 +42,7 @@ export const applicantFormat = versioned(
 export type Applicant = format.ValueOf<typeof applicantFormat>;
 
 /**
- * Why a node is refused that was let in, and removed before it heard of it: only a new process has a new incarnation.
+ * The code for a node that was admitted, and removed before it learned that. It must restart to get a new incarnation.
  */
 export const WAS_REMOVED = "was-removed";
 

@@ -18,64 +18,64 @@ export interface DatedEntry extends EntryTime {
   readonly by: string;
 }
 
-/** Changes in the order they were made, of the indexes from `first` to `last`. */
+/** The changes of the entries from `first` to `last`, in log order. */
 export interface Batch {
   readonly first: LogIndex;
   readonly last: LogIndex;
-  /** The dates of the first and of the last change, in ms since 1970. */
+  /** The times of the first and the last change: Unix time in ms. */
   readonly begun: number;
   readonly ended: number;
   readonly bytes: Uint8Array;
 }
 
-/** Changes behind the first index and up to the second one. */
+/** The indexes above `behind`, up to and including `until`. */
 export interface Stretch {
   readonly behind: LogIndex;
   readonly until: LogIndex;
 }
 
-/** What an entry did to a row. */
+/** The change of one row by an entry. */
 export interface RowChange extends DatedEntry {
-  /** Counts the changes of one entry from 0. */
+  /** The position of the change within its entry, from 0. */
   readonly sub: number;
   /** The number of the row's table in snapshots. */
   readonly table: number;
   readonly key: Uint8Array;
   /** The stored row that was replaced; undefined: the row is new. */
   readonly before: Uint8Array | "erased" | undefined;
-  /** The stored row, if it is short; `large`: it is not kept here; undefined: the row was deleted. */
+  /** The new row, if it is short; `large`: it is not stored here; undefined: the row was deleted. */
   readonly after: Uint8Array | "large" | undefined;
 }
 
-/** Which changes are wanted. Everything that is given must match. */
+/** Selects changes. All given fields must match. */
 export interface ChangeFilter {
   readonly table?: number;
   readonly tables?: readonly number[];
   readonly key?: Uint8Array;
   readonly prefix?: Uint8Array;
-  /** The key holds one of these texts. */
+  /** The key contains one of these strings. */
   readonly holds?: readonly string[];
   readonly by?: string;
 }
 
-/** A longer row of a key is found again as the `before` of the next change. */
+/** A longer row of a key is not stored twice: it is the `before` of the next change. */
 const AFTER_BYTES_MAX = 1024;
-/** Stands in place of a table's number, and begins an entry. */
+/** Marks the header of an entry, in place of a table number. */
 const ENTRY = 0;
-/** Of the beginning of an entry: its mark, index, time, and the length of its author. */
+/** The header of an entry: its mark, index, time, and the length of its author. */
 const ENTRY_BYTES = 21;
 const FLAGS = { before: 1, after: 2, large: 4, erased: 8 } as const;
 /** The dating is stored in the time field, in multiples of this. 0.3.0 reads such a time as one in the far future. */
 const DATING_UNIT = 2 ** 48;
 
-/** Changes in the order they were made, as bytes. */
+/** Encodes changes in log order. */
 export class BatchWriter {
   readonly #writer: ByteWriter;
   first: LogIndex = 0;
   last: LogIndex = 0;
   #beforeLast: LogIndex = 0;
 
-  /** `room`: how many bytes are expected. */
+  /** `capacity`: the expected size in bytes. */
   constructor(room = 16 * 1024) {
     this.#writer = new ByteWriter(room);
   }
@@ -109,25 +109,25 @@ export class BatchWriter {
     this.#writer.patchU32(at + 9, time >>> 0).patchU32(at + 13, Math.floor(time / 0x100000000));
   }
 
-  /** Takes back the last entry, which begins at this length. A batch that still claimed it would count as incomplete. */
+  /** Removes the last entry, which begins at this offset. A batch that still claimed it would count as incomplete. */
   cut(length: number): void {
     this.last = this.#beforeLast;
     this.#writer.cut(length);
   }
 
-  /** The written bytes, for another thread. This writer is of no use any more. */
+  /** Returns the bytes, for transfer to another thread. The writer must not be used afterwards. */
   release(): Uint8Array<ArrayBuffer> {
     const { length } = this;
     return new Uint8Array(this.#writer.release(), 0, length);
   }
 }
 
-/** The wanted changes of a batch, in order. Only these are decoded. @throws MalformedBytes */
+/** The changes of a batch that match the filter, in order. Only these are decoded. @throws MalformedBytes */
 export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Generator<RowChange, void> {
   const { table: wantedTable, tables, by, key: wantedKey, prefix = wantedKey, holds } = filter;
   let entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   let sub = 0;
-  // A search passes over half a million changes, so it reads the bytes of the others itself.
+  // A search scans half a million changes, so it skips the others without a `ByteReader`.
   for (let at = 0; at < bytes.length;) {
     const table = bytes[at] ?? 0;
     if (table === ENTRY) {
@@ -176,7 +176,7 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
   }
 }
 
-/** A change without its rows. The key stands in the bytes of the batch. */
+/** A change without its rows. The key is given by its offsets in the batch. */
 export interface ChangePlace extends EntryTime {
   readonly index: LogIndex;
   readonly table: number;
@@ -186,7 +186,7 @@ export interface ChangePlace extends EntryTime {
   readonly end: number;
 }
 
-/** Calls back for each change of a batch, always with the same object. Every new segment is read in this way. */
+/** Visits each change of a batch, reusing one object: every new segment is scanned this way. */
 export function eachChange(bytes: Uint8Array, visit: (place: ChangePlace) => void): void {
   const place = { index: 0, time: 0, dating: datingOf(0), table: 0, keyFrom: 0, keyTo: 0, end: 0 };
   for (let at = 0; at < bytes.length;) {
@@ -233,7 +233,7 @@ export function withoutErased(bytes: Uint8Array, erasures: readonly Erasure[]): 
   return parts.length === 0 ? undefined : Buffer.concat([...parts, bytes.subarray(copied)]);
 }
 
-/** The part of a batch that lies within a stretch; undefined: nothing of it does. @throws MalformedBytes */
+/** The part of a batch within a range; undefined: there is none. @throws MalformedBytes */
 export function cutBatch(bytes: Uint8Array, { behind, until }: Stretch): Batch | undefined {
   const reader = new ByteReader(bytes);
   let [from, to] = [0, 0];

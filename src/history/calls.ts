@@ -7,21 +7,21 @@ import type { IndexTime } from "./times-table.ts";
 import type { Tally } from "./tally.ts";
 import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
 
-/** How much is kept. */
+/** Retention limits. */
 export interface HistoryLimits {
   readonly keptMs: number;
   readonly bytesMax: number;
 }
 
-/** What the file holds. */
+/** Which indexes the history covers. */
 export interface HistoryState {
-  /** Changes up to this index are forgotten, or were never here. */
+  /** Changes up to this index were deleted, or never recorded. */
   readonly floor: LogIndex;
-  /** All changes up to this index are here, but for those of the gaps. */
+  /** All changes up to this index are recorded, except for the gaps. */
   readonly until: LogIndex;
   readonly gaps: readonly Stretch[];
   readonly sizeBytes: number;
-  /** The earliest time of which the state is known, in ms since 1970; undefined: there is no change yet. */
+  /** The earliest time at which the state is known: Unix time in ms; undefined: there is no change yet. */
   readonly begun: number | undefined;
 }
 
@@ -32,19 +32,19 @@ export interface Backfill {
   readonly behind: LogIndex;
 }
 
-/** What the main thread asks of the thread that owns the file. */
+/** The calls from the main thread to the Worker that owns the file. */
 export interface Calls {
-  /** `lineage`: the cluster whose changes these are, and its epoch. Those of another one are deleted. */
+  /** `lineage`: the cluster and its epoch. The history of another lineage is deleted. */
   open: {
     readonly ask: HistoryLimits & { readonly path: string; readonly lineage: string };
     readonly answer: { readonly until: LogIndex; readonly latestTime: number; readonly note: string | undefined };
   };
-  /** New changes, or only the news that nothing else changed up to an index. */
+  /** New changes. Without a batch: nothing else changed up to `until`. */
   append: {
     readonly ask: { readonly batch?: Batch; readonly until: LogIndex; readonly time: number };
     readonly answer: void;
   };
-  /** A snapshot took the place of the changes up to this index. */
+  /** Records a gap up to this index. */
   skip: { readonly ask: LogIndex; readonly answer: void };
   mend: {
     readonly ask: Backfill & { readonly erasures: readonly Erasure[] };
@@ -54,38 +54,37 @@ export interface Calls {
   erase: { readonly ask: readonly Erasure[]; readonly answer: void };
   /** Deletes what exceeds the limits. */
   trim: { readonly ask: { readonly isClockSure: boolean }; readonly answer: void };
-  /** Makes everything so far survive a loss of power. */
+  /** Makes all changes so far durable. */
   settle: { readonly ask: undefined; readonly answer: void };
-  /** Forgets the older half, for the space. */
+  /** Deletes the older half, to free disk space. */
   shrink: { readonly ask: undefined; readonly answer: void };
   state: { readonly ask: undefined; readonly answer: HistoryState };
   indexAt: { readonly ask: number; readonly answer: IndexAt };
   changes: { readonly ask: ChangeQuery; readonly answer: FoundChanges };
   rows: { readonly ask: MomentQuery; readonly answer: OldRows };
   health: { readonly ask: HealthQuery; readonly answer: FoundHealth };
-  /** When the state was at which index, behind an index. */
+  /** The index for each minute, after an index. */
   times: { readonly ask: LogIndex; readonly answer: readonly IndexTime[] };
-  /** How many changes there were since a time, in ms since 1970. */
+  /** The numbers of changes since a Unix time in ms. */
   tallies: { readonly ask: number; readonly answer: readonly Tally[] };
-  /** Whole batches, for another server that misses them. */
+  /** Whole batches, for the backfill of another server. */
   batches: { readonly ask: BatchQuery; readonly answer: FoundBatches };
-  /** Another lineage goes on from these changes. */
+  /** Assigns the history to another lineage. */
   adopt: { readonly ask: string; readonly answer: void };
   close: { readonly ask: undefined; readonly answer: void };
 }
 
 export type Op = keyof Calls;
 
-/** A call on its way to the other thread. */
 export interface Question<K extends Op = Op> {
   readonly id: number;
   readonly op: K;
   readonly ask: Calls[K]["ask"];
-  /** The time of day, in ms since 1970. */
+  /** Unix time in ms. */
   readonly now: number;
 }
 
-/** `error`: the call failed, and says why. */
+/** `error`: why the call failed. */
 export interface Reply {
   readonly id: number;
   readonly answer?: unknown;

@@ -2,7 +2,7 @@ import type { Database } from "bun:sqlite";
 import type { LogIndex } from "../base/index.ts";
 import { Timeline, type ClockReading } from "./timeline.ts";
 
-/** The clock readings among the changes, once more in a table: every time that is returned depends on all of them. */
+/** An index of the clock readings among the changes, since every returned time depends on all of them. */
 export class ClockTable {
   readonly #database: Database;
   #timeline: Timeline | undefined;
@@ -26,7 +26,7 @@ export class ClockTable {
     this.#timeline = undefined;
   }
 
-  /** Forgets readings up to this index, except the last ones: later readings are judged against them. */
+  /** Deletes the readings up to this index, except the last few: later readings are judged against them. */
   forget(until: LogIndex): void {
     this.#database.run(
       'DELETE FROM clock WHERE "index" < (SELECT "index" FROM clock WHERE "index" <= ? ORDER BY "index" DESC LIMIT 1 OFFSET 8)',

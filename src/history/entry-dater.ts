@@ -2,7 +2,7 @@ import type { FollowedEntry } from "../fsm/index.ts";
 import type { DatedEntry } from "./batch.ts";
 import { CLOCK_TOLERANCE_MS } from "./timeline.ts";
 
-/** What a server knows of the present time. */
+/** What a server knows about the current time. */
 export interface Present {
   /** Ms since 1970. */
   readonly wall: () => number;
@@ -11,8 +11,8 @@ export interface Present {
 }
 
 /**
- * Tells when each entry was written. An entry carries cluster time, which stands still while there is no leader, so
- * each leader writes its offset to the time of day. Entries before that, and all below cluster version 3, have only
+ * Determines when each entry was written. An entry carries cluster time, which stands still while there is no leader,
+ * so each leader writes its offset to the time of day. Entries before that, and all below cluster version 3, have only
  * this server's clock, which is right for live entries and an upper bound for others.
  */
 export class EntryDater {

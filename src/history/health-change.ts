@@ -2,32 +2,32 @@ import { type LogIndex } from "../base/index.ts";
 import { isMaintenance, readRecorded, RECORDED_TABLES, type RecordedRow } from "../fsm/index.ts";
 import { readBatch, type RowChange } from "./batch.ts";
 
-/** An instance came or went, or one of its checks or one of its node's got another status. */
+/** An instance was registered or deregistered, or a check of it or of its node changed its status. */
 export interface HealthChange {
   readonly index: LogIndex;
   /** Ms since 1970. */
   readonly time: number;
   readonly node: string;
-  /** Empty: the check is one of the node. */
+  /** Empty: it is a node check. */
   readonly service: string;
   readonly instance: string;
-  /** Empty: the instance itself. */
+  /** Empty: the change concerns the instance itself. */
   readonly check: string;
   /**
-   * `passing`, `warning`, `critical` or `maintenance`. Of an instance: its origin. Null: it was not
-   * there.
+   * The old status: `passing`, `warning`, `critical` or `maintenance`. For an instance, its origin. Null: it did not
+   * exist.
    */
   readonly was: string | null;
-  /** The same, afterwards. */
+  /** The new status, like `was`. */
   readonly now: string | null;
-  /** The output of the check, or the reason of the maintenance; the address of an instance. */
+  /** The output of the check, the reason for the maintenance, or the address of the instance. */
   readonly text: string;
 }
 
-/** The cause of a failure stands at the beginning. */
+/** Outputs are truncated: the cause of a failure is at the beginning. */
 const TEXT_MAX = 1000;
 
-/** What the changes of a batch mean for the health of services. Most checks write down a new output and nothing else. */
+/** The health changes in a batch. Most changes of checks only have a new output, and are left out. */
 export function healthChangesOf(bytes: Uint8Array): readonly HealthChange[] {
   const found: HealthChange[] = [];
   for (const change of readBatch(bytes, { tables: [RECORDED_TABLES.checks, RECORDED_TABLES.instances] })) {
@@ -43,7 +43,7 @@ function checkChange(change: RowChange): Told | undefined {
   const [before, after] = sidesOf("checks", change);
   const row = after ?? before;
   const [was, now] = [statusOf(before), statusOf(after)];
-  // A check that passes says as much as none.
+  // A passing check is equivalent to none.
   if (row === undefined || (was ?? "passing") === (now ?? "passing")) return undefined;
   const { node, service, instance, id, notes, output } = row;
   const text = now === null ? "" : isMaintenance(row) ? notes : output;

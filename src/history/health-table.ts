@@ -3,9 +3,8 @@ import type { LogIndex } from "../base/index.ts";
 import type { Stretch } from "./batch.ts";
 import type { HealthChange } from "./health-change.ts";
 
-/** Changes behind one index and up to another. */
 export interface HealthQuery extends Stretch {
-  /** Only of these services, and of these nodes; missing: all. */
+  /** Only these services and these nodes; missing: all. */
   readonly services?: readonly string[];
   readonly nodes?: readonly string[];
   /** The changes of one entry stay together, so there may be a few more. */
@@ -15,7 +14,7 @@ export interface HealthQuery extends Stretch {
 export interface FoundHealth {
   /** Newest first. */
   readonly changes: readonly HealthChange[];
-  /** There may be others, up to this index; undefined: there are none. */
+  /** More changes may exist up to this index; undefined: there are none. */
   readonly next: LogIndex | undefined;
 }
 
@@ -27,7 +26,7 @@ const SCHEMA = `
   CREATE INDEX IF NOT EXISTS healthPlaces ON health ("index");
 `;
 
-/** Changes of health once more, in a table: they are asked for all the time, and are few among the others. */
+/** An index of the health changes: they are queried often, and are few among all changes. */
 export class HealthTable {
   readonly #database: Database;
   readonly #insert: Statement<unknown, (string | number | null)[]>;
@@ -43,12 +42,11 @@ export class HealthTable {
       this.#insert.run(index, time, node, service, instance, check, was, now, text);
   }
 
-  /** Forgets changes up to an index, or those behind one. */
   forget(stretch: Stretch): void {
     this.#database.run('DELETE FROM health WHERE "index" > ? AND "index" <= ?', [stretch.behind, stretch.until]);
   }
 
-  /** `fresh`: changes that are not in the table yet, oldest first. */
+  /** `buffered`: changes that are not in the table yet, oldest first. */
   find(query: HealthQuery, fresh: readonly HealthChange[]): FoundHealth {
     const { behind, until, services, nodes, limit } = query;
     const isWanted = ({ index, service, node }: HealthChange): boolean =>

@@ -24,7 +24,7 @@ export class HistoryThread {
     this.#worker.addEventListener("close", () => this.#onEnd("its thread ended"));
   }
 
-  /** `moved`: buffers of the question that go to the other thread instead of being copied. Rejects if it failed. */
+  /** `transfer`: buffers of the request that are moved to the Worker instead of copied. Rejects if the call fails. */
   async call<K extends Op>(op: K, ask: Calls[K]["ask"], moved: ArrayBuffer[] = []): Promise<Calls[K]["answer"]> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#lastId += 1;

@@ -13,16 +13,16 @@ import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, MomentQuery, 
 
 export interface HistoryOptions extends HistoryLimits {
   readonly path: string;
-  /** The cluster and its epoch: after a recovery, changes may be gone that this server has seen. */
+  /** The cluster and its epoch. A recovery may lose changes that this server has seen. */
   readonly lineage: string;
   readonly clock: Clock;
-  /** The disk has no space for more data: old data is worth less than new. */
+  /** The disk is nearly full, so recording pauses. */
   readonly isShortOfSpace: () => boolean;
-  /** Says what is wrong with the file. Everything else works without it. */
+  /** Reports a problem with the file. The server works without it. */
   readonly warn: (message: string) => void;
 }
 
-/** What the running node tells the history. */
+/** The time according to the running node. */
 export interface NodeTime extends Present {
   /** Whether a majority of the servers agrees with `wall`. */
   readonly isAgreed: () => boolean;
@@ -31,24 +31,24 @@ export interface NodeTime extends Present {
 type FollowedState = Pick<KonsulFsm, "follow" | "erasures">;
 
 const TRIM_MS = 10_000;
-/** Changes leave the main thread this often. */
+/** How often changes are passed to the Worker. */
 const FLUSH_MS = 250;
-/** Changes that wait for the file. Above it they are left out, and copied from another server later. */
+/** The limit for changes that wait for the Worker. Further ones are dropped, and backfilled from a peer later. */
 const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What each server remembers of the changes of the last days. No write waits for it, or fails because of it. */
+/** A server's record of recent changes. No write waits for it, or fails because of it. */
 export class History {
   readonly #options: HistoryOptions;
   readonly #thread = new HistoryThread(() => this.#time.wall());
   #time: NodeTime;
   #fsm: FollowedState | undefined;
   #recorder: Recorder | undefined;
-  /** The changes up to this index were passed to the file, or left out. */
+  /** The changes up to this index were passed to the Worker, or dropped. */
   #handedUntil: LogIndex = 0;
   #waitingBytes = 0;
-  /** Some changes were left out, and the file does not know it yet. */
+  /** Changes were dropped, and the gap is not recorded yet. */
   #hasLost = false;
-  /** Changes up to this index may be among them. */
+  /** The last index whose changes may have been dropped. */
   #lostUntil: LogIndex = 0;
   readonly #stops: (() => void)[] = [];
 
@@ -88,13 +88,13 @@ export class History {
     const steady = new SteadyTime(keptMs);
     const trim = (): void => {
       const isClockSure = steady.isSure(clock.now(), time.isAgreed() ? time.wall() : undefined);
-      // A failure that lasts shows when changes are written.
+      // A persistent failure is reported when changes are written.
       Promise.all([this.#erase(), this.#thread.call("trim", { isClockSure })]).catch(() => undefined);
     };
     this.#stops.push(repeat(clock, Math.min(TRIM_MS, Math.max(FLUSH_MS, keptMs / 2)), trim));
   }
 
-  /** Resolves when everything that was applied so far would survive a loss of power, or the file failed. */
+  /** Resolves when all changes that were applied so far are durable, or the file has failed. */
   async settle(): Promise<void> {
     await this.#told();
     await this.#thread.call("settle", undefined).catch(() => undefined);
@@ -106,7 +106,7 @@ export class History {
     await this.#erase();
   }
 
-  /** Forgets the older half of the changes, as the disk is full. */
+  /** Deletes the older half of the changes, to free space on a full disk. */
   async giveSpaceBack(): Promise<void> {
     await this.#thread.call("shrink", undefined).catch(() => undefined);
   }
@@ -118,7 +118,7 @@ export class History {
     return { ...state, gaps: [...state.gaps, { behind: state.until, until: this.#lostUntil }] };
   }
 
-  /** `time`: ms since 1970. */
+  /** `time`: Unix time in ms. */
   async indexAt(time: number): Promise<IndexAt> {
     await this.#told();
     return this.#thread.call("indexAt", time);
@@ -158,13 +158,13 @@ export class History {
     await this.#thread.call("mend", { ...part, erasures: this.#fsm?.erasures() ?? [] });
   }
 
-  /** From now on these are the changes of another lineage: a recovery goes on from them. */
+  /** Assigns the history to the lineage that a recovery begins. */
   async adopt(lineage: string): Promise<void> {
     await this.#told();
     await this.#thread.call("adopt", lineage);
   }
 
-  /** Ends by the deadline at the latest. What is not written then is read from the log again at the next start. */
+  /** Returns by the deadline. Changes that are not written by then are replayed from the log at the next start. */
   async close(deadline?: number): Promise<void> {
     for (const stop of this.#stops) stop();
     const written = this.#told().then(async () => this.#thread.call("close", undefined).catch(() => undefined));
@@ -190,7 +190,7 @@ export class History {
     if (isShort || this.#hasLost || this.#waitingBytes + size > WAITING_BYTES_MAX) {
       this.#hasLost = true;
       this.#lostUntil = until;
-      // The file has caught up: it goes on from here.
+      // The Worker has caught up, so recording resumes.
       if (this.#waitingBytes === 0 && !isShort) void this.#skip(until);
       this.#erase().catch(() => undefined);
       return;
@@ -207,7 +207,7 @@ export class History {
   async #skip(until: LogIndex): Promise<void> {
     try {
       await this.#thread.call("skip", until);
-      // Others may have been left out meanwhile.
+      // More changes may have been dropped meanwhile.
       if (this.#lostUntil <= until) this.#hasLost = false;
     } catch (cause) {
       this.#fail(cause);

@@ -8,14 +8,14 @@ import { Retained } from "./retained.ts";
 import { findBatches } from "./scan.ts";
 import { Segments } from "./segments.ts";
 
-// The thread that owns the file of the history. While it searches, it takes new changes.
+// The Worker that owns `history.db`. It accepts new changes between the steps of a search.
 declare const self: Worker;
 
 type Handlers = {
   readonly [K in Op]: (ask: Calls[K]["ask"], now: number) => Calls[K]["answer"] | Promise<Calls[K]["answer"]>;
 };
 
-/** Time after which a search lets other calls go first. */
+/** A search yields to other calls after this time. */
 const GO_MS = 20;
 
 let opened: Retained | undefined;
@@ -70,12 +70,12 @@ function fileAt(now: number): Retained {
   return file();
 }
 
-/** What SQLite says of a damaged file. Another failure may pass: a full disk, or another program that reads the file. */
+/** SQLite's codes for a corrupt file. Other failures may be temporary, such as a full disk or a lock. */
 const DAMAGE = /^SQLITE_(CORRUPT|NOTADB|ERROR|IOERR_(READ|SHORT_READ|DATA))/;
 
 /**
- * Begins anew where the file is damaged or belongs to another cluster: everything else works without it. @throws if the
- * file cannot be opened now, and leaves it as it is
+ * Replaces the file if it is corrupt or belongs to another cluster. @throws if the file cannot be opened now, and
+ * leaves it unchanged
  */
 function openFile(path: string, lineage: string): { readonly segments: Segments; readonly note?: string } {
   let note: string;

@@ -13,10 +13,10 @@ export interface IndexAt {
   readonly isCertain: boolean;
 }
 
-/** Servers whose clocks differ by more take the time of their majority. */
+/** A server whose clock differs by more uses the time of the majority. */
 const SKEW_MS_MAX = 60_000;
 
-/** Finds the last change that is not newer than a time. Times are ms since 1970. */
+/** Finds the last change that is not newer than a time. Times are Unix time in ms. */
 export function indexAt(segments: Segments, time: number, now: number): IndexAt {
   const { timeline } = segments.clock;
   const { floor, floorTime } = segments;
@@ -29,7 +29,7 @@ export function indexAt(segments: Segments, time: number, now: number): IndexAt 
     eachChange(bytes, (place) => {
       if (next !== undefined || place.index <= floor) return;
       const { index, dating, time: changedAt } = timeline.correct(place);
-      // A new leader notes itself before the time is known. That must not put the quiet time before it in doubt.
+      // A new leader records its election before its offset. That must not make the idle time before it uncertain.
       if (dating !== "exact" && changedAt > time && place.table === RECORDED_TABLES.settings) return;
       // A change in the future was written at some earlier time: the clock was just set back.
       if (changedAt > time) next = changedAt > now + SKEW_MS_MAX ? "before" : dating;

@@ -5,8 +5,8 @@ import type { OldRow } from "./scan.ts";
 import type { Segments } from "./segments.ts";
 
 /**
- * Adds their TTLs to old rows of keys. A key's own lease ends in the entry that replaces the row, so one more pass over
- * the same changes finds them all.
+ * Adds the TTLs to old rows of keys. A key's own lease is deleted by the entry that replaces the row, so a second pass
+ * over the same changes finds them all.
  */
 export function* withTtls(
   segments: Segments,

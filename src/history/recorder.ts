@@ -3,39 +3,39 @@ import type { FollowedEntry, RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
 import { EntryDater, type Present } from "./entry-dater.ts";
 
-/** A batch of this size leaves at once. It makes a whole segment. */
+/** A batch of this size is flushed at once. It fills a segment. */
 const BATCH_BYTES = 512 * 1024;
 /** How long entries without a time wait for their term's clock reading, unless somebody reads the history. */
 const UNDATED_WAIT_MS = 3000;
-/** Room for the last rows, so that the buffer of a full batch need not grow. */
+/** Extra capacity for the last rows, so that the buffer of a full batch need not grow. */
 const ROOM_BYTES = 16 * 1024;
 
 export interface RecorderOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "defer">;
   /** Missing: no entry is live. */
   readonly isLive?: Present["isLive"];
-  /** The time of the last known entry. */
+  /** The time of the last recorded entry. */
   readonly latestTime?: number;
-  /** Entries up to this index are known already: a node replays its log at its start. */
+  /** Entries up to this index are recorded already: a node replays its log at startup. */
   readonly known: LogIndex;
   /**
-   * Takes changes, or only the news that nothing else changed up to an index. A batch may go beyond that index: then the
-   * rest of its entry follows. `time`: when the state was at that index, in ms since 1970.
+   * Receives changes; without a batch, nothing else changed up to `until`. A batch may go beyond that index: then the
+   * rest of its entry follows. `time`: when the state was at that index, as Unix time in ms.
    */
   readonly onBatch: (batch: Batch | undefined, until: LogIndex, time: number) => void;
-  /** A snapshot took the place of all changes up to this index. */
+  /** A snapshot was installed, so the changes up to this index are missing. */
   readonly onInstalled: (index: LogIndex) => void;
 }
 
-/** Writes down what each entry changes. */
+/** Records the rows that each entry changes, in batches. */
 export class Recorder implements RowFollower {
   readonly #options: RecorderOptions;
   readonly #dater: EntryDater;
   #writer = new BatchWriter();
-  /** The entry that is being applied, and whether its head is written. */
+  /** The entry that is being applied, and whether its header is written. */
   #entry: DatedEntry = { index: 0, time: 0, dating: "exact", by: "" };
   #isOpen = false;
-  /** Where the present entry begins in the writer. */
+  /** Where the current entry begins in the writer. */
   #entryFrom = 0;
   #begun = 0;
   #ended = 0;
@@ -44,10 +44,9 @@ export class Recorder implements RowFollower {
   #undated: (readonly [at: number, clusterTime: number])[] = [];
   #undatedSince = 0;
   #until: LogIndex = 0;
-  /** What was handed over last. */
   #told: LogIndex = 0;
 
-  /** What waits until the differences that a restore made are written. */
+  /** Callbacks that wait until the differences made by a restore are written. */
   #held: (() => void)[] | undefined;
 
   constructor(options: RecorderOptions) {
@@ -128,12 +127,12 @@ export class Recorder implements RowFollower {
     this.#dater.restart(timeOfDay);
     this.flush();
     this.#until = index;
-    // Nobody knows when the state was at this index.
+    // The time of this index is unknown, so `flush` must not report it.
     this.#told = index;
     this.#later(() => this.#options.onInstalled(index));
   }
 
-  /** Hands over what was written so far. Only between two entries. */
+  /** Passes on the changes so far. Call it only between two entries. */
   flush(): void {
     const until = this.#until;
     const { known, onBatch } = this.#options;
@@ -154,7 +153,7 @@ export class Recorder implements RowFollower {
     if (this.#undated.length === 0 || this.#options.clock.now() - this.#undatedSince > UNDATED_WAIT_MS) this.flush();
   }
 
-  /** Runs this when everything so far is handed over. */
+  /** Calls back when all changes so far are passed on. */
   whenTold(go: () => void): void {
     this.flush();
     this.#later(go);

@@ -19,9 +19,9 @@ export class Retained {
   readonly segments: Segments;
   readonly #limits: HistoryLimits;
   readonly #pages: RowPages;
-  /** Erasures that were carried out since the start, and are not yet noted in the file. */
+  /** Erasures that were carried out since startup, and are not yet recorded in the file. */
   readonly #erased = new Set<LogIndex>();
-  /** The newest change that is too old, by the time that was its limit. */
+  /** The newest expired change, and the cutoff time for which it was found. */
   #expired: (IndexAt & { readonly cutoff: number }) | undefined;
 
   constructor(segments: Segments, limits: HistoryLimits) {
@@ -36,7 +36,7 @@ export class Retained {
 
   /** Call this before each read, with the time of day. */
   expire(now: number): void {
-    // In whole seconds, so that a busy server does not search for each read.
+    // Rounded to seconds, so that a busy server does not search for each read.
     const cutoff = Math.ceil((now - this.#limits.keptMs) / 1000) * 1000;
     if (cutoff === this.#expired?.cutoff) return;
     const isAnyOlder = (this.#begun() ?? Infinity) <= cutoff;
@@ -62,7 +62,7 @@ export class Retained {
   append({ batch, until, time }: Calls["append"]["ask"]): void {
     const { readings, erasures } = newsIn(batch?.bytes ?? EMPTY_BYTES);
     try {
-      // Before the file counts the entries as stored: after a crash they are then read from the log again.
+      // This must precede the append: if the process crashes in between, the entries are replayed from the log.
       this.#note(readings);
       this.#erase(erasures);
     } finally {
@@ -89,7 +89,7 @@ export class Retained {
     if (newest > done) this.segments.file.setFact("erased_until", newest);
   }
 
-  /** Deletes what exceeds the limits. `isClockSure`: also what is too old. */
+  /** Deletes what exceeds the size limit and, if `isClockSure`, what has expired. */
   trim(isClockSure: boolean): void {
     this.#pages.dropIdle();
     const { index, time } = this.#expired ?? NOTHING_EXPIRED;
@@ -165,7 +165,7 @@ const NOTHING_EXPIRED: IndexAt = { index: undefined, time: 0, isCertain: true };
 function newsIn(bytes: Uint8Array): { readonly readings: ClockReading[]; readonly erasures: Erasure[] } {
   const news: ReturnType<typeof newsIn> = { readings: [], erasures: [] };
   for (const { index, time, sub, key, after } of readBatch(bytes, { table: RECORDED_TABLES.settings })) {
-    // A restore changes several settings in one entry, and none of them is news.
+    // A restore changes several settings in one entry. They are old values from the backup.
     if (sub > 0 || !(after instanceof Uint8Array)) continue;
     const row = readRecorded.settings(after);
     const erasure = readErasure(key, row);

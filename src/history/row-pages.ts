@@ -15,12 +15,12 @@ interface Window {
 
 const WINDOW = { limit: 128 * 1024, bytesMax: 64 * 1024 * 1024 } as const;
 const WINDOWS_MAX = 4;
-/** A larger page is a search of its own. So many new changes make a window obsolete. */
+/** A larger page is not cached. A window is discarded when it lacks twice as many changes. */
 const PAGE_MAX = 10_000;
 
 /**
- * Pages of old rows. Changes are stored in log order, so each search reads all of them. A client that asks for a second
- * page gets it, and the following ones, from a single search.
+ * Paginates old rows. Changes are stored in log order, so each search reads all of them. The second and later pages are
+ * served from one cached search.
  */
 export class RowPages {
   readonly #segments: Segments;
@@ -93,7 +93,7 @@ function covers({ query, until }: Window, wanted: MomentQuery): boolean {
   );
 }
 
-/** Whether the window does not end in the middle of the page. */
+/** Whether the window contains the whole page. */
 function hasPage(window: Window, query: MomentQuery): boolean {
   return window.next === undefined || pageOf(window, query).next !== window.next;
 }
@@ -104,7 +104,7 @@ function pageOf({ rows, next }: Window, query: MomentQuery): OldRows {
   return { rows: page.rows, next: page.next ?? next };
 }
 
-/** Of the first row whose key is not below this one. */
+/** The position of the first row whose key is not below this one. */
 function positionOf(rows: readonly OldRow[], key: Uint8Array): number {
   let [low, high] = [0, rows.length];
   while (low < high) {

@@ -11,47 +11,46 @@ import {
 import type { Segments } from "./segments.ts";
 import { hashOfKey } from "./summary.ts";
 
-/** Which changes are asked for. */
 export interface ChangeQuery extends ChangeFilter, Stretch {
   readonly isNewestFirst?: boolean;
   readonly limit: number;
-  /** A search also ends when the rows that it found have this size. */
+  /** A search also ends when the rows that it found reach this size. */
   readonly bytesMax?: number;
 }
 
 export interface FoundChanges {
   readonly changes: readonly RowChange[];
-  /** The limits left out the rest. The last entry may go on there. */
+  /** The result was truncated, possibly within its last entry. */
   readonly hasMore: boolean;
 }
 
 /** A thousand changes of large values would fill the memory. */
 const FOUND_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Which rows of a table are asked for, as they were at the index `behind`. */
+/** Selects rows of a table as they were at the index `behind`. */
 export interface MomentQuery extends Stretch {
   readonly table: number;
   readonly prefix: Uint8Array;
   /** Only keys from this one on. */
   readonly from: Uint8Array;
   readonly limit: number;
-  /** Of all rows together, but for the first one. */
+  /** The total size of the rows. The first one is returned in any case. */
   readonly bytesMax?: number;
   /** Old rows of keys get their `ttlMs`. */
   readonly wantsTtls?: boolean;
 }
 
-/** A row that changed since a moment, and what it was then; undefined: it was not there. */
+/** A row that has changed since an index, with its value at that index; undefined: it did not exist. */
 export interface OldRow {
   readonly key: Uint8Array;
   readonly row: RowChange["before"];
   /** The TTL that the key had; missing: none, or it is not known. */
   readonly ttlMs?: number | undefined;
-  /** Its last change in the stretch. */
+  /** Its last change in the range. */
   readonly last: DatedEntry & Pick<RowChange, "after">;
 }
 
-/** The wanted changes. It pauses after each segment. */
+/** The changes that match the query. Yields after each segment. */
 export function* findChanges(segments: Segments, query: ChangeQuery): Generator<undefined, FoundChanges> {
   const { behind, until, isNewestFirst = false, limit, bytesMax = FOUND_BYTES_MAX } = query;
   const changes: RowChange[] = [];
@@ -72,11 +71,11 @@ export function* findChanges(segments: Segments, query: ChangeQuery): Generator<
 export interface OldRows {
   /** In the order of their keys. */
   readonly rows: readonly OldRow[];
-  /** The limits left out this key and those behind it; undefined: none. */
+  /** The first key that the limits left out; undefined: none. */
   readonly next: Uint8Array | undefined;
 }
 
-/** The rows that changed behind a moment, as they were then. All others are as they were. */
+/** The rows that changed after an index, as they were at it. All other rows are unchanged. */
 export function* findOldRows(segments: Segments, query: MomentQuery): Generator<undefined, OldRows> {
   const { behind, until, table, prefix, from } = query;
   const found = new FirstRows(query);
@@ -130,7 +129,7 @@ class FirstRows {
     if (this.#rows.size > this.#limits.limit * 2 || this.#size > this.#limits.bytesMax * 2) this.cut();
   }
 
-  /** Leaves out the rows beyond the limits. */
+  /** Drops the rows beyond the limits. */
   cut(): OldRows {
     const sorted = [...this.#rows].toSorted(([a], [b]) => (a < b ? -1 : 1));
     const { rows, next } = firstRows(

@@ -1,18 +1,18 @@
 import { RECORDED_TABLES } from "../fsm/index.ts";
 import { eachChange } from "./batch.ts";
 
-/** FNV-1a: a key is short, and a call out of the engine would cost more than the whole loop. */
+/** FNV-1a: keys are short, and a native call would cost more than the whole loop. */
 export function hashOfKey(bytes: Uint8Array, from = 0, to = bytes.length): number {
   let hash = 0x811c9dc5;
   for (let at = from; at < to; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
   return hash >>> 0;
 }
 
-/** What tells whether a search needs to read a segment. */
+/** Lets a search skip a segment without reading it. */
 interface Summary {
   /** The hashes of all its keys, sorted, 4 bytes each. */
   readonly keys: Uint8Array;
-  /** Whether there may be changes of health. */
+  /** Whether it may contain health changes. */
   readonly hasHealth: boolean;
 }
 

@@ -1,9 +1,9 @@
 import { readRecorded, RECORDED_TABLES } from "../fsm/index.ts";
 import { eachChange, readBatch } from "./batch.ts";
 
-/** How many changes a table had in ten minutes. */
+/** The number of changes of a table in ten minutes. */
 export interface Tally {
-  /** When the ten minutes began, in ms since 1970. */
+  /** The start of the ten minutes: Unix time in ms. */
   readonly at: number;
   readonly table: number;
   readonly count: number;
@@ -11,7 +11,7 @@ export interface Tally {
 
 const STEP_MS = 600_000;
 
-/** Counts the changes of a batch. Checks count when their status changed: they write down each new output. */
+/** Counts the changes of a batch. A check counts only when its status changed, not for each new output. */
 export function tallyOf(bytes: Uint8Array): readonly Tally[] {
   const counts = new Map<string, { at: number; table: number; count: number }>();
   const add = (time: number, table: number): void => {

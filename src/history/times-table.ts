@@ -1,12 +1,12 @@
 import type { Database } from "bun:sqlite";
 import type { LogIndex } from "../base/index.ts";
 
-/** At this time, in ms since 1970, the state was at this index. */
+/** At this Unix time in ms, the state was at this index. */
 export type IndexTime = readonly [index: LogIndex, time: number];
 
 const MINUTE_MS = 60_000;
 
-/** When the state was at which index: one pair for each minute. */
+/** Maps time to index, with one pair for each minute. */
 export class TimesTable {
   readonly #database: Database;
   /** By minute: pairs that are not written yet. */
@@ -33,12 +33,11 @@ export class TimesTable {
     this.#fresh.clear();
   }
 
-  /** Forgets what was up to this index. */
   forget(until: LogIndex): void {
     this.#database.run('DELETE FROM times WHERE "index" <= ?', [until]);
   }
 
-  /** Pairs behind an index, in order. */
+  /** The pairs after an index, in order. */
   after(index: LogIndex): readonly IndexTime[] {
     const written = this.#database
       .query<{ index: number; time: number }, [number]>('SELECT "index", time FROM times WHERE "index" > ?')

@@ -1,6 +1,6 @@
 import type { Clock } from "../base/index.ts";
 
-/** The most that the time between two ticks counts for. */
+/** The maximum that the time between two ticks counts for. */
 const TICK_MS_MAX = 250;
 
 /**

@@ -6,7 +6,7 @@ interface Options {
   readonly write: (command: Command) => Promise<unknown>;
 }
 
-/** As the leader: lets the state hold what it holds from the present cluster version on. */
+/** On the leader: writes the one-time state migrations that the current cluster version allows. */
 export async function beginVersion({ fsm, clusterVersion, write }: Options): Promise<void> {
   const missing = [
     ...(fsm.registry.isConverted ? [] : (["registry-convert"] as const)),

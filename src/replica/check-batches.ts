@@ -1,8 +1,8 @@
 import type { CheckRow, RegistryQueries } from "../fsm/index.ts";
 
 /**
- * Goes through all checks in batches. If a new leader read a hundred thousand checks in one go, it would send no
- * heartbeats meanwhile, and the followers would elect another leader, which would do the same.
+ * Iterates over all checks in batches. If a new leader read 100,000 checks at once, it would send no heartbeats
+ * meanwhile, and the followers would elect another leader, which would do the same.
  */
 export class CheckBatches {
   readonly #registry: Pick<RegistryQueries, "checksBehind">;
@@ -27,7 +27,7 @@ export class CheckBatches {
     this.#isOver = true;
   }
 
-  /** The next batch, with the present rows of its checks; empty after the last check. */
+  /** The next batch, with the current rows; empty after the last check. */
   next(): readonly CheckRow[] {
     if (this.#isOver) return [];
     const batch = this.#registry.checksBehind(this.#last, this.#countMax);

@@ -1,9 +1,9 @@
 import type { Command, KonsulFsm } from "../fsm/index.ts";
 
-/** Instances that may go in one entry, as every server applies it in one go. */
+/** The most instances that one entry deregisters, since applying it blocks every server. */
 const AT_ONCE = 1000;
 
-/** Before a node is removed with more instances than that: each of them goes in an entry of its own. */
+/** Call this before removing a node. If it has too many instances for one entry, deregisters each in its own entry. */
 export async function emptyLargeNode(
   { registry }: Pick<KonsulFsm, "registry">,
   node: string,

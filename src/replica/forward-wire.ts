@@ -18,7 +18,7 @@ const proposalFormat = record({
   command: bytes(),
 });
 
-/** A proposal that a follower hands to the leader. */
+/** A proposal that a follower forwards to the leader. */
 export type HandedProposal = format.ValueOf<typeof proposalFormat>;
 /** An encoded command, with the facts that decide whether it may be proposed. */
 export type Proposal = Omit<HandedProposal, "trace">;
@@ -29,7 +29,7 @@ export const batchFormat = versioned(
   "handed proposals",
   whole(
     record({
-      /** The follower checked the clients' rights in its state at this index. */
+      /** The follower checked the clients' permissions at this index. */
       decidedAt: logIndexFormat,
       proposals: list(proposalFormat, U32_MAX, u32),
     }),
@@ -39,7 +39,7 @@ export type HandedBatch = format.ValueOf<typeof batchFormat>;
 
 export type HandedOutcome =
   | WriteOutcome
-  /** Not proposed: the entry at this index changed the rights of clients, and the follower had not applied it. */
+  /** Not proposed: the entry at this index changed the ACLs, and the follower had not applied it. */
   | { readonly kind: "rights-changed"; readonly index: LogIndex };
 
 const TOO_LARGE = resultToText({

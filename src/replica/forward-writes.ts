@@ -8,8 +8,7 @@ import {
 } from "./forward-wire.ts";
 
 /**
- * A follower waits this much longer than the leader's own request timeout, so that it gets the leader's answer and not
- * a timeout.
+ * A follower waits this much longer than the request timeout, so that it gets the leader's response and not a timeout.
  */
 const GRACE_MS = 2000;
 /** The most bytes in one call, unless a single command is larger. */
@@ -41,7 +40,7 @@ export interface WriteForwarderOptions {
 
 export type FollowersOutcome =
   | HandedOutcome
-  /** The leader did not carry out the call: its release does not know it, or the leader is not ready. */
+  /** The leader did not execute the call: its release does not support it, or it is not ready. */
   | { readonly kind: "not-taken" };
 
 interface Waiting {
@@ -49,13 +48,11 @@ interface Waiting {
   readonly done: (outcome: FollowersOutcome) => void;
 }
 
-/** Sends a follower's proposals to the leader: all proposals of one turn in one call. */
+/** Forwards a follower's writes to the leader: all proposals of one turn in one call. */
 export class WriteForwarder {
   readonly #options: WriteForwarderOptions;
   #waiting: Waiting[] = [];
-  /**
-   * The applied index when the first waiting proposal came: the clients' rights were checked at this index or later.
-   */
+  /** The applied index when the first waiting proposal arrived: permissions were checked at this index or later. */
   #decidedAt = 0;
 
   constructor(options: WriteForwarderOptions) {
@@ -117,7 +114,7 @@ function settle(batch: readonly Waiting[], outcome: FollowersOutcome): void {
 }
 
 function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
-  // A node answers an unknown call with an empty body.
+  // A node responds to an unknown method with an empty body.
   if (answer.length === 0) return settle(batch, { kind: "not-taken" });
   let outcomes: readonly HandedOutcome[] = [];
   let reason = "is incomplete";
@@ -126,7 +123,7 @@ function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
   } catch (cause) {
     reason = `cannot be read (${cause instanceof Error ? cause.message : "unknown"})`;
   }
-  // If the answer lacks an outcome for a proposal, that outcome is unknown.
+  // If the response lacks the outcome of a proposal, that outcome is unknown.
   for (const [at, { done }] of batch.entries()) {
     done(
       fromLeader(outcomes[at] ?? { kind: "unknown", reason: `it was handed to the leader, whose answer ${reason}` }),
@@ -134,7 +131,7 @@ function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
   }
 }
 
-/** The leader stops, and not this node: another one leads soon. */
+/** It is the leader that is stopping, not this node, so the write can be retried soon. */
 function fromLeader(outcome: HandedOutcome): HandedOutcome {
   return outcome.kind === "refused" && outcome.refusal.kind === "shutting-down"
     ? { kind: "refused", refusal: { kind: "leader-unreachable", reason: "it is stopping" } }

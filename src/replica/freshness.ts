@@ -1,10 +1,10 @@
 import type { Clock, LogIndex, Term } from "../base/index.ts";
 import type { NodeStatus, RaftNode } from "../node/index.ts";
 
-/** How up to date this node's state is. Every answer carries it in its headers. It is at most a few ms old. */
+/** How up to date this node's state is, as of a few ms ago. Every response has it in its headers. */
 export interface Freshness {
   readonly stateIndex: LogIndex;
-  /** Indexes of two answers can be compared only if they have the same lineage. A recovered cluster has a new one. */
+  /** Indexes are comparable only within one lineage. A recovered cluster has a new one. */
   readonly lineage: string;
   readonly hasLeader: boolean;
   readonly lastContactMs: number;
@@ -25,7 +25,7 @@ export class FreshnessTracker {
   readonly #lineage: string;
   #read = { at: -Infinity, hasLeader: false, contactAt: -Infinity };
   #hasCaughtUp = false;
-  /** The last term of which this node, as its leader, had applied an entry. */
+  /** The last term in which this node was the leader and had applied an entry of that term. */
   #settledTerm: Term | undefined;
   /** The committed index that this node had not applied yet, and since when it has been missing. */
   #behind: { readonly index: LogIndex; readonly since: number } | undefined;
@@ -58,14 +58,14 @@ export class FreshnessTracker {
     });
   }
 
-  /** A node that was removed hears of no change any more: it is as good as halted. */
+  /** A removed node receives no more changes, so it counts as halted. */
   get condition(): NodeStatus["condition"] {
     return this.#isRemoved && this.#condition.kind === "running"
       ? { kind: "halted", reason: REMOVED }
       : this.#condition;
   }
 
-  /** Keeps the node's status for some ms, because reading it for every request would cost more than the request. */
+  /** Caches the node's status for a few ms, because reading it would cost more than the request. */
   now(stateIndex: LogIndex): Freshness {
     const now = this.#clock.now();
     if (now - this.#read.at > AGE_MS_MAX) {
@@ -101,8 +101,8 @@ export class FreshnessTracker {
   }
 
   /**
-   * For how long this node has been behind the entries that it knew to be committed, in ms. The time counts from the
-   * first call that sees this node behind, so call this regularly.
+   * The replication lag: for how long this node has been behind the commit index that it knows, in ms. It counts from
+   * the first call that sees the lag, so call this regularly.
    */
   lagMs(): number {
     const { core, leaderCommit } = this.#node.status();

@@ -3,25 +3,25 @@ import type { WriteOutcome } from "./outcome.ts";
 
 interface Lease<T> {
   readonly ttlMs: number;
-  /** What the caller keeps with the lease. */
+  /** The caller's data. */
   readonly of: T;
-  /** The last sign of life, on the awake clock. */
+  /** The last renewal, on the awake clock. */
   at: number;
 }
 
 /**
- * What ends by silence, such as sessions and checks with a TTL. The leader keeps the times in memory, so a sign of life
- * costs no log entry. A new leader heard nobody, and gives each lease its full TTL again. So a lease ends between one and
- * two TTLs after its last sign of life, and never earlier.
+ * TTL timers, as for sessions and TTL checks. The leader keeps them in memory, so a renewal costs no log entry. A new
+ * leader gives each lease its full TTL again. So a lease expires between one and two TTLs after its last renewal, and
+ * never earlier.
  */
 export class Leases<T> {
   readonly #awake: AwakeClock;
   readonly #leases = new Map<string, Lease<T>>();
-  /** Leases whose end is being written. The promise resolves when its outcome is known. */
+  /** Leases whose expiry is being written. The promise resolves with the write. */
   readonly #ending = new Map<string, Promise<unknown>>();
-  /** Leases whose end was written with an unknown outcome: it may still be applied. */
+  /** Leases whose expiry was written with an unknown outcome: it may still be applied. */
   #doubtful = new Set<string>();
-  /** When this node began to lead. It counts as the last sign of life of every lease that was there. */
+  /** When this node became the leader. It counts as the last renewal of every existing lease. */
   #beganAt = 0;
 
   constructor(awake: AwakeClock) {
@@ -32,36 +32,36 @@ export class Leases<T> {
     return this.#leases.size;
   }
 
-  /** A new term begins: another node may have led, and heard signs of life that this one does not know of. */
+  /** Call this when a term begins: another leader may have received renewals in between. */
   begin(): void {
-    // A write of the last term that ends later adds to the old set.
+    // A write of the previous term that finishes later adds to the old set.
     this.#doubtful = new Set();
     this.clear();
   }
 
-  /** Forgets all leases. Those that there are begin anew when they are learned. */
+  /** Drops all leases. Existing ones get their full TTL when they are loaded again. */
   clear(): void {
     this.#leases.clear();
     this.#beganAt = this.#awake.now();
   }
 
-  /** Takes a lease that was there before this node began to lead, unless it is known already. */
+  /** Adds a lease that existed before this node became the leader, unless it is known already. */
   learn(key: string, ttlMs: number, of: T): void {
     if (!this.#leases.has(key)) this.#leases.set(key, { ttlMs, of, at: this.#beganAt });
   }
 
-  /** Takes a new lease, or new terms of a known one, which keeps its last sign of life. */
+  /** Adds a new lease, or updates a known one without renewing it. */
   set(key: string, ttlMs: number, of: T): void {
     this.#leases.set(key, { ttlMs, of, at: this.#leases.get(key)?.at ?? this.#awake.now() });
   }
 
-  /** Counts a sign of life of a known lease that was given at this time. */
+  /** Renews a known lease as of this time. */
   renew(key: string, at = this.#awake.now()): void {
     const lease = this.#leases.get(key);
     if (lease !== undefined) lease.at = Math.max(at, lease.at);
   }
 
-  /** How long this lease lasts at least, if no sign of life comes. Undefined: it is not known. */
+  /** The remaining TTL. Undefined: the lease is not known. */
   leftMs(key: string): number | undefined {
     const lease = this.#leases.get(key);
     return lease && Math.max(0, lease.at + lease.ttlMs - this.#awake.now());
@@ -80,7 +80,7 @@ export class Leases<T> {
     for (const [key, { of }] of this.#leases) yield [key, of];
   }
 
-  /** At most `max` leases that have been silent for their TTL, and that nobody ends yet. */
+  /** At most `max` expired leases whose expiry is not being written yet. */
   late(max: number, isOpen: (of: T) => boolean = () => true): readonly (readonly [key: string, of: T])[] {
     const now = this.#awake.now();
     const late: (readonly [string, T])[] = [];
@@ -91,7 +91,7 @@ export class Leases<T> {
     return late;
   }
 
-  /** Writes the end of these leases, and remembers whether it is decided. */
+  /** Writes the expiry of these leases, and remembers if its outcome is unknown. */
   async end(keys: readonly string[], write: () => Promise<WriteOutcome>): Promise<WriteOutcome> {
     const doubtful = this.#doubtful;
     const writing = write();
@@ -106,18 +106,18 @@ export class Leases<T> {
     }
   }
 
-  /** Resolves when no end of this lease is being written. False: an end may still be applied. */
+  /** Resolves when no expiry of this lease is being written. False: an expiry may still be applied. */
   async isDecided(key: string): Promise<boolean> {
     await this.#ending.get(key);
     return !this.#doubtful.has(key);
   }
 
-  /** An end is being written, or may still be applied. */
+  /** An expiry is being written, or may still be applied. */
   isEnding(key: string): boolean {
     return this.#ending.has(key) || this.#doubtful.has(key);
   }
 
-  /** Something was written behind the end that is in doubt, and decides now. */
+  /** A later write has superseded the expiry whose outcome was unknown. */
   overtake(key: string): void {
     this.#doubtful.delete(key);
   }

@@ -3,7 +3,7 @@ import { createGzip } from "node:zlib";
 import type { LogIndex } from "../base/index.ts";
 import type { StepQueue } from "./step-queue.ts";
 
-/** What an answer says besides its text. */
+/** The metadata of a list response. */
 export interface ListNote {
   /** When its part of the state last changed. */
   readonly index?: LogIndex;
@@ -14,9 +14,9 @@ export interface ListNote {
   readonly status?: number;
 }
 
-/** A list as JSON, for any number of readers. A slow one holds on to the pieces, not to the state. */
+/** A list as JSON, shared by any number of readers. A slow reader retains the chunks, not the state. */
 export class ListText {
-  /** The state index of the moment that it tells of. */
+  /** The state index at which the list was read. */
   readonly stateIndex: LogIndex;
   readonly note: ListNote;
   readonly sizeBytes: number;
@@ -36,18 +36,20 @@ export class ListText {
     this.#queue = queue;
   }
 
-  /** For the body of one answer. */
+  /** The body of one response. */
   body(): Uint8Array | ReadableStream<Uint8Array> {
     return this.#bodyOf(this.#pieces);
   }
 
-  /** The same, compressed once for all. */
+  /** The gzipped body. It is compressed once for all readers. */
   async zippedBody(): Promise<Uint8Array | ReadableStream<Uint8Array>> {
     this.#zipped ??= zip(this.#pieces);
     return this.#bodyOf(await this.#zipped);
   }
 
-  /** One change wakes many readers. A few pieces leave in each turn of the event loop, or heartbeats would wait. */
+  /**
+   * One change wakes many readers. Only a few chunks are sent in each turn of the event loop, or heartbeats would wait.
+   */
   #bodyOf(pieces: readonly Uint8Array[]): Uint8Array | ReadableStream<Uint8Array> {
     const [only] = pieces;
     if (only !== undefined && pieces.length === 1) return only;

@@ -20,64 +20,70 @@ import type { WriteOutcome } from "./outcome.ts";
 import { WhileLeading } from "./while-leading.ts";
 
 export interface MachineTerms {
-  /** A machine is critical after so long a silence. */
+  /** A machine turns critical after this time without a heartbeat. */
   readonly ttlMs: number;
-  /** Machines that fall silent together are held back if they are more than this share of all. 0: they never are. */
+  /**
+   * If more than this share of all machines is unreachable at once, a partition is suspected, and none turns critical
+   * for `holdMs`. 0: off.
+   */
   readonly holdShare: number;
   readonly holdMs: number;
-  /** A machine that was critical for so long is removed. */
+  /** A machine that has been critical for this long is deregistered. */
   readonly forgetAfterMs: number;
 }
 
 export interface MachineKeeperOptions {
   readonly fsm: KonsulFsm;
   readonly clock: Clock;
-  /** The term in which this node leads; undefined: it does not lead. */
+  /** Undefined: this node is not the leader. */
   readonly leadingTerm: () => Term | undefined;
   readonly write: (command: Command) => Promise<WriteOutcome>;
   readonly terms: () => MachineTerms;
   readonly note: (message: string, fields: Readonly<Record<string, number>>) => void;
 }
 
-/** `away`: it said that it comes back soon. `held`: it is silent for too long, but so are many others. */
+/**
+ * These values are part of the API. `here`: connected. `absent`: disconnected. `away`: restarting. `held`: its TTL has
+ * expired during a suspected partition.
+ */
 const MACHINE_STATES = ["here", "absent", "away", "held", "critical"] as const;
 export type MachineState = (typeof MACHINE_STATES)[number];
 
 export interface KnownMachine {
   readonly state: MachineState;
-  /** The server that speaks for it. */
+  /** The server that it is connected to. */
   readonly server: MemberKey | undefined;
-  /** Since when it is passing or critical. */
+  /** The time since it turned passing or critical. */
   readonly forMs: number | undefined;
 }
 
 interface Speaker {
-  /** Names in small letters, and the process that is the machine. */
+  /** The boot ID of each connected client agent, by lowercase node name. */
   readonly machines: Map<string, string>;
   readonly troubles: readonly MachineTrouble[];
-  /** How many of the machines owe it a sign of life. */
+  /** How many of its machines have an overdue heartbeat. */
   readonly quiet: number;
   /** On the awake clock. */
   heardAt: number;
 }
 
 const LOOK_MS = 200;
-/** Servers speak every second. One that is silent for longer speaks for no machine any more. */
+/** Servers report every second. The machines of one that has not reported for longer count as disconnected. */
 const SPEAKER_MS_MAX = 3_000;
 const FORGET_LOOK_MS = 5_000;
-/** Nodes that are compared in one look. After an election, and after a restore, it is the turn of all of them. */
+/** The number of nodes that one poll reconciles. After an election or a restore, all are due. */
 const COMPARED_MAX = 500;
-/** A few silent machines are no reason to doubt that they are down. */
+/** Fewer unreachable machines never count as a partition. */
 const HELD_MIN = 10;
 const RESULTS_MAX = 1_000;
-/** A server that came back late has no machines, while others have more than their share. */
+/** Client agents are rebalanced above this multiple of the average, since a restarted server has none. */
 const SHARE_MAX = 1.05;
 const SPARE_MIN = 10;
 
 /**
- * Decides which machines are there. The servers tell the leader which machines they are connected with, and a machine
- * that no server names has its TTL to come back. All of that stays in memory: only a machine that turns critical, comes
- * back or is removed costs a log entry. A new leader knows nothing, and gives every machine its full TTL.
+ * The failure detector for client agents. The servers report their connected machines to the leader, and a machine that
+ * no server reports has its TTL to reconnect. That stays in memory: only a machine that turns critical, recovers or is
+ * removed costs a log entry. A new leader gives every machine its full TTL.
  */
 export class MachineKeeper {
   readonly leading: WhileLeading;
@@ -85,11 +91,11 @@ export class MachineKeeper {
   readonly #awake: AwakeClock;
   readonly #time: ClusterTime;
   readonly #speakers = new Map<MemberKey, Speaker>();
-  /** Machines that no server names, and that are not critical. At rest it is empty, so that a look costs nothing. */
+  /** Disconnected machines that are not critical yet. It is normally empty, so a poll costs nothing. */
   readonly #silent: Leases<"absent" | "away">;
-  /** The processes of machines whose server is silent. Nobody knows whether these have ended. */
+  /** The boot IDs of machines whose server is unreachable. They may still be running. */
   readonly #orphans = new Map<string, string>();
-  /** Nodes of which the registry may say something else than the servers. */
+  /** Nodes whose status in the catalog may differ from the servers' reports. */
   readonly #doubtful = new Set<string>();
   #heldSince: number | undefined;
   #lookedForDeadAt = 0;
@@ -111,12 +117,12 @@ export class MachineKeeper {
     );
   }
 
-  /** Takes the report of a server. */
+  /** Processes a server's report. */
   take(from: MemberKey, { isWhole, troubles, quiet, ...report }: MachineReport): MachineAnswer {
     const known = this.#speakers.get(from);
     if (this.leading.term === undefined || (known === undefined && !isWhole))
       return { isKnown: false, moveTo: "", taken: [] };
-    // Its name in the registry may differ in the case of letters.
+    // Node names are case-insensitive.
     const named = report.here.map((name, at) => [asciiLower(name), report.processes?.[at] ?? ""] as const);
     const gone = report.gone.map((one) => ({ ...one, name: asciiLower(one.name) }));
     const taken = named.filter(([name, process]) => this.#isTaken(name, process, from)).map(([name]) => name);
@@ -141,12 +147,12 @@ export class MachineKeeper {
     return { isKnown: true, moveTo: this.#lessBusy(machines.size), taken };
   }
 
-  /** What keeps machines from doing their part. */
+  /** The problems that client agents have. */
   get troubles(): readonly MachineTrouble[] {
     return this.leading.term === undefined ? [] : [...this.#speakers.values()].flatMap(({ troubles }) => troubles);
   }
 
-  /** Names of machines that have been silent for too long. Those that are held count as before. */
+  /** The names of machines whose TTL has expired. `held`: they keep their status, since a partition is suspected. */
   silent(): { readonly held: readonly string[]; readonly critical: readonly string[] } {
     if (this.leading.term === undefined) return { held: [], critical: [] };
     const { registry } = this.#options.fsm;
@@ -156,7 +162,7 @@ export class MachineKeeper {
     };
   }
 
-  /** Tells the state of a machine as of now, by its name. Other nodes than the leader know none. */
+  /** Returns a lookup of each machine's current state. Only the leader knows any. */
   states(): (name: string) => KnownMachine | undefined {
     if (this.leading.term === undefined) return () => undefined;
     const servers = new Map(
@@ -178,13 +184,13 @@ export class MachineKeeper {
     };
   }
 
-  /** How many machines are in each state. Other nodes than the leader know none. */
+  /** The number of machines in each state. Only the leader knows any. */
   counts(): ReadonlyMap<MachineState, number> {
     if (this.leading.term === undefined) return new Map();
     const { held, critical } = this.silent();
     const late = new Set(held.map(asciiLower));
     const counts = new Map(MACHINE_STATES.map((state) => [state, 0]));
-    // Most are here. They are not looked up one by one, as each scrape of the metrics asks for this.
+    // Most are connected. They are not looked up one by one, since each metrics scrape calls this.
     counts.set("here", new Set([...this.#speakers.values()].flatMap(({ machines }) => [...machines.keys()])).size);
     counts.set("critical", critical.length);
     for (const [name, why] of this.#silent.entries()) {
@@ -194,7 +200,7 @@ export class MachineKeeper {
     return counts;
   }
 
-  /** The server with the fewest machines, if one with so many has far more than its share. */
+  /** The server with the fewest machines, if `count` is far above the average; otherwise empty. */
   #lessBusy(count: number): MemberKey {
     const counts = [...this.#speakers].map(([server, { machines }]) => ({ server, size: machines.size }));
     const share = counts.reduce((sum, { size }) => sum + size, 0) / counts.length;
@@ -210,7 +216,7 @@ export class MachineKeeper {
     this.#doubtAll();
   }
 
-  /** Some machines may count as there though no server has named them: it may have died before it could. */
+  /** A machine may be passing although no server reports it: its server may have died before the report. */
   #doubtAll(): void {
     for (const name of this.#options.fsm.registry.nodeNames()) this.#doubtful.add(name);
   }
@@ -221,7 +227,7 @@ export class MachineKeeper {
     for (const [server, { machines, heardAt }] of this.#speakers) {
       if (now - heardAt < SPEAKER_MS_MAX) continue;
       this.#speakers.delete(server);
-      // They are on their way to other servers.
+      // They are reconnecting to other servers.
       for (const [name, process] of machines) {
         this.#lose(name, "absent", ttlMs);
         this.#orphans.set(name, process);
@@ -238,26 +244,26 @@ export class MachineKeeper {
     for (const name of late) this.#silent.delete(name);
   }
 
-  /** Many machines that are silent at once are more probably cut off than down. */
+  /** Many machines that are unreachable at once are more likely partitioned than down. */
   #areHeld(now: number): boolean {
     const { ttlMs, holdShare, holdMs } = this.#options.terms();
     const notHere = [...this.#silent.entries()];
     const absent = notHere.filter(([, why]) => why === "absent").length;
     const speakers = [...this.#speakers.values()];
     const here = speakers.reduce((sum, { machines }) => sum + machines.size, 0);
-    // All that are silent count, as the time of the first is over before the servers have given up the last.
+    // Overdue heartbeats count too, since the first TTLs expire before the servers have disconnected the last machines.
     const silent = speakers.reduce((sum, { quiet }) => sum + quiet, absent);
     const areMany = holdShare > 0 && silent >= HELD_MIN && silent > (absent + here) * holdShare;
     if (areMany) this.#heldSince ??= now;
     else if (this.#heldSince !== undefined) {
       this.#heldSince = undefined;
-      // The network is back, and the last of them come a moment after the first. What was left of their time counts no more.
+      // The partition has healed, and some machines reconnect later than others. So all get their full TTL again.
       for (const [name, why] of notHere) this.#lose(name, why, Math.max(ttlMs, this.#silent.leftMs(name) ?? 0));
     }
     return this.#heldSince !== undefined && now - this.#heldSince < holdMs;
   }
 
-  /** Machines that are here are passing, and all others have their TTL to come back, or are critical. */
+  /** Makes connected machines passing, and starts the TTL of the others unless they are critical. */
   async #compare(): Promise<void> {
     const { registry } = this.#options.fsm;
     const { ttlMs } = this.#options.terms();
@@ -276,7 +282,7 @@ export class MachineKeeper {
     if (outcome.kind !== "done") for (const name of back) this.#doubtful.add(name);
   }
 
-  /** Removes machines that were dead for too long. */
+  /** Deregisters machines that have been critical for too long. */
   async #forgetDead(): Promise<void> {
     const { fsm, terms, write } = this.#options;
     this.#lookedForDeadAt = this.#awake.now();
@@ -298,7 +304,7 @@ export class MachineKeeper {
     this.#silent.set(name, Math.max(1, ttlMs), why);
   }
 
-  /** The health of each critical machine. */
+  /** The `serfHealth` check of each critical machine. */
   #dead(): readonly CheckRow[] {
     const { registry } = this.#options.fsm;
     return registry
@@ -310,7 +316,10 @@ export class MachineKeeper {
     return [...this.#speakers.values()].some(({ machines }) => machines.has(asciiLower(name)));
   }
 
-  /** Whether another process is this machine at another server: one of them runs on a copy of its data folder. */
+  /**
+   * Whether another process is connected as this machine at another server: one of them runs on a copied data
+   * directory.
+   */
   #isTaken(name: string, process: string, at: MemberKey): boolean {
     const isOther = (known = process): boolean => known !== process;
     const isWaitedFor = (this.#silent.leftMs(name) ?? 0) > 0;

@@ -4,7 +4,7 @@ const { flag, list, optional, record, text, u32, u53 } = format;
 
 const COUNT_MAX = 0xffff_ffff;
 
-/** What keeps a machine from doing its part, for operators. */
+/** A problem of a client agent, for operators. */
 const trouble = record({
   /** A kind of the attention list. */
   kind: text(64),
@@ -13,38 +13,38 @@ const trouble = record({
 });
 export type MachineTrouble = format.ValueOf<typeof trouble>;
 
-/** Which machines a server speaks for. At rest it names none, and has a few bytes. */
+/** A server's report of its connected machines. It is a delta, so it normally has a few bytes. */
 export const machineReportFormat = record({
-  /** The server speaks for `here` alone. Otherwise they are those that came since its last report. */
+  /** `here` lists all connected machines. Otherwise it lists those that connected since the last report. */
   isWhole: flag,
   here: list(text(), COUNT_MAX, u32),
-  /** Their processes, in the same order. */
+  /** Their boot IDs, in the same order. */
   processes: optional(list(bootIdFormat, COUNT_MAX, u32)),
   gone: list(
     record({
       name: text(),
-      /** Time since its last sign of life. */
+      /** The time since its last heartbeat. */
       silentMs: u53,
-      /** It said that it comes back within this time; 0: it said nothing. */
+      /** It announced a restart within this time; 0: it did not. */
       awayMs: u53,
     }),
     COUNT_MAX,
     u32,
   ),
-  /** How many of its machines owe it a sign of life. It gives them up later, and not all in the same moment. */
+  /** How many of its machines have an overdue heartbeat. They are disconnected later, and not all at once. */
   quiet: u32,
-  /** All that there are now. */
+  /** All current problems. */
   troubles: list(trouble),
 });
 export type MachineReport = format.ValueOf<typeof machineReportFormat>;
 
-/** What the leader says to it. */
+/** The leader's response. */
 export const machineAnswerFormat = record({
-  /** Otherwise the leader wants to know all machines. */
+  /** False: the leader needs a full report. */
   isKnown: flag,
-  /** A server that has fewer machines, and should get some of these; empty: there is none. */
+  /** A server with fewer machines, to which some should move; empty: none. */
   moveTo: memberKeyFormat,
-  /** Of the machines in `here`, those that another process is at another server. */
+  /** The machines in `here` whose name another process uses at another server. */
   taken: optional(list(text(), COUNT_MAX, u32)),
 });
 export type MachineAnswer = format.ValueOf<typeof machineAnswerFormat>;

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { CONSUL_VERSION } from "../base/index.ts";
 import { pairsOf, type NodeInput } from "../fsm/index.ts";
 
-/** What Consul's catalog holds of each node with an agent. `address` is that of one of its ports, or the host's alone. */
+/** The fields that Consul's catalog has for each node with an agent. `address`: a host, with or without a port. */
 export function agentNode(
   address: string,
   meta: Readonly<Record<string, string>>,

@@ -6,18 +6,18 @@ import type { Member } from "../node/index.ts";
 export type WriteRefusal =
   | { readonly kind: "not-leader"; readonly leader: Member }
   | { readonly kind: "no-leader" }
-  /** This node could not hand the write to the leader. */
+  /** This node could not forward the write to the leader. */
   | { readonly kind: "leader-unreachable"; readonly reason: string }
   | { readonly kind: "overloaded" }
   | { readonly kind: "shutting-down" }
-  /** `takesDeletes`: the rest of the space is kept for them. */
+  /** `takesDeletes`: the remaining space is reserved for deletes. */
   | { readonly kind: "disk-full"; readonly takesDeletes?: boolean }
   /** The state has reached its memory limit: only commands that free memory are accepted. */
   | { readonly kind: "state-full"; readonly stateBytes: number; readonly stateBytesMax: number }
   /** The command needs a higher cluster version. */
   | { readonly kind: "cluster-version"; readonly needs: number; readonly has: number }
   | { readonly kind: "untrusted"; readonly reason: string }
-  /** On a machine that is no server: the servers do not allow it. */
+  /** On a client agent: the servers denied it. */
   | { readonly kind: "denied"; readonly reason: string };
 
 export type WriteOutcome<Result extends FsmResult = FsmResult> =
@@ -30,12 +30,12 @@ export type WriteOutcome<Result extends FsmResult = FsmResult> =
 export type MembershipOutcome =
   | { readonly kind: "done" }
   | { readonly kind: "refused"; readonly refusal: WriteRefusal }
-  /** Raft's rules forbid the change at the moment. `code` is for programs, `reason` for people. */
+  /** Raft's rules forbid the change at the moment. `code` is for programs, `reason` for operators. */
   | { readonly kind: "rejected"; readonly code: string; readonly reason: string }
   /** The change may or may not have happened. */
   | { readonly kind: "unknown"; readonly reason: string };
 
-/** Why a read cannot be answered with the consistency that it asks for. */
+/** Why a read cannot be served with the requested consistency. */
 export type ReadFailure =
   | { readonly kind: "no-leader" }
   | { readonly kind: "timeout" }

@@ -4,7 +4,7 @@ import type { ReplicaLimits } from "./replica-options.ts";
 import { TurnQueue } from "./turn-queue.ts";
 
 export interface ParkOptions {
-  /** Aborted when the client goes away. */
+  /** Aborted when the client disconnects. */
   readonly signal: AbortSignal | undefined;
   /**
    * Arranges that `end` is called when the wait is over, and returns a function that cancels this. Must not call `end`
@@ -13,7 +13,10 @@ export interface ParkOptions {
   readonly arm: (end: (failure?: ReadFailure) => void) => () => void;
 }
 
-/** Waiting reads. Their number is limited, and all end when this node may no longer answer. */
+/**
+ * The blocking queries and other reads that are waiting. Their number is limited, and all end when this node may no
+ * longer serve reads.
+ */
 export class ParkedReads {
   readonly #limits: Pick<ReplicaLimits, "watchersMax">;
   readonly #queue: TurnQueue;
@@ -28,7 +31,7 @@ export class ParkedReads {
     return this.#ends.size;
   }
 
-  /** Waits until `end` is called, the client goes away, or this node stops. Undefined: no failure. */
+  /** Waits until `end` is called, the client disconnects, or this node stops. Undefined: no failure. */
   async park({ signal, arm }: ParkOptions): Promise<ReadFailure | undefined> {
     if (this.#ends.size >= this.#limits.watchersMax) return { kind: "too-many-watchers" };
     if (signal?.aborted === true) return undefined;

@@ -8,15 +8,15 @@ import { spanWithin } from "./spans.ts";
 import type { FreshnessTracker } from "./freshness.ts";
 import { Watchers } from "./watchers.ts";
 
-/** The consistency that a read asks for. Without any terms it is answered at once, from this node's state. */
+/** The consistency that a read requests. By default it is a stale read, served at once from this node's state. */
 export interface ReadTerms {
-  /** The answer must contain every write that was acknowledged before the read. */
+  /** A linearizable read: it must reflect every write that was acknowledged before it. */
   readonly isConsistent: boolean;
   /** This node must have applied this index. */
   readonly minIndex?: LogIndex;
   /** This node must have heard from the leader within this time. */
   readonly staleMsMax?: number;
-  /** Waits until data in the scope changes after `index`, at most `waitMs`. */
+  /** A blocking query: waits until data in the scope changes after `index`, for at most `waitMs`. */
   readonly blocking?: {
     readonly scope: StateScope;
     readonly index: LogIndex;
@@ -24,24 +24,24 @@ export interface ReadTerms {
     /** Called at the end of the wait: the scope has not changed after `index`, up to and including `upTo`. */
     readonly onUnchanged?: (upTo: LogIndex) => void;
   };
-  /** Aborted when the client goes away. */
+  /** Aborted when the client disconnects. */
   readonly signal?: AbortSignal;
 }
 
 const PLAIN: ReadTerms = { isConsistent: false };
-/** A node hears of the leader within this time after its start, if there is one. */
+/** A node discovers the leader within this time after startup, if there is one. */
 const HEARD_MS = 3000;
 const ASK_AGAIN_MS = 50;
-/** Longest wait of a node with a full disk. It can lead and follow only with the entries that it has. */
+/** The longest wait on a node with a full disk, which cannot store the entries that it lacks. */
 const FULL_DISK_MS = 1000;
 
-/** Decides for each read when this node's state may answer it. */
+/** Decides for each read when this node's state may serve it. */
 export class Reads {
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   readonly #watchers = new Watchers();
   readonly #parked: ParkedReads;
-  /** Time since the start in which this node could hear of a leader. */
+  /** The time since startup during which this node could have discovered a leader. */
   readonly #awake: AwakeClock;
   #isStopping = false;
 
@@ -58,13 +58,12 @@ export class Reads {
     options.fsm.acl.onChange(() => this.#watchers.onOther("acl", options.fsm.stateIndex + 1));
   }
 
-  /** Number of reads that wait. */
   get waitingCount(): number {
     return this.#parked.count;
   }
 
   /**
-   * Undefined: the state may be read now, synchronously. A plain read gets this answer without a promise, which keeps
+   * Undefined: the state may be read now, synchronously. A stale read gets this result without a promise, which keeps
    * it cheap.
    */
   prepare(terms: ReadTerms): ReadFailure | undefined | Promise<ReadFailure | undefined> {
@@ -76,7 +75,7 @@ export class Reads {
       : this.#awaitRead(terms);
   }
 
-  /** Whether a plain read may be answered now. */
+  /** Whether a stale read may be served now. */
   canReadAtOnce(): boolean {
     return this.#cannotRead(PLAIN) === undefined && this.#hasApplied() && this.#freshness.hasCaughtUp();
   }
@@ -90,7 +89,9 @@ export class Reads {
     return this.#awake.now() < HEARD_MS || this.#freshness.now(this.#options.fsm.stateIndex).hasLeader;
   }
 
-  /** Waits as long, like a read, unless the client goes away or this node stops. */
+  /**
+   * Sleeps like a blocking query: it counts towards the limit, and ends when the client disconnects or this node stops.
+   */
   async rest(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
     const { clock } = this.#options;
     return this.#parked.park({
@@ -102,19 +103,19 @@ export class Reads {
     });
   }
 
-  /** Ends all waiting reads. From now on reads are refused. */
+  /** Ends all waiting reads, and rejects new ones. */
   stop(): void {
     this.#isStopping = true;
     this.endIfRefused();
   }
 
-  /** Ends all waiting reads if this node may no longer answer. Call this whenever that may have changed. */
+  /** Ends all waiting reads if this node may no longer serve them. Call this whenever that may have changed. */
   endIfRefused(): void {
     const failure = this.#cannotRead(PLAIN);
     if (failure !== undefined) this.#parked.endAll(failure);
   }
 
-  /** Keeps `#awake` going until this node must have heard of the leader, if there is one. */
+  /** Ticks `#awake` until this node must have discovered the leader, if there is one. */
   #listen(): void {
     const { clock } = this.#options;
     this.#awake.tick();
@@ -134,8 +135,7 @@ export class Reads {
   }
 
   /**
-   * Index 0 means that the node is new or is restoring a snapshot. Such a state answers no read, so every read wants
-   * index 1 at least.
+   * Index 0 means that the node is new or is restoring a snapshot. Such a state serves no read, so the minimum is 1.
    */
   #hasApplied(minIndex = 1): boolean {
     return this.#options.fsm.stateIndex >= Math.max(1, minIndex);
@@ -149,8 +149,8 @@ export class Reads {
     if (late !== undefined) return late;
     const unchanged = blocking === undefined ? undefined : await this.#waitForChange(blocking, terms);
     if (unchanged !== undefined) return unchanged;
-    // The client has seen a newer state on another node. An older one may answer only if the leader confirms that it is
-    // the latest.
+    // The client has seen a newer state on another node. An older one may be served only if the leader confirms that it
+    // is the latest.
     const isBehind = blocking !== undefined && !this.#hasApplied(blocking.index);
     const unconfirmed = isConsistent || isBehind ? await this.#readPoint() : undefined;
     if (unconfirmed !== undefined) return unconfirmed;
@@ -159,8 +159,8 @@ export class Reads {
   }
 
   /**
-   * Waits until this node has replayed its log after its start: before that, its state is older than the one it had
-   * when it stopped. If the cluster has no leader, the node answers from the state that it has.
+   * Waits until this node has replayed its log after startup: before that, its state is older than when it stopped. If
+   * the cluster has no leader, the node serves the state that it has.
    */
   async #catchUp(): Promise<ReadFailure | undefined> {
     const { clock } = this.#options;
@@ -210,14 +210,14 @@ export class Reads {
   ): Promise<ReadFailure | undefined> {
     const { clock, limits, fsm } = this.#options;
     if (!this.#hasApplied(index)) {
-      // The client's index comes from a node that is ahead of this one, which catches up. If the index is still ahead
-      // after that, it comes from another cluster or from lost data: the answer comes at once, and its lower index tells
-      // the client to start again.
+      // The client's index comes from a node that is ahead, so this one catches up. If the index is still ahead after
+      // that, it comes from another cluster or from lost data: respond at once, since the lower index tells the client
+      // to start again.
       const failure = await this.#readPoint();
       if (failure === undefined && !this.#hasApplied(index)) return undefined;
       if (failure !== undefined && (isConsistent || failure.kind !== "no-leader")) return failure;
     }
-    // Index 0 asks for the present state. If the scope has changed after `index`, there is nothing to wait for either.
+    // Index 0 requests the current state. If the scope has changed after `index`, there is nothing to wait for either.
     if (index === 0 || fsm.hasChangedSince(scope, index)) return undefined;
     return this.#parked.park({
       signal,

@@ -1,6 +1,6 @@
 import type { CheckRow, Command, KonsulFsm, PlacedInstance } from "../fsm/index.ts";
 
-/** A change of a check's status that the leader or a runner of checks has found. */
+/** A new status of a check, found by a TTL expiry or a probe. */
 export interface CheckChange {
   readonly row: CheckRow;
   readonly status: CheckRow["status"];
@@ -44,7 +44,7 @@ export function toReport({ registry, services }: Registry, changes: readonly Che
   ];
 }
 
-/** The command that removes an instance, but only if it has been critical without a break. */
+/** The command that deregisters an instance, provided that it has been critical without interruption. */
 export function toRemoval(
   { registry, services }: Registry,
   { instance }: PlacedInstance,

@@ -24,7 +24,7 @@ export interface ReplicaOptions {
     readonly isOut: () => boolean;
     /** This node has no space for more data. */
     readonly isFull: () => boolean;
-    /** So many voters have none that more data would have no majority. */
+    /** No majority of the voters has space for more data. */
     readonly isQuorumFull: () => boolean;
   };
   /** Missing if this node runs alone, without a peer port. */

@@ -10,11 +10,11 @@ import { SharedLists } from "./shared-lists.ts";
 import { Writes, type WriteOptions } from "./writes.ts";
 
 /**
- * The replicated state as the HTTP API and the other modules use it: write, read, wait for changes, change the members.
+ * The replicated state as the APIs and other modules use it: writes, reads, blocking queries and membership changes.
  */
 export class Replica {
   readonly fsm: KonsulFsm;
-  /** Lists that are made once for all who ask for them. */
+  /** List responses that are built once for all their readers. */
   readonly lists: SharedLists;
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
@@ -44,12 +44,12 @@ export class Replica {
     return this.#options.node.status();
   }
 
-  /** Bytes of the log on disk: asks the file system. */
+  /** The size of the log on disk. It makes a system call. */
   logSizeBytes(): number {
     return this.#options.node.logSizeBytes();
   }
 
-  /** The term in which this node leads; undefined: it does not lead. */
+  /** Undefined: this node is not the leader. */
   leadingTerm(): Term | undefined {
     return this.#options.node.leadingTerm();
   }
@@ -59,12 +59,12 @@ export class Replica {
     return this.#options.disk?.isFull() ?? this.status().isDiskFull;
   }
 
-  /** Whether the cluster takes nothing but deletes, for lack of space. */
+  /** Whether the cluster accepts only deletes, for lack of disk space. */
   takesOnlyDeletes(): boolean {
     return this.#options.disk?.isQuorumFull() === true;
   }
 
-  /** The reason why this node may not answer from its state, such as a disk that broke a promise. Undefined: it may. */
+  /** Why this node may not serve its state, such as a disk that lost synced data. Undefined: it may. */
   refusal(): string | undefined {
     const { condition } = this.#freshness;
     return condition.kind === "untrusted" || condition.kind === "halted" ? condition.reason : undefined;
@@ -79,12 +79,12 @@ export class Replica {
     return this.#freshness.hasCaughtUp();
   }
 
-  /** Whether this node leads, and has applied all writes that were acknowledged before it did. */
+  /** Whether this node is the leader, and has applied all writes that earlier leaders acknowledged. */
   isSettledLeader(): boolean {
     return this.#freshness.isSettledLeader();
   }
 
-  /** For how long this node has been behind the entries that it knew to be committed, in ms. */
+  /** The replication lag: for how long this node has been behind the commit index that it knows. */
   lagMs(): number {
     return this.#freshness.lagMs();
   }
@@ -100,17 +100,17 @@ export class Replica {
     return core.leader === undefined ? undefined : core.membership.members.get(core.leader);
   }
 
-  /** The committed cluster version: it says which commands may be written, and never falls. */
+  /** The committed cluster version. It determines which commands may be written, and never decreases. */
   clusterVersion(): number {
     return this.status().core.committedMembership.clusterVersion;
   }
 
-  /** The refusal of a request that only the leader can answer. It names the leader, if one is known. */
+  /** The rejection of a request that needs the leader. It names the leader, if one is known. */
   whereToWrite(): WriteRefusal {
     return this.#writes.whereToWrite();
   }
 
-  /** Writes a command. A follower refuses, unless `forwards` is set: then it hands the command to the leader. */
+  /** Writes a command. A follower rejects it, or with `forwards` forwards it to the leader. */
   write<C extends Command>(command: C, terms: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
     const reason = this.refusal();
     if (reason !== undefined) return Promise.resolve({ kind: "refused", refusal: { kind: "untrusted", reason } });
@@ -123,17 +123,17 @@ export class Replica {
     this.#writes.beforePropose = hook;
   }
 
-  /** Takes commands that a follower hands to this node, the leader. */
+  /** On the leader: proposes the writes that a follower has forwarded. */
   takeOver(from: MemberKey, body: Uint8Array, answer: (body: Uint8Array) => void): void {
     this.#writes.takeOver(from, body, answer);
   }
 
-  /** Waits until the state may be read as the terms say. Undefined: it may be read now, synchronously. */
+  /** Waits until the state may be read with the requested consistency. Undefined: it may be read now, synchronously. */
   prepareRead(terms: ReadTerms): ReadFailure | undefined | Promise<ReadFailure | undefined> {
     return this.#reads.prepare(terms);
   }
 
-  /** Whether a read without any terms could be answered at once. */
+  /** Whether a stale read could be served at once. */
   canReadAtOnce(): boolean {
     return this.#reads.canReadAtOnce();
   }
@@ -143,7 +143,7 @@ export class Replica {
     return this.#reads.isCatchingUp();
   }
 
-  /** Waits as long, for a stream that has nothing to send. See `Reads.rest`. */
+  /** For a stream that has nothing to send. See `Reads.sleep`. */
   async rest(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
     return this.#reads.rest(waitMs, signal);
   }
@@ -152,19 +152,19 @@ export class Replica {
     return new Promise((resolve) => this.#options.node.takeSnapshot(resolve));
   }
 
-  /** Moves the lead to the given member; undefined: to the best candidate. */
+  /** Transfers leadership to this member; undefined: to the best candidate. */
   async transfer(to: MemberKey | undefined): Promise<MembershipOutcome> {
     const { node } = this.#options;
     return this.#patiently((deadline, done) => node.transfer(to, deadline, done));
   }
 
-  /** Makes all of these changes of the membership together, or none. */
+  /** Applies these membership changes atomically. */
   async change(changes: readonly MembershipChange[]): Promise<MembershipOutcome> {
     const { node } = this.#options;
     return this.#patiently((deadline, done) => node.change({ changes }, deadline, done));
   }
 
-  /** Ends every waiting read. From now on, reads and writes are refused. */
+  /** Ends every waiting read, and rejects new reads and writes. */
   stop(): void {
     this.#isStopping = true;
     this.#writes.stop();

@@ -10,12 +10,12 @@ export interface RestoreKeeperOptions {
 }
 
 const EVERY_MS = 60_000;
-/** Even over a slow line, the next part of a backup arrives much sooner. */
+/** Even over a slow link, the next part of a backup arrives much sooner. */
 const IDLE_MS = 5 * 60_000;
 
 /**
- * Ends abandoned restores, while this node leads: the node that sent the parts of the backup may have died. The parts
- * would otherwise take up memory on all nodes, and no user could delete them.
+ * On the leader: aborts abandoned restores, whose sender may have died. The staged parts would otherwise use memory on
+ * all servers, and no user could delete them.
  */
 export class RestoreKeeper {
   readonly leading: WhileLeading;

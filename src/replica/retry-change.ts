@@ -1,7 +1,7 @@
 import { pause, type Clock } from "../base/index.ts";
 import type { ChangeOutcome } from "../node/index.ts";
 
-/** Codes of rejections whose cause ends by itself within a moment. */
+/** The codes of transient rejections. */
 const PASSING: ReadonlySet<string> = new Set(["change-in-progress", "no-own-term-commit", "joint"]);
 const RETRY_MS = 50;
 /**
@@ -17,8 +17,7 @@ export interface RetryOptions {
 }
 
 /**
- * Retries a change of the membership while another one is under way. A change that was appended to the log is never
- * retried.
+ * Retries a membership change while another one is in progress. A change that was appended to the log is never retried.
  */
 export async function retryChange(
   { clock, timeoutMs, isStopping }: RetryOptions,

@@ -3,32 +3,35 @@ import type { KonsulFsm, StateScope } from "../fsm/index.ts";
 import { ListText, type ListNote } from "./list-text.ts";
 import { StepQueue } from "./step-queue.ts";
 
-/** Lists that nobody reads at the moment are kept for the next reader up to this size, all together. */
+/** The total size of the cached lists. */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
-/** Memory of a kept list besides its text. */
+/** The memory of a cached list besides its text. */
 const OVERHEAD_BYTES = 1024;
 const PIECE_CHARACTERS = 64 * 1024;
 /**
- * If its readers allow it, a long list stands for newer ones so many times as long as it took to make. So it costs at
- * most a twentieth of a core.
+ * If its readers accept stale data, a long list is reused for this multiple of the time that it took to build. So it
+ * costs at most a twentieth of a core.
  */
 const RESTS_TIMES = 20;
-/** A list of fewer steps is never old, however busy the server is. */
+/** A list with fewer steps is never served stale, however busy the server is. */
 const LONG_STEPS = 1000;
 
 export interface ListOrder {
-  /** Names all that the text depends on besides the state: the question, and the rights of the client. */
+  /**
+   * The cache key: everything besides the state that the text depends on, such as the query and the client's
+   * permissions.
+   */
   readonly key: string;
-  /** The parts of the state that the text depends on. While none of them changes, the text is that of any moment. */
+  /** The parts of the state that the text depends on. A change of one invalidates it. */
   readonly scopes: readonly StateScope[];
   /**
-   * Gives the text piece by piece; undefined: a step without text. It takes its view of the state in the first step.
-   * Each step must be short.
+   * Yields the text in chunks; undefined: a step without text. It takes its view of the state in the first step. Each
+   * step must be short.
    */
   readonly write: () => Texts<ListNote>;
-  /** The text also depends on the time: it is not kept for later readers, unless they accept an old one. */
+  /** The text also depends on the time, so it is cached only for readers that accept stale data. */
   readonly isOfNow?: boolean;
-  /** The reader accepts a list that is so old. Missing: nothing may have changed since. */
+  /** The maximum age that the reader accepts. Missing: the list must be current. */
   readonly ageMsMax?: number;
 }
 
@@ -38,10 +41,10 @@ export interface FoundList {
   readonly stateIndex: LogIndex;
 }
 
-/** Parameters that decide when a read is answered and for whom, but not with what. */
+/** Parameters that affect when and for whom a read is served, but not its content. */
 const NOT_ASKED = /^(?:index|wait|min_index|stale|max_stale|max_age|consistent|cached|token)(?:=|$)/;
 
-/** The path and the query of a request, as far as its answer depends on them. */
+/** The path and query of a request, without the parameters that do not affect the response. */
 export function questionOf({ url }: Request): string {
   // A value may have further question marks.
   const [path = "", ...query] = url.slice(url.indexOf("/", url.indexOf("://") + 3)).split("?");
@@ -53,7 +56,7 @@ export function questionOf({ url }: Request): string {
 }
 
 interface Running {
-  /** The moment that the text tells of; undefined: it has not begun. */
+  /** The index at which the list is read; undefined: it has not begun. */
   stateIndex: LogIndex | undefined;
   readonly text: Promise<ListText>;
 }
@@ -62,20 +65,20 @@ interface Kept {
   readonly text: ListText;
   readonly isOfNow: boolean;
   readonly begunAt: number;
-  /** Until then it may stand for newer ones. */
+  /** Until then it may be served stale. */
   readonly restsUntil: number;
 }
 
 /**
- * Makes each list once for all who ask for it at the same time, in steps that let the event loop breathe. Thousands of
- * clients may wait for the same list, and one change wakes all of them.
+ * Builds each list once for all concurrent readers, in short steps that do not block the event loop, and caches it.
+ * Thousands of blocking queries may wait for the same list, and one change wakes all of them.
  */
 export class SharedLists {
   readonly #fsm: Pick<KonsulFsm, "stateIndex" | "hasChangedSince">;
   readonly #clock: Pick<Clock, "now">;
   readonly #queue: StepQueue;
   readonly #running = new Map<string, Running>();
-  /** In the order of their last use. */
+  /** In LRU order. */
   readonly #kept = new Map<string, Kept>();
   #keptBytes = 0;
 
@@ -85,13 +88,13 @@ export class SharedLists {
     this.#queue = new StepQueue(clock);
   }
 
-  /** The list at a moment not before this call, or one that is not too old. Rejects with the exception of `write`. */
+  /** The list as of this call or later, or a stale one within `ageMsMax`. Rejects with the exception of `write`. */
   async get(order: ListOrder): Promise<FoundList> {
     for (;;) {
       const running = this.#running.get(order.key);
       if (running === undefined) break;
       if (this.#isCurrent(order, running.stateIndex)) return this.#found(running.text);
-      // All who find it outdated share the next one.
+      // All readers that find it outdated share the next one.
       await running.text.catch(() => undefined);
     }
     const kept = this.#kept.get(order.key);

@@ -1,7 +1,7 @@
 import type { ProposeOutcome } from "../node/index.ts";
 import type { Span, Tracing } from "../telemetry/index.ts";
 
-/** Starts a span below the one around this call; undefined: that one is not recorded. */
+/** Starts a child of the active span; undefined: that one is not recorded. */
 export function spanWithin(tracing: Tracing | undefined, name: string): Span | undefined {
   const parent = tracing?.active();
   return parent?.isRecorded === true ? tracing?.start(name, { parent: parent.traceparent }) : undefined;
@@ -11,7 +11,7 @@ export function endProposal(span: Span, outcome: ProposeOutcome, bytes: number):
   const fields = { "raft.bytes": bytes, "raft.outcome": outcome.kind };
   if (outcome.kind === "applied") span.end({ ...fields, "raft.index": outcome.index, "raft.term": outcome.term });
   else if (outcome.kind === "unknown") span.end(fields, outcome.reason);
-  // `not-leader` is no failure: the write then goes on to the leader.
+  // `not-leader` is not a failure: the client is redirected to the leader.
   else if (outcome.refusal.kind === "not-leader") span.end({ ...fields, "raft.refusal": outcome.refusal.kind });
   else span.end(fields, outcome.refusal.kind);
 }

@@ -4,7 +4,7 @@ import type { Clock } from "../base/index.ts";
 const TURN_MS = 5;
 /** Steps of all long reads together in one turn, however quick they are. */
 const STEPS_IN_TURN = 250;
-/** Then it is the next read's turn, so that a short one need not wait for a long one. */
+/** The time slice of one read, so that a short one need not wait for a long one. */
 const GO_MS = 1;
 
 interface Job {
@@ -30,7 +30,7 @@ export class StepQueue {
     this.#go();
   }
 
-  /** Waits for a turn of the event loop in which there is time for a short piece of work. */
+  /** Waits for a turn of the event loop that has time left. */
   async pass(): Promise<void> {
     return new Promise((resolve) => this.run([undefined].values(), () => resolve()));
   }
@@ -55,7 +55,7 @@ export class StepQueue {
     if (this.#jobs.length > 0) this.#go();
   }
 
-  /** Answers whether the job has ended. */
+  /** Returns whether the job has finished. */
   #advance({ steps, done }: Job, until: number): boolean {
     try {
       while (steps.next().done !== true) {

@@ -5,7 +5,7 @@ import { WhileLeading } from "./while-leading.ts";
 export interface TokenKeeperOptions {
   readonly fsm: Pick<KonsulFsm, "acl">;
   readonly clock: Clock;
-  /** Whether a majority of the servers has the time that `clock` says. */
+  /** Whether a majority of the servers agrees with `clock`. */
   readonly isTimeAgreed: () => boolean;
   readonly leadingTerm: () => Term | undefined;
   readonly write: (command: Command) => Promise<unknown>;
@@ -17,8 +17,8 @@ const AT_ONCE_MAX = 1000;
 const KEPT_MS = 24 * 3_600_000;
 
 /**
- * Deletes tokens that expired long ago, while this node leads. Otherwise tokens of short-lived clients would fill the
- * state. While there is doubt about the time, it deletes nothing.
+ * On the leader: deletes tokens that expired long ago. Otherwise the tokens of short-lived clients would fill the
+ * state. It deletes nothing while the time is in doubt.
  */
 export class TokenKeeper {
   readonly leading: WhileLeading;

@@ -15,7 +15,7 @@ export class TurnQueue {
     this.#clock = clock;
   }
 
-  /** Calls `go` at once if this turn has room, else in a later turn, in the order of the calls. */
+  /** Calls back at once if this turn has capacity, otherwise in a later turn, in order. */
   run(go: () => void): void {
     if (this.#ranCount === AT_ONCE_MAX) {
       this.#waiting.push(go);

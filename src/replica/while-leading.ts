@@ -2,36 +2,34 @@ import { repeat, type Clock, type Term } from "../base/index.ts";
 
 export interface LeadingOptions {
   readonly clock: Clock;
-  /** The term in which this node leads; undefined: it does not lead. */
+  /** Undefined: this node is not the leader. */
   readonly leadingTerm: () => Term | undefined;
-  /** Time between the end of one look and the next. */
+  /** The time between the end of one poll and the next. */
   readonly everyMs: number;
 }
 
-/** Work that a node does only while it leads. Its memory is valid for one term. */
+/** Periodic work that only the leader does. Its in-memory state is valid for one term. */
 export interface LeadingWork {
   /**
-   * Called before the first `look` of each term. It must forget everything that was remembered, even if this node led
-   * in the term before: another node may have led in between.
+   * Called before the first `poll` of each term. It must reset all in-memory state, even if this node was the leader
+   * before: there may have been another one in between.
    */
   readonly begin?: () => void;
-  /** Called once when this node no longer leads. */
+  /** Called once when leadership is lost. */
   readonly end?: () => void;
-  /** The work itself. */
   readonly look: () => Promise<void> | undefined;
   /**
-   * Called regularly, also on nodes that do not lead. `lateMs` is the delay of this call: a large one means that the
-   * process was paused.
+   * Called before each poll, also on followers. `lateMs` is the delay of this call: a large one means that the process
+   * was paused.
    */
   readonly always?: (lateMs: number) => void;
 }
 
-/** Checks regularly whether this node leads, and does the work while it does. */
+/** Runs periodic work while this node is the leader. */
 export class WhileLeading {
   readonly #options: LeadingOptions;
   readonly #work: LeadingWork;
   #term: Term | undefined;
-  /** Ends the work. */
   readonly stop: () => void;
 
   constructor(options: LeadingOptions, work: LeadingWork) {
@@ -41,13 +39,13 @@ export class WhileLeading {
   }
 
   /**
-   * The term in which the work began; undefined: this node does not lead. It may be out of date until the next look.
+   * The term in which the work began; undefined: this node is not the leader. It may be outdated until the next poll.
    */
   get term(): Term | undefined {
     return this.#term;
   }
 
-  /** Looks now. Public for tests, which control the clock. */
+  /** Public for tests, which control the clock. */
   look(lateMs = 0): Promise<void> | undefined {
     this.#work.always?.(lateMs);
     const term = this.#options.leadingTerm();

@@ -12,9 +12,9 @@ export interface AutopilotOptions {
   readonly clock: Clock;
   readonly status: () => NodeStatus;
   readonly settings: () => AutopilotSettings;
-  /** Whether a member says that its disk is full. */
+  /** Whether a member reports a full disk. */
   readonly hasFullDisk: (member: MemberKey) => boolean;
-  /** For how long the cluster has been led since it began, in ms. */
+  /** For how long the cluster has had a leader since its bootstrap, in ms. */
   readonly clusterAgeMs: () => number;
   readonly change: (changes: readonly MembershipChange[]) => Promise<MembershipOutcome>;
   readonly transfer: (to: MemberKey) => Promise<MembershipOutcome>;
@@ -25,38 +25,38 @@ export interface AutopilotOptions {
 
 /** Autopilot's view of the servers. */
 export interface AutopilotView {
-  /** Times in ms of the wall clock. */
+  /** Its times are Unix time in ms. */
   readonly health: ClusterHealth;
   readonly servers: readonly PlannedServer[];
   readonly waiting: Plan["waiting"];
-  /** The last action in this lead, successful or not; empty: there was none. */
+  /** The last action in this term, successful or not; empty: none. */
   readonly lastAction: string;
 }
 
 const LOOK_MS = 500;
-/** Long enough for a late look; when autopilot stops looking, the core promotes again. */
+/** Long enough for a delayed poll. When autopilot stops, the core resumes promoting learners. */
 const HOLD_MS = 10_000;
 /** A young cluster does not wait for stability. */
 const FORMING_MS = 60_000;
 const FORMING_VOTERS = 3;
-/** Leadership that was given away for this node's own sake is not given away again so soon. */
+/** The minimum time between two leadership transfers for this node's own health. */
 const GIVE_AWAY_EVERY_MS = 300_000;
-/** Pause after a failed transfer of leadership, because nothing can be written during an attempt. */
+/** The wait after a failed leadership transfer, because writes are blocked during an attempt. */
 const GIVE_AWAY_AGAIN_MS = 10_000;
 /**
- * If a look is late by this part of `dead_server_after`, this process was paused and could not hear the other servers.
+ * If a poll is late by this share of `dead_server_after`, this process was paused and could not hear the other servers.
  */
 const LATE_PART = 0.1;
-/** A new leader's own condition counts only after this time, as the election itself causes delays. */
+/** A new leader's own health counts only after this time, since the election itself causes delays. */
 const LED_MS_MIN = 10_000;
 
-/** While this node leads, looks at the servers twice a second, plans the next step and does it. */
+/** On the leader: checks the servers twice a second, plans the next action and executes it. */
 export class Autopilot {
   readonly condition = new OwnCondition();
   readonly #options: AutopilotOptions;
   readonly #watch: ServerWatch;
   #leadingSince: number | undefined;
-  /** Beginning of this node's present lead. No server counts as silent for longer than that. */
+  /** The start of this term, or the end of the last pause. No server counts as unreachable for longer. */
   #listeningSince = 0;
   #plan: Plan = { action: undefined, waiting: [] };
   #lastAction = "";
@@ -83,7 +83,7 @@ export class Autopilot {
     );
   }
 
-  /** The present health. Only the leader knows about the others. */
+  /** The current health. Only the leader knows about the other servers. */
   health(): ClusterHealth {
     const { clock } = this.#options;
     const health = this.#watch.look();
@@ -168,7 +168,7 @@ export class Autopilot {
     }
   }
 
-  /** Undefined: the servers are others by now. */
+  /** Undefined: the membership has changed since the plan was made. */
   async #carryOut(action: Action): Promise<MembershipOutcome | undefined> {
     const { change, transfer, clock } = this.#options;
     const keys = (ids: readonly string[]): readonly MemberKey[] => ids.flatMap((id) => this.#watch.keyOf(id) ?? []);

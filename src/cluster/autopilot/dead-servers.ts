@@ -1,10 +1,10 @@
-/** A member as the clean-up sees it. */
+/** A member, as dead server cleanup sees it. */
 export interface Candidate {
   readonly id: string;
   readonly isVoter: boolean;
   /** A voter, or a learner that may become one. False for read replicas. */
   readonly mayVote: boolean;
-  /** Silent for longer than `dead_server_after`. */
+  /** Unreachable for longer than `dead_server_after`. */
   readonly isDead: boolean;
 }
 

@@ -3,7 +3,7 @@ import type { AutopilotSettings } from "./settings.ts";
 import { votersByZone } from "./zones.ts";
 
 export interface Migration {
-  /** The voters after the exchange; undefined: there is none to be done now. */
+  /** The voters after the migration; undefined: none is due. */
   readonly wanted: readonly PlannedServer[] | undefined;
   readonly reason: string | undefined;
   /** Servers that must not become voters for now. */
@@ -11,8 +11,8 @@ export interface Migration {
 }
 
 /**
- * Replaces all voters by servers of a newer release in one change, as soon as there are as many new servers as voters.
- * If a voter runs the new release already, the servers are being upgraded in place, and none is replaced.
+ * Upgrade migration: replaces all voters by servers of a newer release in one change, as soon as there are as many new
+ * servers as voters. If a voter already runs the new release, the upgrade is in place, and none is replaced.
  */
 export function planMigration(
   servers: readonly PlannedServer[],

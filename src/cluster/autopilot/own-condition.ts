@@ -1,13 +1,13 @@
 import { closeSync, openSync } from "node:fs";
 
-/** Only samples of this time count. */
+/** Older samples are ignored. */
 const WINDOW_MS = 10_000;
 const SAMPLES_MIN = 6;
 const SAMPLES_MAX = 1_000;
-/** A median above this means trouble. It is half of the usual election timeout. */
+/** A higher median is unhealthy. It is half of the default election timeout. */
 const DISK_MS_MAX = 500;
 const LOOP_MS_MAX = 400;
-/** Clients come and go: a descriptor may be free again in a moment. */
+/** How long file descriptors may be exhausted: clients disconnect, so it is often brief. */
 const SHUT_MS_MAX = 5_000;
 
 interface Sample {
@@ -16,8 +16,7 @@ interface Sample {
 }
 
 /**
- * Judges whether this process can do a leader's work, by the time of its disk writes, the delays of its event loop, and
- * its free file descriptors.
+ * Judges whether this process is fit to be the leader, by its disk latency, event loop delay and free file descriptors.
  */
 export class OwnCondition {
   readonly #writes: Sample[] = [];
@@ -41,7 +40,7 @@ export class OwnCondition {
     else this.#shutSince ??= at;
   }
 
-  /** Undefined: it can. */
+  /** Why this process should transfer leadership; undefined: it is healthy. */
   trouble(now: number): string | undefined {
     if (this.#shutSince !== undefined && now - this.#shutSince > SHUT_MS_MAX) {
       return "it takes no connections, as it may open no more files";
@@ -62,13 +61,13 @@ export function isDescriptorFree(): boolean {
   }
 }
 
-/** Called for every write to disk, so it does not sort out old samples. The median does, and it is needed seldom. */
+/** Called for every disk write, so old samples are filtered only in `median`, which is rarely needed. */
 function keep(samples: Sample[], sample: Sample): void {
   if (samples.length === SAMPLES_MAX) samples.splice(0, SAMPLES_MAX / 2);
   samples.push(sample);
 }
 
-/** 0: too little is known. */
+/** 0: there are too few samples. */
 function median(samples: readonly Sample[], now: number): number {
   const recent = samples.filter(({ at }) => at > now - WINDOW_MS).map(({ ms }) => ms);
   // Very slow writes give few samples, but they fill most of the time.

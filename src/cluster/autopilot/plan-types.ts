@@ -5,12 +5,12 @@ export interface PlannedServer {
   readonly id: string;
   readonly isVoter: boolean;
   readonly isLeader: boolean;
-  /** A read replica for good, or demoted by hand: never made a voter. */
+  /** A read replica, or demoted by an operator: never promoted. */
   readonly isNonVoter: boolean;
   readonly isHealthy: boolean;
-  /** A learner that has shown that it keeps up. */
+  /** A learner that keeps up with the log. */
   readonly isCaughtUp: boolean;
-  /** For how long it has been healthy, or has not. */
+  /** The time since its health last changed. */
   readonly stableMs: number;
   readonly silentMs: number;
   /** Empty: the server is a zone by itself. */
@@ -25,13 +25,13 @@ export interface PlanInput {
   readonly ledMs: number;
   /** The cluster is young, so no change waits for stability. */
   readonly isForming: boolean;
-  /** Why this leader should not lead; undefined: it may. */
+  /** Why the leader should transfer leadership; undefined: it is healthy. */
   readonly ownTrouble: string | undefined;
 }
 
 export type Action =
   | { readonly kind: "remove"; readonly id: string; readonly reason: string }
-  /** One change of the membership, joint when it is more than one voter. */
+  /** One membership change, by joint consensus if it concerns more than one voter. */
   | {
       readonly kind: "voters";
       readonly promote: readonly string[];
@@ -47,7 +47,7 @@ export interface Plan {
   readonly waiting: readonly { readonly id: string; readonly reason: string }[];
 }
 
-/** Questions about single servers. */
+/** Predicates on single servers. */
 export interface Judgement {
   /** May become a voter now. */
   readonly isReady: (server: PlannedServer) => boolean;

@@ -2,13 +2,13 @@ import { nextDeadServer } from "./dead-servers.ts";
 import type { Action, Plan, PlanInput } from "./plan-types.ts";
 import { planVoters } from "./voters.ts";
 
-/** The next step of the leader: promote, demote, remove or hand over. A pure function. */
+/** Autopilot's next action: promote, demote, remove or transfer leadership. A pure function. */
 export function plan(input: PlanInput): Plan {
   const { action, waiting } = planVoters(input);
   return { action: handOver(input) ?? action ?? cleanUp(input), waiting };
 }
 
-/** A leader in trouble hands leadership to the voter that has been healthy for the longest. */
+/** An unhealthy leader transfers leadership to the voter that has been healthy for the longest. */
 function handOver({ ownTrouble, servers }: PlanInput): Action | undefined {
   if (ownTrouble === undefined) return undefined;
   const [target] = servers

@@ -7,14 +7,14 @@ export interface ServerFacts {
   readonly suffrage: "voter" | "non-voter" | "staging";
   /** Whether the leader has heard from it at all. */
   readonly isAlive: boolean;
-  /** The server itself says that its disk is full. */
+  /** The server reports a full disk. */
   readonly isDiskFull?: boolean;
-  /** Undefined: there are no new figures. */
+  /** Undefined: there are no new statistics. */
   readonly stats: ServerStats | undefined;
 }
 
 export interface ServerStats {
-  /** Time since the leader was heard; 0 for the leader. Negative: never. */
+  /** Time since the last contact with the leader; 0 for the leader. Negative: never. */
   readonly lastContactMs: number;
   readonly lastTerm: number;
   readonly lastIndex: number;
@@ -27,13 +27,13 @@ export interface ServerState {
   readonly isHealthy: boolean;
   /** Time of the last change between healthy and unhealthy. */
   readonly stableSince: number;
-  /** Why it is not healthy, for people. */
+  /** Why it is unhealthy, for operators. */
   readonly reasons: readonly string[];
 }
 
 export interface ClusterHealth {
   readonly isHealthy: boolean;
-  /** Voters that may fail with a quorum left. */
+  /** The number of voters that can fail without loss of the quorum. */
   readonly failureTolerance: number;
   readonly servers: ReadonlyMap<string, ServerState>;
   /** Empty: there is no leader. */
@@ -97,7 +97,7 @@ function problemsOf(
   leader: string,
 ): readonly string[] {
   if (leader === "" || last.index === 0 || last.term === 0) return ["no node leads"];
-  // Whatever else is wrong follows from it.
+  // Any other problem is a consequence of it.
   if (isDiskFull) return ["its disk is full: it takes no entries until there is space"];
   const reasons: string[] = [];
   if (!isAlive) reasons.push("its process is not there");

@@ -5,11 +5,11 @@ import type { PlannedServer } from "./plan-types.ts";
 import { assessHealth, type ClusterHealth, type ServerFacts } from "./server-health.ts";
 import type { AutopilotSettings } from "./settings.ts";
 
-/** Contact with a server that this leader has never heard. */
+/** The last contact of a server that this leader has never heard from. */
 const NEVER = -1;
-/** Followers may be as far behind as the leader commits in this time. */
+/** A follower may lag by as many entries as the leader commits in this time. */
 const RATE_MS = 1_000;
-/** Shortest time between two samples, so that frequent looks do not push out the sample of a second ago. */
+/** The minimum time between two samples, so that frequent polls do not evict the sample of a second ago. */
 const SAMPLE_EVERY_MS = 100;
 
 interface CommitSample {
@@ -17,7 +17,7 @@ interface CommitSample {
   readonly commit: number;
 }
 
-/** Follows the health of all servers over time, on the monotonic clock. */
+/** Tracks the health of all servers over time, on the monotonic clock. */
 export class ServerWatch {
   readonly #clock: Pick<Clock, "now">;
   readonly #status: () => NodeStatus;
@@ -25,8 +25,8 @@ export class ServerWatch {
   readonly #hasFullDisk: (member: MemberKey) => boolean;
   #health: ClusterHealth | undefined;
   /**
-   * Time at which each member was first seen in this lead, as a newly admitted member has had no time to speak. Sorted
-   * by key, not by id: a node that returns with an empty folder is a new member under the old id.
+   * When each member was first seen in this term, since a new member has had no time to respond. By key, not by ID: a
+   * node that returns with an empty data directory is a new member with the old ID.
    */
   #firstSeen = new Map<MemberKey, number>();
   #commits: readonly CommitSample[] = [];
@@ -71,7 +71,7 @@ export class ServerWatch {
     return this.#health;
   }
 
-  /** This node no longer leads. Times of contact do not count in its next lead. */
+  /** Call this when leadership ends: contact times do not carry over to the next term. */
   forget(): void {
     this.#firstSeen.clear();
     this.#health = undefined;
@@ -82,7 +82,7 @@ export class ServerWatch {
     return [...this.#status().core.membership.members].find(([, member]) => member.id === id)?.[0];
   }
 
-  /** The servers of the last look, as a plan needs them. */
+  /** The servers as of the last poll, as input for a plan. */
   planned(): readonly PlannedServer[] {
     const { core, self } = this.#status();
     const now = this.#clock.now();
@@ -105,7 +105,7 @@ export class ServerWatch {
     });
   }
 
-  /** A member with a full disk cannot follow a new leader, and yet it is there: it must not be removed as dead. */
+  /** A member with a full disk cannot follow a new leader, but it is alive and must not be removed as dead. */
   #silentMs(key: MemberKey, lastContactMs: number): number {
     if (this.#hasFullDisk(key)) return 0;
     const now = this.#clock.now();

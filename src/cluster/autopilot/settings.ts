@@ -5,7 +5,7 @@ export interface AutopilotSettings {
   readonly trailingLogsMax: number;
   /** Dead servers are removed only if this many voters are left. It limits removals only, not the number of voters. */
   readonly minQuorum: number;
-  /** A server is considered dead after this long a silence. */
+  /** A server counts as dead after it was unreachable for this long. */
   readonly deadServerAfterMs: number;
   /**
    * A server must be healthy for this long before it becomes a voter, and unhealthy for this long before another one
@@ -14,6 +14,6 @@ export interface AutopilotSettings {
   readonly stabilizationMs: number;
   /** One server of each zone votes. The others of the zone are standbys. */
   readonly hasRedundancyZones: boolean;
-  /** Servers of a newer release wait until they can take over from the voters together. */
+  /** Servers of a newer release wait until they can replace all voters together. */
   readonly hasUpgradeMigration: boolean;
 }

@@ -2,9 +2,9 @@ import { planMigration } from "./migration.ts";
 import type { Action, Judgement, Plan, PlanInput, PlannedServer } from "./plan-types.ts";
 import { votersByZone } from "./zones.ts";
 
-/** A lone second voter makes the cluster need both: it waits this long for a third one to come along. */
+/** With two voters, both are needed for a quorum. So the second one waits this long for a third. */
 const LONE_MS = 3_000;
-/** A voter must be silent for at least this time before a standby replaces it. */
+/** A voter must be unhealthy for at least this time before a standby replaces it. */
 const FAILED_MS_MIN = 2_000;
 
 /** Chooses the servers that should vote, and gives the reason why others have to wait. */
@@ -45,7 +45,7 @@ function reasonOf(hasZones: boolean): string {
   return hasZones ? "one voter in each zone" : "healthy for long enough";
 }
 
-/** Undefined: the voters are as they should be, or it is not the time to change them. */
+/** Undefined: the voters are right, or cannot be changed now. */
 function changeTo(
   wanted: readonly PlannedServer[],
   servers: readonly PlannedServer[],
@@ -58,8 +58,7 @@ function changeTo(
   if (promoted.length + demoted.length === 0) return undefined;
   const isLone = voters.length === 1 && wanted.length === 2;
   if (isLone && first !== undefined && first.stableMs < LONE_MS) return undefined;
-  // During the change both sets of voters must agree, so each needs a living majority. Otherwise the change would get
-  // stuck.
+  // Joint consensus needs a healthy majority in both sets of voters. Otherwise the change would get stuck.
   if (!hasLivingMajority(voters) || !hasLivingMajority(wanted)) return undefined;
   return { kind: "voters", promote: promoted.map(({ id }) => id), demote: demoted.map(({ id }) => id), reason };
 }

@@ -1,6 +1,6 @@
 import type { Judgement, PlannedServer } from "./plan-types.ts";
 
-/** The least number of voters, even if there are fewer zones: with two voters, none may fail. */
+/** The minimum number of voters, even with fewer zones: two voters tolerate no failure. */
 const VOTERS_MIN = 3;
 
 /**

@@ -1,6 +1,6 @@
 import type { RegistryQueries } from "../../fsm/index.ts";
 
-/** Counts from now on how often somebody reads nodes and their health. */
+/** Counts the lookups of nodes and their health from now on. */
 export function countLookups(registry: RegistryQueries): () => number {
   let count = 0;
   for (const name of ["node", "nodes", "nodeNames", "checkOn", "moment"] as const) {
