@@ -5,13 +5,13 @@ const allow = (...networks: readonly (readonly [address: string, bits: number])[
   new AllowedNetworks(networks.map(([address, bits]) => ({ address, bits })));
 
 describe("networks that checks may connect to", () => {
-  test("are none unless named", () => {
+  test("are none by default", () => {
     const networks = allow();
     expect(networks.isAny).toBe(false);
     for (const address of ["127.0.0.1", "10.0.0.1", "::1", "8.8.8.8"]) expect(networks.allows(address)).toBe(false);
   });
 
-  test("cover what lies in them, in either family, and mapped addresses as what they are", () => {
+  test("cover their addresses in either family, including IPv4-mapped ones", () => {
     const networks = allow(["10.0.0.0", 8], ["fd12::", 16], ["192.168.1.7", 32]);
     for (const address of ["10.255.0.1", "::ffff:10.1.1.1", "fd12::5", "192.168.1.7"]) {
       expect([address, networks.allows(address)]).toEqual([address, true]);
@@ -21,7 +21,7 @@ describe("networks that checks may connect to", () => {
     }
   });
 
-  test("never cover link-local and metadata addresses by the way", () => {
+  test("never include link-local and metadata addresses implicitly", () => {
     const guarded = [
       "169.254.169.254",
       "::ffff:169.254.169.254",

@@ -131,7 +131,7 @@ describe("a check that the cluster runs", () => {
     expect(world.status).toBe("critical");
   });
 
-  test("fails nobody for an answer that this process could not hear while it stood still, but for the next one", async () => {
+  test("does not count one timeout during a pause of this process, but counts the next", async () => {
     const world = new World();
     world.register();
     await world.pass(2000);
@@ -165,7 +165,7 @@ describe("a check that the cluster runs", () => {
     expect(world.runs).toHaveLength(before);
   });
 
-  test("is learnt anew in each term, as another server may have led in between", async () => {
+  test("is reloaded in each term, as there may have been another leader in between", async () => {
     const world = new World();
     world.register();
     world.result = { status: "not-run", output: "not allowed" };
@@ -176,7 +176,7 @@ describe("a check that the cluster runs", () => {
     expect(world.runner.unrun.count).toBe(0);
   });
 
-  test("ends with its instance, and begins anew when it becomes another", async () => {
+  test("stops with its instance, and restarts when its definition changes", async () => {
     const world = new World();
     world.register();
     await world.pass(2000);
@@ -238,7 +238,7 @@ describe("a check that the cluster runs", () => {
     expect(world.runs.length).toBeGreaterThanOrEqual(9);
   });
 
-  test("shows the present reason of a failure, though the status stays the same, and not every new number in it", async () => {
+  test("updates the output of a failure while the status stays the same, but not for each new number in it", async () => {
     const world = new World();
     world.write({ kind: "registry-convert" });
     world.register();
@@ -256,7 +256,7 @@ describe("a check that the cluster runs", () => {
     expect(world.entries).toBeLessThanOrEqual(entries + 1);
   });
 
-  test("that this server may not run is said so, and no longer passes, but does not fail either", async () => {
+  test("that this server may not run reports that, and turns from passing to warning", async () => {
     const world = new World();
     world.register();
     await world.pass(2000);
@@ -274,7 +274,7 @@ describe("a check that the cluster runs", () => {
     expect([world.status, world.runner.unrun.count]).toEqual(["passing", 0]);
   });
 
-  test("that failed before and may not be run any more says so, and its instance is not removed for it", async () => {
+  test("that was failing and may no longer be run reports that, and its instance is not deregistered", async () => {
     const world = new World();
     world.write({ kind: "registry-convert" });
     world.result = { status: "critical", output: "restarting" };
@@ -294,7 +294,7 @@ describe("a check that the cluster runs", () => {
     expect(found()).toEqual({ isCounted: true, status: "critical", output: "restarting" });
   });
 
-  test("of a node is run by the server there while that is in contact, and else by the leader", async () => {
+  test("of a node is run by that node's server while it is reachable, and otherwise by the leader", async () => {
     const world = new World();
     world.write({ kind: "registry-convert" });
     const definition = checkDefinition({ kind: "tcp", target: "localhost:1", intervalMs: 1000, timeoutMs: 500 });

@@ -33,7 +33,7 @@ async function portOf(server: ReturnType<typeof createServer> | ReturnType<typeo
   return Number(Object(server.address()).port);
 }
 
-test("an HTTPS server is asked once, by the version of HTTP that it chooses", async () => {
+test("an HTTPS server gets one request, in the HTTP version that it selects", async () => {
   const asked: unknown[] = [];
   const two = createSecureServer(credentials);
   two.on("stream", (stream, headers) => {
@@ -51,7 +51,7 @@ test("an HTTPS server is asked once, by the version of HTTP that it chooses", as
     status: "passing",
     output: "HTTP 200 OK: over two",
   });
-  // HTTP/2 forbids headers of the connection.
+  // HTTP/2 forbids hop-by-hop headers.
   const headers = Object.entries({ Host: ["shop"], "X-A": ["b"], Connection: ["close"] });
   expect(await ask(`https://127.0.0.1:${twoPort}/sick`, { headers })).toEqual({
     status: "critical",
@@ -102,7 +102,7 @@ test("after a redirect, a check repeats its request as browsers do", async () =>
   ]);
 });
 
-test("a status that has arrived counts, also if the time ends before the body does", async () => {
+test("a received status counts, even if the body times out", async () => {
   const two = createSecureServer(credentials);
   two.on("stream", (stream) => stream.respond({ ":status": 200 }));
   const one = createServer(credentials, (_, response) => void response.writeHead(200).write("x"));

@@ -42,7 +42,7 @@ describe("a check that runs once", () => {
     expect(await probe(check("http", `${url}/nothing`))).toMatchObject({ status: "critical" });
   });
 
-  test("keeps little of the answer, and follows no redirect", async () => {
+  test("truncates the response, and follows no redirect", async () => {
     const { status, output } = await probe(check("http", `${url}/broken`));
     expect(status).toBe("critical");
     expect(output.length).toBeLessThan(400);
@@ -50,7 +50,7 @@ describe("a check that runs once", () => {
     expect(redirectedTo).toBe(0);
   });
 
-  test("asks no proxy that the environment names", async () => {
+  test("ignores the proxy in the environment", async () => {
     const proxy = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => new Response("by proxy") });
     const before = process.env["no_proxy"];
     delete process.env["no_proxy"];
@@ -63,21 +63,21 @@ describe("a check that runs once", () => {
     expect([output.startsWith("HTTP 200 OK: fine"), after]).toEqual([true, undefined]);
   });
 
-  test("is critical when no answer comes in time", async () => {
+  test("is critical when it times out", async () => {
     expect(await probe(check("http", `${url}/slow`, 100))).toEqual({
       status: "critical",
       output: "no answer within 100 ms",
     });
   });
 
-  test("is answered while hundreds of other targets hang", async () => {
+  test("completes while hundreds of other targets hang", async () => {
     const hanging = Array.from({ length: 300 }, async () => probe(check("http", `${url}/held`)));
     expect(await probe(check("http", `${url}/fine`))).toMatchObject({ status: "passing" });
     freed.resolve(undefined);
     expect((await Promise.all(hanging)).map(({ output }) => output.slice(0, 8))).toEqual(hanging.map(() => "HTTP 404"));
   });
 
-  test("over TCP passes when somebody listens", async () => {
+  test("over TCP passes when the port is open", async () => {
     const listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => undefined } });
     const target = `localhost:${listener.port}`;
     expect(await probe(check("tcp", target))).toMatchObject({ status: "passing" });
@@ -85,7 +85,7 @@ describe("a check that runs once", () => {
     expect(await probe(check("tcp", target))).toMatchObject({ status: "critical" });
   });
 
-  test("connects nowhere else, whatever a name means", async () => {
+  test("connects only to allowed networks, whatever a name resolves to", async () => {
     const narrow = createProbe({
       networks: new AllowedNetworks([{ address: "10.0.0.0", bits: 8 }]),
       runsScripts: false,
@@ -104,7 +104,7 @@ describe("a check that runs once", () => {
     });
   });
 
-  test("says nothing about the service where this server lacks what the check needs", async () => {
+  test("is reported as not run if this server lacks a resource", async () => {
     const resolve = async () => Promise.reject(Object.assign(new Error("connect"), { code: "EADDRNOTAVAIL" }));
     const networks = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
     expect(await createProbe({ networks, runsScripts: false, resolve })(check("tcp", "shop.test:1"))).toEqual({
@@ -130,7 +130,7 @@ describe("a check that runs once", () => {
     expect([...new Set(touched)]).toEqual(["127.0.2.2"]);
   });
 
-  test("follows redirects only where asked to, and only to where it may connect itself", async () => {
+  test("follows redirects only if configured, and only into allowed networks", async () => {
     let reached = 0;
     const elsewhere = Bun.serve({ hostname: "127.0.9.9", port: 0, fetch: () => new Response(String((reached += 1))) });
     const from = Bun.serve({
@@ -162,7 +162,7 @@ describe("a check that runs once", () => {
     expect(reached).toBe(0);
   });
 
-  test("sends method, headers and body, and keeps as much of the answer as it may", async () => {
+  test("sends method, headers and body, and keeps the response up to the limit", async () => {
     const echo = Bun.serve({
       hostname: "127.0.0.1",
       port: 0,
@@ -176,7 +176,7 @@ describe("a check that runs once", () => {
     expect(output.length).toBe(4096);
   });
 
-  test("says what is wrong in words about the service, and not about this program", async () => {
+  test("describes a failure in terms of the service, not of the runtime", async () => {
     const other = Bun.listen({
       hostname: "127.0.0.1",
       port: 0,
@@ -194,7 +194,7 @@ describe("a check that runs once", () => {
     expect((await probe(missing)).output).toBe("/nowhere -v: there is no such command");
   });
 
-  test("passes where the answer is not strictly HTTP, as those of small scripts", async () => {
+  test("passes if the response is not strictly HTTP, as from a small script", async () => {
     for (const answer of [
       "HTTP/1.0 200\nServer: sh\n\nok",
       `HTTP/1.1 200 OK\r\nX-Big: ${"x".repeat(20_000)}\r\n\r\n`,
@@ -212,7 +212,7 @@ describe("a check that runs once", () => {
     }
   });
 
-  test("passes with the status of an answer whose body does not come", async () => {
+  test("passes by the status of a response whose body never arrives", async () => {
     const silent = Bun.listen({
       hostname: "127.0.0.1",
       port: 0,
@@ -222,7 +222,7 @@ describe("a check that runs once", () => {
     silent.stop(true);
   });
 
-  test("over UDP passes with an answer alone: a machine that is off is silent, too", async () => {
+  test("over UDP passes only with a response", async () => {
     const echo = await Bun.udpSocket({
       hostname: "127.0.0.1",
       socket: { data: (socket, bytes, port, address) => void socket.send(bytes, port, address) },
@@ -239,7 +239,7 @@ describe("a check that runs once", () => {
     });
   });
 
-  test("over gRPC passes with SERVING of the service that is named; a ping of HTTP/2 passes with its answer", async () => {
+  test("over gRPC passes if the named service is SERVING; an HTTP/2 ping passes with its response", async () => {
     const grpc = createServer();
     const authorities = new Set<unknown>();
     grpc.on("stream", (stream, headers) => {
@@ -282,7 +282,7 @@ describe("a check that runs once", () => {
     expect(await ask("h2ping", "127.0.0.1:1")).toMatchObject({ status: "critical" });
   });
 
-  test("runs a command with its exit code as status, ends it in time, and runs none where commands are off", async () => {
+  test("runs a command with its exit code as status, kills it at the timeout, and runs none if scripts are disabled", async () => {
     const script = (line: string, timeoutMs = 3000) =>
       checkDefinition({ kind: "script", args: ["sh", "-c", line], timeoutMs });
     expect(await probe(script("echo fine"))).toEqual({ status: "passing", output: "fine" });

@@ -13,7 +13,7 @@ describe("the target of a check", () => {
     expect(parseTarget("http", "http://2130706433:9/")).toMatchObject({ host: "127.0.0.1", port: 9 });
   });
 
-  test("is refused in another form", () => {
+  test("is rejected in another form", () => {
     for (const text of [
       "",
       "host",
@@ -32,7 +32,7 @@ describe("the target of a check", () => {
     }
   });
 
-  test("is refused with a reason where it is not allowed", () => {
+  test("is rejected with a reason if it is not allowed", () => {
     const none = new AllowedNetworks([]);
     const loopback = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
     expect(refuseTarget(none, "tcp", "127.0.0.1:80")).toContain("checks.allow must name the networks");
@@ -45,7 +45,7 @@ describe("the target of a check", () => {
   });
 });
 
-test("a check of any kind is refused where the settings do not allow it, and one that connects nowhere never", () => {
+test("a check of any kind is rejected unless the configuration allows it, or it connects nowhere", () => {
   const networks = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
   const refusal = (fields: Partial<CheckDefinition>, runsScripts = false): string | undefined =>
     refuseCheck({ networks, runsScripts }, checkDefinition(fields));

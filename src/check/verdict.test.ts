@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { checkDefinition } from "../fsm/index.ts";
 import { Verdict } from "./verdict.ts";
 
-test("a check that is critical from its registration on says why with its first result, and then rarely", () => {
+test("a check that is critical since its registration writes its first output at once, and later ones rarely", () => {
   const row = { status: "critical", output: "", definition: checkDefinition({}), runner: "node", createIndex: 1 };
   const verdict = new Verdict(0);
   const refused = { status: "critical", output: "connection refused" } as const;

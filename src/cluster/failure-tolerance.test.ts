@@ -17,12 +17,12 @@ function tolerance(committed: Membership, effective = committed, dead = ""): num
   return failureTolerance({ membership: effective, committedMembership: committed }, (key) => key !== dead);
 }
 
-test("the voters that may fail are those beyond a quorum of the healthy ones", () => {
+test("the failure tolerance is the number of healthy voters beyond the quorum", () => {
   expect([ONE, TWO, THREE].map((voters) => tolerance(of(voters)))).toEqual([0, 0, 1]);
   expect(tolerance(of(THREE), of(THREE), "b")).toBe(0);
 });
 
-test("nobody may fail of three until the change that made them of one or two is over", () => {
+test("three voters tolerate no failure until the change from one or two is complete", () => {
   expect(tolerance(of(ONE), of(THREE, ONE))).toBe(0);
   expect(tolerance(of(THREE, ONE))).toBe(0);
   expect(tolerance(of(THREE, ONE), of(THREE))).toBe(0);

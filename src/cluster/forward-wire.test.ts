@@ -16,7 +16,7 @@ const request = {
 const answer = { status: 409, headers: [], body: Uint8Array.of(7) } as const;
 
 describe("a forwarded request", () => {
-  test("has the bytes of release 0.1.0, and so does its answer", () => {
+  test("has the bytes of release 0.1.0, and so does its response", () => {
     const [asked, answered] = [encode(forwardedRequestFormat, request), encode(forwardedAnswerFormat, answer)];
     expect(Buffer.from(asked).toString("hex")).toBe(
       "01030000005055540b0000002f6b762f613f6361733d330201000000780100000031010000007902000000c3bc020000000102",
@@ -26,14 +26,14 @@ describe("a forwarded request", () => {
     expect(decode(forwardedAnswerFormat, answered)).toEqual(answer);
   });
 
-  test("that is cut short anywhere, or has bytes behind it, is refused", () => {
+  test("that is truncated anywhere, or has trailing bytes, is rejected", () => {
     const bytes = encode(forwardedRequestFormat, request);
     for (let size = 0; size < bytes.length; size += 1)
       expect(() => decode(forwardedRequestFormat, bytes.subarray(0, size))).toThrow(MalformedBytes);
     expect(() => decode(forwardedRequestFormat, new Uint8Array([...bytes, 0]))).toThrow(MalformedBytes);
   });
 
-  test("of another version, with too many headers, and an answer with an impossible status, are refused", () => {
+  test("of another version, with too many headers, and a response with an invalid status, are rejected", () => {
     const bytes = encode(forwardedRequestFormat, request);
     bytes[0] = 2;
     expect(() => decode(forwardedRequestFormat, bytes)).toThrow("version 2");

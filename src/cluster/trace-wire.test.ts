@@ -4,7 +4,7 @@ import { decodeTraces, encodeTraces } from "./trace-wire.ts";
 
 const ENTRY = { index: 7, term: 2, traceparent: `00-${"a".repeat(32)}-${"b".repeat(16)}-01` };
 
-test("traces come back as they were told", () => {
+test("traces survive a round trip", () => {
   expect(decodeTraces(encodeTraces([ENTRY, { ...ENTRY, index: 8 }]))).toEqual([ENTRY, { ...ENTRY, index: 8 }]);
   expect(decodeTraces(encodeTraces([]))).toEqual([]);
 });
@@ -19,7 +19,7 @@ test("traces have the bytes of release 0.1.0", () => {
   );
 });
 
-test("a later version is no reason to refuse anything, half a message is", () => {
+test("a later version is ignored, and a truncated message is rejected", () => {
   const bytes = encodeTraces([ENTRY]);
   expect(decodeTraces(Uint8Array.of(2, ...bytes.slice(1)))).toEqual([]);
   expect(() => decodeTraces(bytes.slice(0, -1))).toThrow(MalformedBytes);

@@ -96,7 +96,7 @@ describe("the bytes between a node and a cluster that it may join", () => {
     bytesOf("a formation", formationRequestFormat, { id: "f1", expect: 3 }, "0102000000663103000000"),
   ])("%s is the same as in release 0.1.0", (_, holds) => holds());
 
-  test("an answer of an unknown kind is refused, also one with the name of a property of each object", () => {
+  test("a response of an unknown kind is rejected, also one named like a property of Object", () => {
     const odd = new Uint8Array(Buffer.from(`010b000000${Buffer.from("constructor").toString("hex")}`, "hex"));
     expect(() => format.decode(admissionAnswerFormat, odd)).toThrow(MalformedBytes);
   });

@@ -12,7 +12,7 @@ function resultOf(steps) {
   }
 }
 
-test("pages are those of separate searches while changes arrive, and read the old changes twice at most (seed 3)", () => {
+test("cached pages equal separate searches while changes arrive, and scan old changes at most twice (seed 3)", () => {
   const prng = createPrng(3);
   const segments = new Segments(":memory:");
   const change = (count) => {

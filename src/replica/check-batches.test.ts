@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { checkInput, createKonsulFsm, encodeCommand, nodeInput, registration, type Command } from "../fsm/index.ts";
 import { CheckBatches } from "./check-batches.ts";
 
-test("CheckBatches gives each check once, as it is when its batch comes", () => {
+test("CheckBatches returns each check once, with its row at the time of its batch", () => {
   const fsm = createKonsulFsm();
   const apply = (command: Command): void => {
     const index = fsm.appliedIndex + 1;

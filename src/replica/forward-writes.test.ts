@@ -3,7 +3,7 @@ import { format, utf8 } from "../base/index.ts";
 import { batchFormat, encodeOutcomes, type HandedOutcome } from "./forward-wire.ts";
 import { WriteForwarder, type FollowersOutcome, type MemberAnswer } from "./forward-writes.ts";
 
-/** A follower with a simulated leader, and the answers to the follower's clients. */
+/** A follower with a simulated leader, and the outcomes for the follower's clients. */
 class Follower {
   /** Tasks for the end of the turn. */
   readonly #deferred: (() => void)[] = [];
@@ -47,7 +47,7 @@ function answered(outcomes: readonly HandedOutcome[]): MemberAnswer {
   return { kind: "answer", body: encodeOutcomes(outcomes) };
 }
 
-test("the writes of one turn leave in one call, and each gets its own result, whatever that holds", () => {
+test("the writes of one turn are forwarded in one call, and each gets its own result", () => {
   const row = { value: utf8("v"), flags: 2n ** 63n, createIndex: 1, modifyIndex: 2 };
   const results: readonly HandedOutcome[] = [
     { kind: "done", index: 3, result: { kind: "kv-set", modifyIndex: 3, createIndex: 3 } },
@@ -64,7 +64,7 @@ test("the writes of one turn leave in one call, and each gets its own result, wh
   expect(follower.told).toEqual([...results]);
 });
 
-test("a lost or unreadable answer says nothing about a write; one that was not sent or taken surely did not happen", () => {
+test("a lost or unreadable response is an unknown outcome; a call that was not sent or accepted is a rejection", () => {
   const toldAfter = (answer: MemberAnswer): readonly string[] => {
     const follower = new Follower(() => answer);
     follower.write("a", "b");
@@ -75,7 +75,7 @@ test("a lost or unreadable answer says nothing about a write; one that was not s
   const one: HandedOutcome = { kind: "refused", refusal: { kind: "overloaded" } };
   expect(toldAfter(answered([one]))).toEqual(["refused", "unknown"]);
   expect(toldAfter({ kind: "not-sent", reason: "no connection" })).toEqual(["refused", "refused"]);
-  // So a node answers a call that it does not know.
+  // A node's response to an unknown method.
   expect(toldAfter({ kind: "answer", body: new Uint8Array(0) })).toEqual(["not-taken", "not-taken"]);
   const alone = new Follower(() => answered([]));
   alone.leader = undefined;
@@ -83,7 +83,7 @@ test("a lost or unreadable answer says nothing about a write; one that was not s
   expect([alone.calls, alone.told]).toEqual([[], [{ kind: "refused", refusal: { kind: "no-leader" } }]]);
 });
 
-test("large commands of one turn leave in calls that a peer takes", () => {
+test("large commands of one turn are split into calls that a peer accepts", () => {
   const follower = new Follower((commands) =>
     answered(commands.map(() => ({ kind: "refused", refusal: { kind: "overloaded" } }))),
   );
@@ -99,7 +99,7 @@ test("a batch of proposals has the same bytes in each release", () => {
   expect(Buffer.from(encodeOutcomes([])).toString("hex")).toBe("0100000000");
 });
 
-test("a follower whose leader stops does not say that it stops itself", () => {
+test("a follower whose leader is stopping does not report that it is stopping itself", () => {
   const follower = new Follower(() => answered([{ kind: "refused", refusal: { kind: "shutting-down" } }]));
   follower.write("a");
   expect(follower.told).toEqual([

@@ -31,7 +31,7 @@ function world() {
 }
 
 describe("FreshnessTracker", () => {
-  test("a node has caught up once it has applied what the leader had committed, and that stays so", () => {
+  test("a node has caught up, permanently, once it has applied the leader's commit index", () => {
     const { at, freshness } = world();
     at.committed = 10;
     expect(freshness.hasCaughtUp()).toBe(false);
@@ -61,7 +61,7 @@ describe("FreshnessTracker", () => {
     expect(freshness.isSettledLeader()).toBe(false);
   });
 
-  test("the lag is the age of what was known and is not applied, not of what comes anew all the time", () => {
+  test("the lag is the age of the oldest known unapplied entry, even under continuous writes", () => {
     const { at, freshness } = world();
     expect(freshness.lagMs()).toBe(0);
     for (let second = 1; second <= 10; second += 1) {

@@ -19,7 +19,7 @@ function world() {
 }
 
 describe("a lease", () => {
-  test("is late a TTL after its last sign of life, and new terms do not count as one", () => {
+  test("expires a TTL after its last renewal, and an update is no renewal", () => {
     const { leases, pass } = world();
     leases.set("a", 1000, "first");
     pass(800);
@@ -31,7 +31,7 @@ describe("a lease", () => {
     expect(leases.late(9)).toEqual([]);
   });
 
-  test("begins anew with each term, also if a sign of life from before arrives late", () => {
+  test("gets its full TTL in each term, also if an earlier renewal arrives late", () => {
     const { leases, pass } = world();
     leases.set("a", 1000, "");
     pass(900);
@@ -42,7 +42,7 @@ describe("a lease", () => {
     expect(leases.late(9)).toEqual([]);
   });
 
-  test("is ended once at a time, and stays in doubt until something is written behind an unknown end", async () => {
+  test("has one expiry in flight at a time, and an unknown outcome lasts until a later write", async () => {
     const { leases, pass } = world();
     leases.set("a", 1000, "");
     pass(1000);
@@ -57,7 +57,7 @@ describe("a lease", () => {
     expect(await leases.isDecided("a")).toBe(true);
   });
 
-  test("is in no doubt because of a write of an earlier term", async () => {
+  test("is not affected by the unknown outcome of a write in an earlier term", async () => {
     const { leases } = world();
     const write = Promise.withResolvers<WriteOutcome>();
     const ended = leases.end(["a"], async () => write.promise);

@@ -1,4 +1,4 @@
-// The table of failures of docs/machines.md: what the leader makes of it, with the clock in the test's hand.
+// The leader's side of the failures in docs/machines.md, on a manual clock.
 import { describe, expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand, SERF_HEALTH, type Command } from "../fsm/index.ts";
 import { MachineKeeper, type MachineTerms } from "./machine-keeper.ts";
@@ -46,9 +46,9 @@ function world(count: number, terms: Partial<MachineTerms> = {}) {
     });
   let keeper = create();
   const servers = new Map<string, Set<string>>();
-  /** Machines that are silent, and whose servers have not given them up yet. */
+  /** Machines with an overdue heartbeat that are still connected. */
   const quiet = new Set<string>();
-  /** Each living server speaks once a second. */
+  /** Each running server reports once a second. */
   const pass = async (ms: number) => {
     for (const end = now + ms; now < end;) {
       now += 200;
@@ -104,7 +104,7 @@ function world(count: number, terms: Partial<MachineTerms> = {}) {
 }
 
 describe("the leader", () => {
-  test("takes a machine for dead 13 s after its last sign of life, and for alive as soon as it is back", async () => {
+  test("marks a machine critical 13 s after its last heartbeat, and passing as soon as it reconnects", async () => {
     const { names, pass, connect, speak, critical, states } = world(20);
     connect("s1", names);
     await pass(60_000);
@@ -120,7 +120,7 @@ describe("the leader", () => {
     expect([critical(), states()("m3")]).toMatchObject([[], { state: "here", server: "s2" }]);
   });
 
-  test("takes nobody for dead because a server died, or a new leader heard of nobody", async () => {
+  test("marks no machine critical because a server died, or a new leader has no reports yet", async () => {
     const { names, servers, pass, connect, critical, elect } = world(30);
     connect("s1", names.slice(0, 15));
     connect("s2", names.slice(15));
@@ -140,7 +140,7 @@ describe("the leader", () => {
     expect(critical()).toEqual(["m0"]);
   });
 
-  test("holds back machines that fall silent together, in whatever groups they are noticed, for ten minutes", async () => {
+  test("suspects a partition for ten minutes when many machines disconnect, in whatever groups they are reported", async () => {
     const { names, pass, connect, speak, critical, states, counts } = world(100);
     connect("s1", names);
     await pass(5000);
@@ -157,7 +157,7 @@ describe("the leader", () => {
     expect(counts()).toEqual({ here: 60, absent: 0, away: 0, held: 0, critical: 40 });
   });
 
-  test("holds back the first of those who fall silent together before their server has given up the others", async () => {
+  test("counts overdue heartbeats towards a partition before their server has disconnected those machines", async () => {
     const { names, quiet, pass, connect, speak, critical } = world(20);
     connect("s1", names);
     await pass(5000);
@@ -187,7 +187,7 @@ describe("the leader", () => {
     expect(critical()).toEqual(["m11"]);
   });
 
-  test("knows a machine by its name, whatever the case of its letters", async () => {
+  test("compares machine names case-insensitively", async () => {
     const { names, pass, connect, speak, critical, states } = world(3);
     connect("s1", names);
     await pass(1000);
@@ -198,7 +198,7 @@ describe("the leader", () => {
     expect([critical(), states()("m1")?.server]).toEqual([[], "s2"]);
   });
 
-  test("lets only one process be a machine, and the other as soon as that has gone", async () => {
+  test("admits one process per machine, and another as soon as that has disconnected", async () => {
     const { names, keeper, pass, connect, states } = world(3);
     connect("s1", names.slice(2));
     await pass(1000);
@@ -206,14 +206,14 @@ describe("the leader", () => {
       keeper().take(server, { isWhole: true, here: ["m1"], processes: [process], gone: [], quiet: 0, troubles: [] })
         .taken;
     expect([say("s2", "a"), say("s3", "b"), say("s3", "a")]).toEqual([[], ["m1"], []]);
-    // Neither of the two servers speaks any more, so nobody knows whether the first process has ended.
+    // Neither server reports any more, so it is unknown whether the first process has exited.
     await pass(4000);
     expect(say("s3", "b")).toEqual(["m1"]);
     await pass(14_000);
     expect([say("s3", "b"), states()("m1")?.server]).toEqual([[], "s3"]);
   });
 
-  test("does not hold back a third or less, and nobody where the share is 0", async () => {
+  test("suspects no partition for a third or less, and never if the share is 0", async () => {
     const few = world(100);
     few.connect("s1", few.names);
     await few.pass(1000);
@@ -226,7 +226,7 @@ describe("the leader", () => {
     expect(all.critical()).toHaveLength(100);
   });
 
-  test("finds one that was registered and died before any server could name it", async () => {
+  test("detects a machine that registered and died before any server reported it", async () => {
     const { pass, connect, critical, apply, names } = world(20);
     connect("s1", names);
     await pass(20_000);
@@ -236,7 +236,7 @@ describe("the leader", () => {
     expect(critical()).toEqual(["new"]);
   });
 
-  test("waits for a machine that said when it comes back", async () => {
+  test("waits for a machine that announced a restart", async () => {
     const { names, pass, connect, speak, critical, states } = world(20);
     connect("s1", names);
     await pass(1000);
@@ -247,7 +247,7 @@ describe("the leader", () => {
     expect(critical()).toEqual(["m1"]);
   });
 
-  test("corrects the registry when a machine came back while its end was being written", async () => {
+  test("corrects the catalog when a machine reconnects while its failure is being written", async () => {
     const { names, disk, pass, connect, speak, critical } = world(20);
     connect("s1", names);
     await pass(1000);
@@ -261,7 +261,7 @@ describe("the leader", () => {
     expect(critical()).toEqual([]);
   });
 
-  test("takes nobody for dead while nothing can be written, and then those that still are", async () => {
+  test("marks no machine critical while writes fail, and then those that are still disconnected", async () => {
     const { names, disk, pass, connect, speak, critical } = world(20);
     connect("s1", names);
     await pass(1000);
@@ -275,7 +275,7 @@ describe("the leader", () => {
     expect(critical()).toEqual(["m2"]);
   });
 
-  test("removes a machine that was dead for a day, and none that is back", async () => {
+  test("deregisters a machine that was critical for a day, unless it has reconnected", async () => {
     const { fsm, names, pass, connect, speak } = world(20, { forgetAfterMs: 60_000 });
     connect("s1", names);
     await pass(1000);
@@ -286,7 +286,7 @@ describe("the leader", () => {
     expect(names.filter((name) => fsm.registry.node(name) === undefined)).toEqual(["m1"]);
   });
 
-  test("judges the machines of a backup anew: they have no health, and may have gone since", async () => {
+  test("re-evaluates the machines of a restored backup, which have no health check", async () => {
     const { fsm, names, pass, connect, apply, critical } = world(20);
     connect("s1", names.slice(1));
     await pass(1000);
@@ -296,7 +296,7 @@ describe("the leader", () => {
     expect(fsm.registry.checkOn("m1", SERF_HEALTH)?.status).toBe("passing");
   });
 
-  test("looks up no machine at rest, however many there are", async () => {
+  test("looks up no machine while nothing changes, however many there are", async () => {
     const { fsm, names, pass, connect } = world(40);
     connect("s1", names);
     await pass(5000);

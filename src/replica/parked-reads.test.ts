@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { ParkedReads } from "./parked-reads.ts";
 
-test("reads that end together are answered some a turn, in the order in which they ended", async () => {
+test("reads that are woken together are served a few per turn, in order", async () => {
   const turns: (() => void)[] = [];
   const parked = new ParkedReads({ watchersMax: 1000 }, { defer: (task) => void turns.push(task) });
   const ends: (() => void)[] = [];

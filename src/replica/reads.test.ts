@@ -16,7 +16,7 @@ function restoreFrom(fsm: KonsulFsm, source: KonsulFsm): void {
   fsm.restoreEnd({ ...frozen.moment, stateHash: frozen.stateHash, hashVersion: frozen.hashVersion });
 }
 
-test("a blocking read on a node that lags ends with a change behind its index, not with what comes before", async () => {
+test("a blocking query on a lagging node is woken only by a change after its index", async () => {
   const fsm = createKonsulFsm();
   const limits = { requestTimeoutMs: 10_000, waitMsMax: 600_000, watchersMax: 10 };
   // No time passes: the wait ends by a change alone.
@@ -44,7 +44,7 @@ test("a blocking read on a node that lags ends with a change behind its index, n
   expect(endedAt).toBe(11);
 });
 
-test("a blocking read whose time is over on a node that lags never gives back what is older than its index", async () => {
+test("a blocking query that times out on a lagging node never returns a state older than its index", async () => {
   const fsm = createKonsulFsm();
   fsm.apply(commandAt(1));
   let isLed = false;
@@ -64,7 +64,7 @@ test("a blocking read whose time is over on a node that lags never gives back wh
   expect([await reads.prepare({ isConsistent: false, blocking }), fsm.appliedIndex]).toEqual([undefined, 3]);
 });
 
-test("a node that stood still after its start does not take that for the silence of a leader", async () => {
+test("a pause after startup does not count as time without a leader", async () => {
   const fsm = createKonsulFsm();
   fsm.apply(commandAt(1));
   let now = 0;
@@ -93,7 +93,7 @@ test("a node that stood still after its start does not take that for the silence
   expect(reads.isCatchingUp()).toBe(true);
 });
 
-test("a read that a full disk holds up says so after a second, and others are answered", async () => {
+test("a read that is blocked by a full disk fails after a second, and others are served", async () => {
   const fsm = createKonsulFsm();
   fsm.apply(commandAt(1));
   let outcome: ReadOutcome = { kind: "timeout" };

@@ -4,7 +4,7 @@ import { RestoreKeeper } from "./restore-keeper.ts";
 
 const MINUTE_MS = 60_000;
 
-test("a restore that nobody goes on with is ended by the node that leads, and leaves nothing in the state", async () => {
+test("the leader aborts an abandoned restore, which leaves nothing in the state", async () => {
   const fsm = createKonsulFsm();
   const write = (command: Command): void => {
     const index = fsm.appliedIndex + 1;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { questionOf, SharedLists } from "./shared-lists.ts";
 
-/** A state with one number, and lists that tell it in some steps. */
+/** A state with one number, and lists that take several steps to write it. */
 function given() {
   const fsm = { stateIndex: 1, hasChangedSince: ({ all }, index) => all === "acl" && fsm.stateIndex > index };
   const turns: (() => void)[] = [];
@@ -40,7 +40,7 @@ function given() {
   };
 }
 
-test("a list is made once for all who ask for it, and again only after a change of what it shows", async () => {
+test("a list is built once for all readers, and again only after its scope has changed", async () => {
   const { fsm, get, run, built } = given();
   const many = Promise.all(Array.from({ length: 50 }, async () => get()));
   await run();
@@ -54,7 +54,7 @@ test("a list is made once for all who ask for it, and again only after a change 
   expect([await changed, built()]).toEqual([["list at 2", 2], 2]);
 });
 
-test("nobody gets a list that is older than the request, and all who come during a change share the next one", async () => {
+test("no reader gets a list older than its request, and those that arrive during a change share the next one", async () => {
   const { fsm, get, turn, run, built } = given();
   const first = get();
   await turn();
@@ -68,7 +68,7 @@ test("nobody gets a list that is older than the request, and all who come during
   expect(built()).toBe(2);
 });
 
-test("a list that also tells the time is shared, but not kept", async () => {
+test("a list that depends on the time is shared, but not cached", async () => {
   const { get, run, built } = given();
   for (const count of [1, 2]) {
     const both = Promise.all([get("now", { isOfNow: true }), get("now", { isOfNow: true })]);
@@ -92,7 +92,7 @@ async function afterChange({ atMs, tookMs = 0, ...terms }) {
   return found;
 }
 
-test("a list that is 2 s old stands for a newer one only for readers who allow it, and says of what moment it is", async () => {
+test("a list that is 2 s old is served only to readers that accept stale data, with its own index", async () => {
   const [before, now] = [1, 2].map((index) => [`list at ${index}`, index]);
   for (const isOfNow of [false, true]) {
     const slow = { atMs: 2000, tookMs: 100, isOfNow };
@@ -107,7 +107,7 @@ test("a list that is 2 s old stands for a newer one only for readers who allow i
   }
 });
 
-test("a short list need not wait for a long one, and a failed one fails for those alone who asked for it", async () => {
+test("a short list does not wait for a long one, and a failed one fails only its own readers", async () => {
   const { get, turn, run } = given();
   const long = get("long", { steps: 100_000 });
   const short = get("short", { steps: 10 });
@@ -125,7 +125,7 @@ test("a short list need not wait for a long one, and a failed one fails for thos
   expect(await long).toEqual(["long at 1", 1]);
 });
 
-test("a question is the path and all of the query that the answer depends on", () => {
+test("a cache key is the path and the parameters that affect the response", () => {
   const questionAt = (target) => questionOf(new Request(`http://localhost:8500${target}`));
   expect(questionAt("/kv/?prefix=a?b&wait=5s&keys?=1&token=t&index=7")).toBe("/kv/?prefix=a?b&keys?=1");
   expect(questionAt("/kv/")).toBe("/kv/?");

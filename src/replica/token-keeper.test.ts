@@ -4,7 +4,7 @@ import { TokenKeeper } from "./token-keeper.ts";
 
 const HOUR_MS = 3_600_000;
 
-test("a token is deleted a day after it expired, by the node that leads, once the time is sure", async () => {
+test("the leader deletes a token a day after it expired, once the time is certain", async () => {
   const fsm = createKonsulFsm();
   const write = (command: Command): void => {
     const index = fsm.appliedIndex + 1;

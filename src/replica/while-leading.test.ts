@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { WhileLeading } from "./while-leading.ts";
 
-test("work begins anew in each term that this node leads in, goes on while it leads, and rests otherwise", () => {
+test("leader work restarts in each term, runs while this node is the leader, and not otherwise", () => {
   const timers: (() => void)[] = [];
   const clock = {
     now: () => 0,

@@ -59,7 +59,7 @@ function lead(clock: { now: number }): {
   return Object.assign(world, { stop: () => autopilot.stop() });
 }
 
-test("a leader that slept does not take its own sleep for the others' silence", async () => {
+test("a leader that was paused does not count the pause against the other servers", async () => {
   const clock = { now: 0 };
   const world = lead(clock);
   const looks = async (ms: number, isHeard: boolean): Promise<void> => {

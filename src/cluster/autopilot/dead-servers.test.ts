@@ -33,7 +33,7 @@ describe("nextDeadServer()", () => {
     expect(nextDeadServer(cluster(4, 1), 4)).toBe("d0");
   });
 
-  test("leaves as many that vote or may as the minimum says, and does not count read replicas", () => {
+  test("keeps the minimum of potential voters, and does not count read replicas", () => {
     expect(nextDeadServer(cluster(3, 0, 2), 5)).toBeUndefined();
     expect(nextDeadServer(cluster(3, 0, 2), 4)).toBe("l0");
     expect(nextDeadServer(cluster(3, 0, 1), 4)).toBeUndefined();
@@ -43,7 +43,7 @@ describe("nextDeadServer()", () => {
     expect(nextDeadServer(cluster(3, 1, 1), 5)).toBeUndefined();
   });
 
-  test("what is left always has a living majority, however many are removed one after the other", () => {
+  test("a healthy majority always remains, however many are removed in sequence", () => {
     for (let alive = 1; alive < 8; alive += 1) {
       for (let dead = 0; dead < 8; dead += 1) {
         let servers = cluster(alive, dead);

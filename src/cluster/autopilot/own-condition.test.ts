@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { OwnCondition } from "./own-condition.ts";
 
-test("a hiccup is no trouble; a disk or a loop that is slow again and again is, and only while it lasts", () => {
+test("a persistently slow disk or event loop is unhealthy while it lasts; a single delay is not", () => {
   const condition = new OwnCondition();
   for (let at = 0; at < 10_000; at += 500) condition.onWrite(at, at === 5_000 ? 2_000 : 5);
   condition.onDelay(9_000, 3_000);
@@ -15,7 +15,7 @@ test("a hiccup is no trouble; a disk or a loop that is slow again and again is, 
   expect(condition.trouble(60_000)).toBeUndefined();
 });
 
-test("writes that take seconds each are trouble although there are few, and a single one is none", () => {
+test("a few writes that take seconds each are unhealthy; a single one is not", () => {
   const condition = new OwnCondition();
   condition.onWrite(6_000, 6_000);
   expect(condition.trouble(10_000)).toBeUndefined();
@@ -23,7 +23,7 @@ test("writes that take seconds each are trouble although there are few, and a si
   expect(condition.trouble(10_000)).toBe("its disk takes 6000 ms for a write");
 });
 
-test("a process that may open no more files is in trouble when that lasts, until it may again", () => {
+test("a process that stays out of file descriptors is unhealthy until one is free", () => {
   const condition = new OwnCondition();
   for (let at = 0; at <= 5_000; at += 500) condition.onDescriptors(at, false);
   expect(condition.trouble(5_000)).toBeUndefined();

@@ -60,7 +60,7 @@ describe("plan(): promotion", () => {
     expect(changeOf(planOf([...voters, learner("d", { stableMs: 10_000 })]).action)).toEqual([["d"], []]);
   });
 
-  test("does not wait while the cluster forms, but for those that have not caught up or are not healthy", () => {
+  test("does not wait for stability during bootstrap, but for learners that lag or are unhealthy", () => {
     const forming = { isForming: true };
     const fresh = { stableMs: 0 };
     expect(changeOf(planOf([...voters, learner("d", fresh)], forming).action)).toEqual([["d"], []]);
@@ -70,11 +70,11 @@ describe("plan(): promotion", () => {
     expect(planOf([...voters, learner("d", { ...fresh, isHealthy: false })], forming).action).toBeUndefined();
   });
 
-  test("leaves those alone that are no voters for good", () => {
+  test("never promotes a read replica", () => {
     expect(planOf([...voters, learner("d", { isNonVoter: true })])).toEqual({ action: undefined, waiting: [] });
   });
 
-  test("holds a lone second voter for a while, and makes voters of two at once", () => {
+  test("delays a lone second voter, and promotes two at once", () => {
     const forming = { isForming: true };
     const fresh = { stableMs: 1_000 };
     expect(planOf([leader("a"), learner("b", fresh)], forming).action).toBeUndefined();
@@ -83,7 +83,7 @@ describe("plan(): promotion", () => {
     expect(changeOf(two.action)).toEqual([["b", "c"], []]);
   });
 
-  test("changes nothing without a majority of the living, before and after", () => {
+  test("changes nothing without a healthy majority before and after", () => {
     const ready = learner("d");
     expect(planOf([leader("a"), dead("b"), dead("c"), ready], { ledMs: 0 }).action).toBeUndefined();
     expect(planOf([leader("a"), server("b"), dead("c"), dead("e"), ready], { ledMs: 0 }).action).toBeUndefined();
@@ -91,7 +91,7 @@ describe("plan(): promotion", () => {
 });
 
 describe("plan(): dead servers", () => {
-  test("are removed after their time, not by a leader that has not led for as long, and never below the minimum", () => {
+  test("are removed after the timeout, not by a newer leader, and never below the minimum", () => {
     const servers = [leader("a"), server("b"), server("c"), dead("d")];
     expect(planOf(servers).action).toMatchObject({ kind: "remove", id: "d" });
     expect(planOf(servers, { ledMs: 59_000 }).action).toBeUndefined();
@@ -105,12 +105,12 @@ describe("plan(): min_quorum", () => {
   const zones = ["a", "b", "c", "a", "b"];
   const settings = { ...SETTINGS, hasRedundancyZones: true, minQuorum: 5 };
 
-  test("does not say how many vote: zones that are turned on demote as many as they would without it", () => {
+  test("does not set the number of voters: enabling zones demotes as many as without it", () => {
     const five = zones.map((zone, at) => server(`s${at}`, { zone, isLeader: at === 0 }));
     expect(changeOf(planOf(five, { settings }).action)).toEqual([[], ["s3", "s4"]]);
   });
 
-  test("keeps dead servers that voted before they stand by, as long as they may vote again", () => {
+  test("keeps dead standbys that were voters, as long as they may vote again", () => {
     const standby = zones.map((zone, at) => server(`s${at}`, { zone, isLeader: at === 0, isVoter: at < 3 }));
     const gone = { isHealthy: false, silentMs: 100_000 };
     const three = standby.map((one) => (one.isVoter ? one : { ...one, ...gone }));
@@ -145,14 +145,14 @@ describe("plan(): redundancy zones", () => {
     });
   });
 
-  test("the standby of a zone takes over from its voter in one change, once that was gone for long enough", () => {
+  test("the standby of a zone replaces its voter in one change, once that was unhealthy for long enough", () => {
     const silent = { isHealthy: false, stableMs: 9_000 };
     expect(planOf(changed(server("b1", { zone: "b", ...silent })), zoned()).action).toBeUndefined();
     const gone = changed(dead("b1", { zone: "b" }));
     expect(changeOf(planOf(gone, zoned()).action)).toEqual([["b2"], ["b1"]]);
   });
 
-  test("a zone without a standby is stood in for by another zone, and gets its voter back when it returns", () => {
+  test("a zone without a standby is replaced by another zone, and gets its voter back when it returns", () => {
     const gone = changed(dead("c1", { zone: "c" }));
     expect(changeOf(planOf(gone, zoned()).action)).toEqual([["a2"], ["c1"]]);
     const after = changed(server("a2", { zone: "a" }), dead("c1", { zone: "c", isVoter: false }));
@@ -161,7 +161,7 @@ describe("plan(): redundancy zones", () => {
     expect(changeOf(planOf(back, zoned()).action)).toEqual([["c1"], ["a2"]]);
   });
 
-  test("a zone that is gone with nobody to stand in keeps its voter", () => {
+  test("a failed zone without any replacement keeps its voter", () => {
     const three = [leader("a1", { zone: "a" }), server("b1", { zone: "b" }), dead("c1", { zone: "c" })];
     expect(planOf(three, zoned()).action).toBeUndefined();
   });
@@ -204,7 +204,7 @@ describe("plan(): a newer release", () => {
     expect(planOf(unstable).action).toBeUndefined();
   });
 
-  test("afterwards the old ones stay what they are: demoted, not removed, not promoted again", () => {
+  test("leaves the old servers demoted: neither removed nor promoted again", () => {
     const after = [
       leader("n1", next),
       server("n2", next),
@@ -219,7 +219,7 @@ describe("plan(): a newer release", () => {
     expect(waiting[0]?.reason).toContain("older than the release of every voter");
   });
 
-  test("exchanges nobody where the release is changed in place", () => {
+  test("replaces no server during an in-place upgrade", () => {
     const mixed = [leader("a", next), server("b"), learner("c", next)];
     expect(changeOf(planOf(mixed).action)).toEqual([["c"], []]);
     expect(planOf([leader("a", next), server("b", next), server("c")]).action).toBeUndefined();
@@ -241,8 +241,8 @@ describe("plan(): a newer release", () => {
   });
 });
 
-describe("plan(): a leader in trouble", () => {
-  test("hands over to the voter that was healthy for longest, and to nobody if there is none", () => {
+describe("plan(): an unhealthy leader", () => {
+  test("transfers leadership to the voter that has been healthy for longest, if there is one", () => {
     const ownTrouble = "its disk takes 400 ms for a write";
     const servers = [leader("a"), server("b", { stableMs: 20_000 }), server("c", { stableMs: 30_000 }), learner("d")];
     expect(planOf(servers, { ownTrouble }).action).toEqual({ kind: "transfer", to: "c", reason: ownTrouble });
@@ -250,7 +250,7 @@ describe("plan(): a leader in trouble", () => {
   });
 });
 
-describe("plan(): whatever the servers are", () => {
+describe("plan(): for any servers", () => {
   function anyServer(prng: Prng, id: string): PlannedServer {
     const isHealthy = prng.chance(0.7);
     return server(id, {
@@ -265,7 +265,7 @@ describe("plan(): whatever the servers are", () => {
     });
   }
 
-  test("what is left can decide, nobody is promoted who must not be, and it ends (seed 7)", () => {
+  test("a quorum remains, no ineligible server is promoted, and the plan converges (seed 7)", () => {
     const prng = createPrng(7);
     for (let run = 0; run < 3_000; run += 1) {
       let servers: readonly PlannedServer[] = [
@@ -289,7 +289,7 @@ describe("plan(): whatever the servers are", () => {
           expect(living(before) * 2).toBeGreaterThan(before.length);
           for (const id of action.promote) expect(servers.find((one) => one.id === id)?.isNonVoter).toBe(false);
         }
-        // Removing a silent server never makes the cluster worse.
+        // Removing an unreachable server never makes the cluster worse.
         if (action.kind === "remove") {
           expect(living(voters)).toBeGreaterThanOrEqual(living(before) - 1);
           const left = servers.filter(mayVote).length;
@@ -310,7 +310,7 @@ describe("plan(): whatever the servers are", () => {
       if (action.promote.includes(one.id)) return { ...one, isVoter: true };
       return action.demote.includes(one.id) ? { ...one, isVoter: false } : one;
     });
-    // A leader that was demoted hands over to a voter that lives.
+    // A demoted leader transfers leadership to a healthy voter.
     const leads = changed.find(({ isLeader, isVoter }) => isLeader && isVoter);
     const heir = leads ?? changed.find(({ isVoter, isHealthy }) => isVoter && isHealthy);
     return changed.map((one) => ({ ...one, isLeader: one === heir }));
