@@ -11,18 +11,18 @@ import { randomHex } from "../random-hex.ts";
 import { unfinished } from "../unfinished.ts";
 
 export interface FolderTrust {
-  /** Read a folder even if it fails its checks. Its newest writes may be missing. */
+  /** Read a directory even if it fails its checks. Its newest writes may be missing. */
   readonly acceptLoss: boolean;
-  /** The copy is made beside this path. Missing: beside the folder. */
+  /** The copy is made beside this path. Missing: beside the directory. */
   readonly beside?: string;
 }
 
-/** The contents of a folder. Valid while `use` runs. */
+/** The contents of a data directory. Valid while `use` runs. */
 export interface FolderContents {
   readonly identity: Identity;
   readonly stored: StoredState;
   readonly snapshots: SnapshotStore;
-  /** Calls `use` with the entries `[from, to]` of the log, in order. Returns a sentence if something went wrong. */
+  /** Calls `use` with the entries `[from, to]` of the log, in order. Returns an error message, if any. */
   readonly eachEntry: (from: LogIndex, to: LogIndex, use: (entry: Entry) => void) => Promise<string | undefined>;
 }
 
@@ -30,7 +30,8 @@ export interface FolderContents {
 const READ_BYTES = 4 * 1024 * 1024;
 
 /**
- * Opens a copy of a stopped agent's data folder, so that the folder itself does not change. The error is a sentence.
+ * Opens a copy of a stopped agent's data directory, so that the original does not change. The error is a message for
+ * the operator.
  */
 export async function withFolderCopy<T>(
   folder: string,
@@ -44,15 +45,15 @@ export async function withFolderCopy<T>(
       : "";
     return err(`${folder} is no data folder of Konsul: there is no ${paths.folder}${hint}`);
   }
-  // A folder in use changes while it is copied.
+  // A directory in use would change while it is copied.
   const lock = existsSync(paths.lock) ? lockFolder(folder, paths.lock) : undefined;
   if (lock?.ok === false) return err(lock.error);
   let copied: Copied | undefined;
   try {
-    // The disk of a folder may be full, and that may be why it is read.
+    // The directory's disk may be full, and that may be why it is read.
     const places = [dirname(trust.beside ?? folder), tmpdir()];
     copied = await copyTo(places, paths);
-    // The witness file holds the mark of distrust and the number of the newest transaction.
+    // The witness file has the untrusted marker and the number of the newest transaction.
     if (trust.acceptLoss) rmSync(storePaths({ dataDir: copied.path }).witness, { force: true });
     return await read({ folder, copy: copied.path, trust }, use);
   } catch (cause) {
@@ -69,7 +70,7 @@ interface Copied {
   readonly remove: () => void;
 }
 
-/** Copies the files into a new folder in the first of these places that has the space. */
+/** Copies the files into a new directory in the first of these places that has the space. */
 async function copyTo([place = "", ...others]: readonly string[], paths: StorePaths): Promise<Copied> {
   const path = join(place, `.konsul-recover-${randomHex(8)}`);
   const copy = unfinished(path);

@@ -10,10 +10,13 @@ export interface LogDump extends FolderTrust {
   readonly hasValues: boolean;
 }
 
-/** Fields of commands that hold bytes which name something. */
+/** The byte fields of commands that are shown as text. */
 const NAMES = new Set(["key", "prefix"]);
 
-/** Hands out the entries of a data folder's log as objects for JSON, in order. How many; the error is a sentence. */
+/**
+ * Passes the entries of a data directory's log to `write` as objects for JSON, in order. Returns their number, or an
+ * error message.
+ */
 export async function dumpLog(
   folder: string,
   dump: LogDump,
@@ -48,7 +51,7 @@ function membershipOf(data: Uint8Array): unknown {
   return { voters: ids(voters), outgoing: ids(outgoing), learners: ids(learners), addresses };
 }
 
-/** A command that this version does not know does not stop the dump, as people use it to find faults. */
+/** An unknown command does not stop the dump, which is a tool for debugging. */
 function commandOf(data: Uint8Array, hasValues: boolean): unknown {
   try {
     return shown("", decodeCommand(data), hasValues);

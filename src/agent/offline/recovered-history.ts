@@ -11,16 +11,16 @@ import { unfinished } from "../unfinished.ts";
 const FILE = "history.db";
 
 /**
- * The history of a server on its way into a recovered folder: after a disaster, old values are wanted most. It never
- * stops a recovery.
+ * Carries a server's history over to the recovered directory, since old values are needed most after a disaster. Its
+ * failure never stops a recovery.
  */
 export class RecoveredHistory {
   readonly #from: string;
-  /** A folder for the copy. */
+  /** A temporary directory. */
   readonly #copy: string;
   readonly #half: ReturnType<typeof unfinished>;
   #history: History | undefined;
-  /** Why it does not come along. */
+  /** Why the history cannot be carried over. */
   problem: string | undefined;
 
   constructor(folder: string, copy: string) {
@@ -50,7 +50,7 @@ export class RecoveredHistory {
     });
   }
 
-  /** Moves it into a folder of a new epoch. */
+  /** Moves it into the directory of a new epoch. */
   async moveTo(folder: string, identity: Identity): Promise<void> {
     const history = this.#history;
     if (history !== undefined)
@@ -61,7 +61,7 @@ export class RecoveredHistory {
       });
   }
 
-  /** Leaves nothing behind beside the folders. */
+  /** Removes the temporary directory. */
   async end(): Promise<void> {
     await this.#history?.close();
     this.#half.remove();

@@ -21,21 +21,18 @@ import { RecoveredHistory } from "./recovered-history.ts";
 import { createSystemClock } from "../system-clock.ts";
 import { unfinished } from "../unfinished.ts";
 
-/**
- * Indexes that entries which are lost may have handed out (as `modify_index`, as fencing tokens) are never handed out
- * again.
- */
+/** Skips the indexes that lost entries may have had, so that no `modify_index` or fencing token is reused. */
 const INDEX_GAP = 2 ** 20;
 const PART_BYTES = 256 * 1024;
 
-/** Summary of a data folder. */
+/** A summary of a data directory. */
 export interface FolderFindings {
   readonly folder: string;
   readonly identity: Identity;
   readonly term: number;
   readonly lastTerm: number;
   readonly lastIndex: LogIndex;
-  /** Entries up to here are committed for sure; later ones may be, too. */
+  /** Entries up to here are certainly committed; later ones may be, too. */
   readonly commitHint: LogIndex;
   readonly snapshotIndex: LogIndex;
   readonly voters: readonly string[];
@@ -47,7 +44,7 @@ export interface Recovery extends FolderFindings {
   readonly to: string;
   readonly epoch: Identity["epoch"];
   readonly newIndex: LogIndex;
-  /** Why the history does not come along; undefined: it does, or there was none. */
+  /** Why the history was not carried over; undefined: it was, or there was none. */
   readonly historyProblem: string | undefined;
 }
 
@@ -57,15 +54,16 @@ interface Opened {
   readonly membership: Membership;
 }
 
-/** Reads a copy of a folder, so that the folder itself does not change. The error is a sentence. */
+/** Reads a copy of a data directory, so that the original does not change. The error is a message for the operator. */
 export async function inspectFolder(folder: string, trust: FolderTrust): Promise<Result<FolderFindings, string>> {
   const opened = await openCopy(folder, trust);
   return opened.ok ? ok(opened.value.findings) : opened;
 }
 
 /**
- * Makes a cluster of one node from one folder. Every entry in its log counts as committed. The result is a new folder,
- * in a new epoch. Nodes of the old epoch are refused, and can join only with empty folders.
+ * Creates a cluster of one from one data directory, as etcd's `--force-new-cluster` does. Every entry in its log counts
+ * as committed. The result is a new directory, in a new epoch. Nodes of the old epoch are rejected, and can join only
+ * with empty directories.
  */
 export async function recoverFolder(folder: string, to: string, trust: FolderTrust): Promise<Result<Recovery, string>> {
   const past = new RecoveredHistory(folder, `${to}.history-${randomHex(8)}`);
@@ -90,12 +88,12 @@ async function recoverWith(
   const epoch = { counter: old.epoch.counter + 1, random: randomHex(4) };
   const { secret: peerSecret, publicKey } = mintPeerKey();
   const identity: Identity = { ...old, epoch, incarnation: mintIncarnation(), peerSecret };
-  // By chance, so that a second recovery, from another survivor, does not give the same index to different writes.
+  // Random, so that a second recovery from another survivor does not give the same index to different writes.
   const newIndex = findings.lastIndex + INDEX_GAP + randomInt(INDEX_GAP);
   for (let index = machine.appliedIndex + 1; index <= newIndex; index += 1) {
     machine.apply({ index, kind: "noop", time: machine.appliedTime, data: new Uint8Array(0) });
   }
-  // Half a folder would pass for a member that lost its snapshot, or for one that never was a member.
+  // A partial directory would look like a member that lost its snapshot, or like a new node.
   const part = existsSync(to) ? join(to, `.part-${randomHex(8)}`) : `${to}.part-${randomHex(8)}`;
   const half = unfinished(part);
   const written = await write(part, identity, {
@@ -115,7 +113,7 @@ async function recoverWith(
   return ok({ ...findings, to, epoch, newIndex, historyProblem: past.problem });
 }
 
-/** A file system for itself has `lost+found` from the beginning. */
+/** A dedicated file system has `lost+found` from the start. */
 function isEmptyFolder(path: string): boolean {
   return statSync(path).isDirectory() && readdirSync(path).every((name) => name === "lost+found");
 }
@@ -123,9 +121,9 @@ function isEmptyFolder(path: string): boolean {
 function giveName(part: string, to: string): Result<undefined, string> {
   try {
     if (dirname(part) === to) {
-      // The empty folder may be the mount point of a volume, so fill it instead of replacing it. `raft` comes last: if
-      // the process dies before, the folder has the record of a member but no log, and the agent refuses to start a new
-      // cluster with it.
+      // The empty directory may be a mount point, so fill it instead of replacing it. `raft` comes last: after a crash
+      // before that, the directory has a member record but no log, and the agent refuses to bootstrap a cluster with
+      // it.
       for (const name of readdirSync(part).toSorted()) renameSync(join(part, name), join(to, name));
       rmdirSync(part);
     } else renameSync(part, to);
@@ -182,7 +180,10 @@ interface Beginning {
   readonly clusterVersion: number;
 }
 
-/** An empty log and one snapshot: as a node that was cut off while it installed one, so that its start finishes it. */
+/**
+ * Writes an empty log and one snapshot. That looks like an interrupted snapshot install, which the next start
+ * completes.
+ */
 async function write(to: string, identity: Identity, beginning: Beginning): Promise<Result<undefined, string>> {
   const { machine, term, self, clusterVersion } = beginning;
   const stores = await openStores({ dataDir: to, boot: mintBootId(), reserveBytes: 0 });

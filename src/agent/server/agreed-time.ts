@@ -9,7 +9,7 @@ interface Parts {
   readonly peers: Peers | undefined;
 }
 
-/** Gives the application the time that the servers agree on, in place of the machine's. */
+/** Gives the application the time that the servers agree on, in place of the host's clock. */
 export function agreeOnTime<Given extends Parts>(
   parts: Given,
 ): { readonly parts: Given; readonly clocks: ServerClocks } {

@@ -7,10 +7,10 @@ const { bytes, list, u53 } = format;
 
 const LOOK_MS = 30_000;
 const ANSWER_MS_MAX = 10_000;
-/** Of one answer. So it holds up neither side's heartbeats. */
+/** The size of one response, so that it delays neither side's heartbeats. */
 const BYTES_MAX = 1024 * 1024;
 
-/** `skip`: so many batches of the part are known already. */
+/** `skip`: the number of batches of the part that the caller already has. */
 const questionFormat = format.versioned(
   1,
   "a question about the history",
@@ -18,16 +18,16 @@ const questionFormat = format.versioned(
 );
 
 /**
- * A part of the history, or if it is long, some of its batches. A restore is one entry, which may have changed more than
- * one answer holds.
+ * A part of the history or, if it is long, some of its batches. A restore is one entry, whose changes may exceed one
+ * response.
  */
 const partFormat = format.versioned(
   1,
   "a part of the history",
   format.record({
-    /** The changes behind it are all there. */
+    /** The part has all changes after this index. */
     behind: u53,
-    /** Number of all batches, and their bytes. */
+    /** The number and size of all its batches. */
     count: u53,
     size: u53,
     batches: list(format.record({ first: u53, last: u53, begun: u53, ended: u53, bytes: bytes() })),
@@ -44,8 +44,8 @@ interface Parts {
 }
 
 /**
- * Asks the other members for changes that this server misses because a snapshot took their place, the newest first.
- * Returns a function that stops this.
+ * Fetches the changes in this server's gaps from the other members, newest first. An installed snapshot leaves such a
+ * gap. Returns a function that stops this.
  */
 export function backfillHistory({ history, clock, node, calls }: Parts): () => void {
   let isBusy = false;
@@ -66,7 +66,7 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
     const batches = [...first.batches];
     while (batches.length < count) {
       const next = await ask(to, gap, batches.length);
-      // The other member may cut its history in another way meanwhile.
+      // The other member may have divided its history into other batches meanwhile.
       if (next?.size !== size || next.count !== count || next.batches.length === 0) return undefined;
       batches.push(...next.batches);
     }
@@ -78,7 +78,7 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
       if (to === self) continue;
       for (;;) {
         const { gaps, until } = await history.state();
-        // A gap at the end is still growing: the file takes no changes at the moment.
+        // A gap at the end is still growing, since recording is paused.
         const gap = gaps.findLast((one) => one.until <= until);
         if (gap === undefined) return;
         const part = await askWhole(to, gap);
@@ -90,19 +90,19 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
   return repeat(clock, LOOK_MS, () => {
     if (isBusy) return;
     isBusy = true;
-    // Without an answer, the next look tries again.
+    // The next poll retries.
     void mend()
       .catch(() => undefined)
       .finally(() => (isBusy = false));
   });
 }
 
-/** Answers such a question of another member. Empty: this server knows nothing of that stretch. */
+/** Serves another member's backfill request. Empty: this server has nothing of that range. */
 export async function partOfHistory(history: History | undefined, body: Uint8Array): Promise<Uint8Array> {
   if (history === undefined) return EMPTY_BYTES;
   const { behind, until, skip } = format.decode(questionFormat, body);
   const state = await history.state();
-  // Only what follows without a gap up to the end of the stretch helps.
+  // Only changes that reach the end of the range without a gap are useful.
   const known = Math.max(
     behind,
     state.floor,
@@ -110,7 +110,7 @@ export async function partOfHistory(history: History | undefined, body: Uint8Arr
   );
   if (state.until < until || known >= until) return EMPTY_BYTES;
   const { batches, count, size, first } = await history.batches({ behind: known, until, bytesMax: BYTES_MAX, skip });
-  // It was forgotten meanwhile.
+  // They expired meanwhile.
   if ((await history.state()).floor > known) return EMPTY_BYTES;
   return format.encode(partFormat, { behind: size < BYTES_MAX ? known : first - 1, count, size, batches });
 }

@@ -5,8 +5,8 @@ import { decodeMembership, type Entry } from "../../raft/index.ts";
 import { storePaths, syncDirectory, type DataFolders } from "../../storage/index.ts";
 
 /**
- * Whether this log is that of a cluster of one in which nobody has ever written anything. An agent makes such a cluster
- * if it is started before it is told of other servers.
+ * Whether this is the log of a cluster of one to which no client has ever written. An agent creates such a cluster if
+ * it is started before it is configured with other servers.
  */
 export function isBlankCluster({ base, early, entries }: StoredState): boolean {
   return base.index === 0 && early === undefined && entries.length > 0 && entries.every(isOfServer);
@@ -30,11 +30,14 @@ function isOfServer({ kind, data }: Entry): boolean {
   return node.kind === "server" && isOwn && checks.every(({ id }) => id === SERF_HEALTH);
 }
 
-/** Makes the data folder that of a new node. Returns where its log is now. No store may have it open. */
+/**
+ * Moves the log aside, which leaves the data directory of a new node, and returns its new path. No store may have it
+ * open.
+ */
 export function setAside(folders: DataFolders, boot: string): string {
   const { folder, member } = storePaths(folders);
   const aside = `${folder}.unused-${boot}`;
-  // If the process dies in between, the next start finds the log, and does it again.
+  // After a crash in between, the next start finds the log and repeats this.
   rmSync(member, { force: true });
   renameSync(folder, aside);
   syncDirectory(folder);

@@ -5,20 +5,19 @@ import type { NodeStatus } from "../../node/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import type { Condition } from "./log-condition.ts";
 
-/** After a start or a broken connection, a node needs a moment to find the other members. */
+/** After a start or a broken connection, a node needs some time to find the other members. */
 const SILENT_MS = 3000;
-/** A leader sends the first entries as soon as it has let a node in. */
+/** A leader sends the first entries as soon as it has admitted a node. */
 const UNREACHED_MS = 10_000;
 const WRONG_CLOCK_MS = 5000;
 
-/** What the conditions are seen by, and said to. */
 interface Around {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info" | "warn" | "error">;
   readonly status: () => Pick<NodeStatus, "core">;
 }
 
-/** The cluster has no quorum. Names the silent nodes. */
+/** The cluster has no quorum. Names the unreachable voters. */
 export function lostQuorum({ clock, logger, status }: Around): Condition {
   const silentSince = new Map<MemberKey, number>();
   const silent = (): readonly MemberKey[] => {
@@ -50,8 +49,8 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
 }
 
 /**
- * This node was let into a cluster whose leader never reaches it: it would stay empty without a word. `address` is where
- * the others dial it.
+ * This node was admitted, but the leader cannot reach it, so it would silently stay empty. `address` is where the
+ * others dial it.
  */
 export function unreached({ logger, status }: Omit<Around, "clock">, address: string): Condition {
   return {
@@ -66,8 +65,8 @@ export function unreached({ logger, status }: Omit<Around, "clock">, address: st
 }
 
 /**
- * Writes are refused for lack of space. Each look begins the next one at the disk. A write that comes before it is taken,
- * and waits for space.
+ * Writes are rejected for lack of space. Each poll also starts the next measurement of the disk. A write that arrives
+ * before that is accepted, and waits for space.
  */
 export function fullDisk({ logger }: Pick<Around, "logger">, isThere: () => boolean, dataDir: string): Condition {
   const advice = "delete keys, or make room, and it goes on by itself; reads go on meanwhile";
@@ -93,7 +92,7 @@ export function exhaustedDisk(
   };
 }
 
-/** The clock of this machine, or of others, is wrong. */
+/** Clock skew of this host, or of others. */
 export function wrongClocks({ logger }: Pick<Around, "logger">, clocks: ServerClocks): readonly Condition[] {
   const advice = "let a time service such as chrony set the clocks of all servers";
   return [

@@ -6,15 +6,15 @@ const LOOK_MS = 50;
 
 export interface DiskSpace {
   readonly room: Room;
-  /** Before deletes are accepted. */
+  /** How much must be freed before deletes are accepted. */
   readonly missingBytes: number;
 }
 
 export const ENOUGH_SPACE: DiskSpace = { room: "enough", missingBytes: 0 };
 
 /**
- * Tells how much space the disk of the log had when it was last looked at. Each call begins another look, unless one is
- * under way: a network disk that hangs must not hold up its caller.
+ * Returns a function for the last measured space on the log's disk. Each call starts another measurement in the
+ * background, since a network disk that hangs must not block the caller.
  */
 export function watchDiskSpace(
   { limits, raft }: Pick<Config, "limits" | "raft">,
@@ -29,7 +29,7 @@ export function watchDiskSpace(
   };
   const look = async (): Promise<void> => {
     isLooking = true;
-    // Where the folder is gone, the log itself notices.
+    // If the directory is missing, the log itself reports that.
     space = await measure().catch(() => ENOUGH_SPACE);
     [isLooking, lookedAt] = [false, clock.now()];
   };

@@ -7,13 +7,13 @@ const REPEAT_MS = 60_000;
 export interface StandstillOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info">;
-  /** A leader that is silent for longer may be replaced. */
+  /** A leader that stalls for longer may be replaced. */
   readonly leaseMs: number;
 }
 
 /**
- * Logs, at most once a minute, that this process stood still for longer than a leader may be silent. Without this line,
- * an election on a busy machine looks like the fault of another node. Returns a function that stops this.
+ * Logs, at most once a minute, that the event loop stalled for longer than the leader lease. Without this line, an
+ * election on a busy host looks like the fault of another node. Returns a function that stops this.
  */
 export function noteStandstills({ clock, logger, leaseMs }: StandstillOptions): () => void {
   let saidAt = -Infinity;

@@ -10,8 +10,8 @@ export interface FollowerWritesOptions {
 }
 
 /**
- * Whether this node, as a follower, hands writes to the leader instead of sending the client there: if
- * `follower_writes` says so, or if clients of this node cannot reach the leader's address.
+ * Whether this node, as a follower, forwards writes instead of redirecting the client: if `follower_writes` says so, or
+ * if its clients cannot reach the leader's address.
  */
 export function followerWrites({ config, logger, status }: FollowerWritesOptions): () => boolean {
   // Clients of the plain port need not trust the certificate of another node.
@@ -35,8 +35,7 @@ export function followerWrites({ config, logger, status }: FollowerWritesOptions
 }
 
 /**
- * A client takes a loopback address for its own machine, so it finds the leader there only if both nodes run on that
- * machine.
+ * To a client, a loopback address is its own host, so it finds the leader there only if both nodes run on that host.
  */
 function isReachedByClients(leader: Member, own: Member): boolean {
   if (leader.httpAddress === own.httpAddress || isSecure(leader) !== isSecure(own)) return false;

@@ -5,8 +5,8 @@ import type { Formation, FormationStore } from "../../cluster/index.ts";
 import { replaceFile, syncDirectory } from "../../storage/index.ts";
 
 /**
- * Keeps the promise of an empty node to join a certain future cluster. The promise is in a file because the node has no
- * log yet. Members do not read this file. The error is a sentence for the operator.
+ * Stores an empty node's promise to join a certain future cluster, in a file because the node has no log yet. Members
+ * do not read it. The error is a message for the operator.
  */
 export function openFormationFile(dataDir: string, isMember: boolean): Result<FormationStore, string> {
   const file = join(dataDir, "formation.json");
@@ -45,7 +45,7 @@ export function createFormationMemory(): FormationStore {
   return { read: () => kept, write: (formation) => void (kept = formation) };
 }
 
-/** Undefined: the file is damaged. */
+/** Undefined: the file is corrupt. */
 function parse(text: string): Formation | undefined {
   const found = decodeCheckedRecord(text);
   const [id, isOwn, proposer] = [found?.get("id"), found?.get("isOwn"), found?.get("proposer")];

@@ -12,7 +12,7 @@ const { decode, encode } = format;
 
 const FORWARD_GRACE_MS = 2000;
 
-/** A node that does not serve yet has done nothing: the same as one that does not lead. */
+/** A node that is not serving yet has executed nothing, so it responds like one that is not the leader. */
 const NOT_HERE = encode(forwardedAnswerFormat, { status: 307, headers: [], body: EMPTY_BYTES });
 
 const ANSWER_BYTES_MAX = 7 * 1024 * 1024;
@@ -33,7 +33,7 @@ export interface ForwardingOptions {
   readonly leader: () => MemberKey | undefined;
 }
 
-/** Forwards clients' requests from one node to the leader. */
+/** Forwards clients' HTTP requests between servers. */
 export class Forwarding {
   readonly #options: ForwardingOptions;
   #serve: ((request: ForwardedRequest) => Promise<ForwardedAnswer>) | undefined;
@@ -42,23 +42,23 @@ export class Forwarding {
     this.#options = options;
   }
 
-  /** From now on this node answers requests that other nodes hand to it as the leader. */
+  /** Sets the handler for requests that other servers forward to this one. */
   serve(answer: (request: ForwardedRequest) => Promise<ForwardedAnswer>): void {
     this.#serve = answer;
   }
 
-  /** Hands a request to the leader, at most once. Undefined: none is known. */
+  /** Forwards a request to the leader, at most once. Undefined: there is no known leader. */
   forward(request: ForwardedRequest): Promise<ForwardOutcome> | undefined {
     const leader = this.#options.leader();
     return leader === undefined ? undefined : this.ask(leader, request);
   }
 
-  /** Hands a request to a member, at most once. */
+  /** Forwards a request to a member, at most once. */
   ask(member: MemberKey, request: ForwardedRequest): Promise<ForwardOutcome> {
     const { transport, requestTimeoutMs } = this.#options;
     const body = encode(forwardedRequestFormat, request);
     return new Promise((resolve) => {
-      // Wait a little longer than the leader's own request timeout, to get its answer and not a timeout.
+      // Wait a little longer than the leader's own request timeout, to get its response and not a timeout.
       const call = { method: "http", body, timeoutMs: requestTimeoutMs + FORWARD_GRACE_MS };
       transport.call(member, call, (outcome) => {
         resolve(outcome.kind === "answer" ? readForwarded(outcome.body) : outcome);
@@ -66,12 +66,12 @@ export class Forwarding {
     });
   }
 
-  /** Another node hands a request to this one. */
+  /** Handles a request that another server has forwarded. */
   async onRequest(body: Uint8Array, answer: (body: Uint8Array) => void): Promise<void> {
     const request = tryDecode(body);
     if (this.#serve === undefined || request === undefined) return answer(NOT_HERE);
     const answered = encode(forwardedAnswerFormat, await this.#serve(request));
-    // A larger frame would end the connection that Raft's own messages take.
+    // A larger frame would close the connection, which Raft's messages share.
     answer(answered.length > ANSWER_BYTES_MAX ? TOO_LARGE : answered);
   }
 }
@@ -85,7 +85,7 @@ function tryDecode(body: Uint8Array): ForwardedRequest | undefined {
   }
 }
 
-/** An answer that cannot be read proves nothing about the write. */
+/** An unreadable response proves nothing about the write. */
 function readForwarded(body: Uint8Array): ForwardOutcome {
   try {
     return { kind: "answer", answer: decode(forwardedAnswerFormat, body) };

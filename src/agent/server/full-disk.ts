@@ -6,13 +6,13 @@ import type { Replica, ReplicaOptions } from "../../replica/index.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { Peers } from "./peers.ts";
 
-/** A snapshot of a large state takes long, and this share of the time is left to others. */
+/** A snapshot of a large state is slow, so the pause after one is this multiple of its duration. */
 const PAUSE_MS_MIN = 2000;
 const PAUSE_SHARE = 5;
-/** On top of what is missing, because the deletes themselves take space. */
+/** Added to the missing space, because the deletes themselves need some. */
 const MARGIN_BYTES = 1024 * 1024;
 
-/** Tells the other members when this node has no space for more data, and knows which of them have none. */
+/** Reports a full disk to the other members, and tracks theirs. */
 export function watchFullDisks(
   clock: Clock,
   {
@@ -36,7 +36,7 @@ export function watchFullDisks(
   return fullDisks;
 }
 
-/** What the replica asks before a write. */
+/** What the replica checks before a write. */
 export function diskTerms(
   node: RaftNode,
   fullDisks: FullDisks,
@@ -51,15 +51,15 @@ export function diskTerms(
 }
 
 /**
- * While there is too little space, the history forgets its oldest changes, and the log gives back the space of deleted
- * data: only behind a snapshot may it be cut. Returns a function that stops this.
+ * While the disk is full, deletes the oldest history and takes snapshots: only then can the log be compacted and free
+ * the space of deleted data. Returns a function that stops this.
  */
 export function giveSpaceBack(clock: Clock, replica: Replica, history: History | undefined): () => void {
   let [pauseMs, done, isTaking] = [PAUSE_MS_MIN, -1, false];
   const take = async (index: number): Promise<void> => {
     const begun = clock.now();
     const { kind } = await replica.takeSnapshot();
-    // Behind one more snapshot, the one before it may go as well.
+    // One more snapshot lets the previous one be deleted, too.
     if (kind === "nothing-new" || kind === "failed") done = index;
     pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_SHARE * (clock.now() - begun));
     isTaking = false;

@@ -12,7 +12,7 @@ export interface InitialTokenOptions {
   readonly logger: Logger;
 }
 
-/** Makes the first token of a cluster that has none, with the secret of `acl.initial_management_token`. */
+/** Creates the bootstrap token from `acl.initial_management_token`, if the cluster has none. */
 export function keepInitialToken({ clock, config, logger }: InitialTokenOptions, replica: Replica): WhileLeading {
   const { isEnabled, initialManagementToken: secret } = config.acl;
   const look = async (): Promise<void> => {

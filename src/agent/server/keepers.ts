@@ -26,10 +26,10 @@ export interface KeeperOptions {
   readonly logger: Logger;
 }
 
-/** Leases and their keys that go in one entry, as it is applied in one go. */
+/** The leases and keys that expire in one entry. Applying it blocks the server. */
 const ENDED_AT_ONCE = 100;
 
-/** The recurring work of a node, most of it only while the node leads. */
+/** The background tasks of a server. Most run only on the leader. */
 export interface Keepers {
   readonly registry: RegistryKeeper;
   readonly sessions: LeaseKeeper;
@@ -38,11 +38,11 @@ export interface Keepers {
   readonly hasFullDisk: (member: MemberKey) => boolean;
   /** Checks that this server would have to run, but may not. */
   readonly unrunChecks: () => UnrunChecks;
-  /** Why a check would not be run; undefined: it would. */
+  /** Why a check would be rejected; undefined: it is allowed. */
   readonly refuseCheck: (kind: "http" | "tcp", target: string) => string | undefined;
   /** The same for a check of any kind. */
   readonly refuseDefinition: (definition: CheckDefinition) => string | undefined;
-  /** Takes over the settings that changed. */
+  /** Applies a reloaded configuration. */
   reload(): void;
   stop(): void;
 }
@@ -115,7 +115,7 @@ export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers 
   };
 }
 
-/** What ends by silence: sessions with their locks, and leases with their keys. */
+/** Expires sessions with their locks, and leases with their keys. */
 export function keepLeases(
   fsm: Pick<KonsulFsm, "sessions" | "leases" | "stateIndex">,
   leading: Omit<LeaseKeeperOptions, "rows" | "toEnd" | "endedMax">,

@@ -8,12 +8,12 @@ export function readKnownPeers(dataDir: string): readonly string[] {
     const found: unknown = JSON.parse(readFileSync(fileIn(dataDir), "utf8"));
     return Array.isArray(found) ? found.filter((one): one is string => typeof one === "string" && one !== "") : [];
   } catch {
-    // The file is only a help: without it, the node asks at the join addresses.
+    // The file is optional: without it, the node uses the join addresses.
     return [];
   }
 }
 
-/** Rewrites the file after every change of the membership. It is not synced, as an old version serves as well. */
+/** Rewrites the file after every membership change. It is not synced, since an old version is good enough. */
 export function keepKnownPeers(dataDir: string, node: RaftNode): void {
   let written = "";
   const write = (): void => {
@@ -26,7 +26,7 @@ export function keepKnownPeers(dataDir: string, node: RaftNode): void {
       renameSync(`${fileIn(dataDir)}.new`, fileIn(dataDir));
       written = text;
     } catch {
-      // A full disk, for one: tried again with the next change.
+      // For example a full disk. The next change retries.
     }
   };
   node.observe({

@@ -3,17 +3,17 @@ import { repeat, type Clock } from "../../base/index.ts";
 const LOOK_MS = 200;
 const REPEAT_MS = 60_000;
 
-/** Something wrong with this node, for as long as it lasts. */
+/** A persistent problem of this node. */
 export interface Condition {
   readonly isThere: () => boolean;
-  /** A condition that ends earlier is no matter for the log. */
+  /** A condition that ends sooner is not logged. */
   readonly patienceMs?: number;
   readonly say: () => void;
-  /** Logs the end of a condition that was said. */
+  /** Logs the end of a condition that was logged. */
   readonly sayEnd?: () => void;
 }
 
-/** Has a condition logged when it begins, and again each minute while it lasts. Returns a function that stops this. */
+/** Logs a condition when it begins, and each minute while it lasts. Returns a function that stops this. */
 export function logCondition(clock: Clock, { isThere, patienceMs = 0, say, sayEnd }: Condition): () => void {
   let since: number | undefined;
   let saidAt: number | undefined;

@@ -6,13 +6,14 @@ import type { Logger } from "../../telemetry/index.ts";
 export interface ConditionListeners {
   readonly halted: (reason: string) => void;
   readonly untrusted: (reason: string) => void;
-  /** Whether the other members were asked to let this node in anew. */
+  /** Whether this node has asked to rejoin as a new member. */
   readonly comesBack: () => boolean;
 }
 
 /**
- * Logs the changes of this node's role and condition, its snapshots and, at debug level, its entries. Tells the listeners
- * when the node cannot go on. If other members have seen a later state of its folder, the node stops serving.
+ * Logs the changes of this node's role and condition, its snapshots and, at debug level, its entries. Tells the
+ * listeners when the node cannot continue. If other members have seen a later state of its data directory, the node
+ * stops serving.
  */
 export function logNode(node: RaftNode, logger: Logger, listeners: ConditionListeners): void {
   logActivity(node, logger);
@@ -39,7 +40,7 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
       } else if (observation.kind === "distrusted") sayRemoved(observation.reason);
       if (observation.kind === "duplicate") logDuplicate(observation, logger);
       if (observation.kind === "role")
-        // Members by their ids alone.
+        // Shortens member keys to IDs.
         logger.info(`This node is ${observation.role}`, {
           term: observation.term,
           reason: observation.reason.replaceAll(/~[0-9a-f]{16}/g, ""),

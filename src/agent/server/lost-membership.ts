@@ -23,7 +23,7 @@ export interface LostMembership {
   readonly nodeId: string;
   /** Why the data cannot be used. */
   readonly reason: string;
-  /** The raft folder is still there, and is to be taken out of use. */
+  /** The raft directory still exists, and must be quarantined. */
   readonly hasFolder: boolean;
   /** Where members may be found. */
   readonly addresses: readonly string[];
@@ -33,14 +33,14 @@ function foldersOf({ dataDir, raft }: Config): DataFolders {
   return { dataDir, raftDir: raft.dataDir };
 }
 
-/** The raft folder is in use, or this process has found it damaged. Opening it again would not show that. */
+/** For a raft directory that is in use, or that this process found corrupt. Opening it again would not show that. */
 export function distrusted(dataDir: string, reason: string): StoresFailure {
   return { message: `Cannot trust the data in ${dataDir}: ${reason}. ${UNTRUSTED_ADVICE}`, distrust: reason };
 }
 
 /**
- * Finds out whether this node has lost its data. Undefined: the folder can be used, or is new. The error is a sentence
- * for the operator, who must decide if no other member has the data or if their addresses are unknown.
+ * Determines whether this node has lost its data. Undefined: the directory is usable, or new. The error is a message
+ * for the operator, who must decide if no other member has the data or their addresses are unknown.
  */
 export function findLost(
   config: Config,
@@ -64,7 +64,7 @@ export function findLost(
   return ok({ clusterId: record.clusterId, nodeId: record.nodeId, reason, hasFolder: !opened.ok, addresses });
 }
 
-/** Log and snapshots may be in a folder of their own, which may be another node's. */
+/** The log and snapshots may be in a separate directory, which may be another node's. */
 function otherNodesLog({ dataDir, raft }: Config, { log, formerMember }: Stores): string | undefined {
   const { identity } = log.initial;
   if (identity === undefined || formerMember === undefined || formerMember === "damaged") return undefined;
@@ -81,7 +81,7 @@ function otherNodesLog({ dataDir, raft }: Config, { log, formerMember }: Stores)
   );
 }
 
-/** It would claim to be a member that may run elsewhere, and then neither of them counts. */
+/** It would claim to be a member that may be running elsewhere, and then neither counts. */
 function otherNodesFolder({ dataDir, raft }: Config, { log }: Stores): string | undefined {
   const { identity } = log.initial;
   if (identity === undefined || raft.nodeId === "" || raft.nodeId === identity.nodeId) return undefined;
@@ -98,7 +98,7 @@ function logIsGone({ dataDir, raft }: Config): string {
   );
 }
 
-/** A bad disk would have the whole state sent again and again: waits until the last time is long enough ago. */
+/** Rate-limits resyncs, since a bad disk would have the whole state sent again and again. */
 export async function untilResyncIsDue(config: Config, clock: Clock, logger: Logger): Promise<void> {
   const { raft } = config;
   const last = lastQuarantine(foldersOf(config));
@@ -116,7 +116,7 @@ export async function untilResyncIsDue(config: Config, clock: Clock, logger: Log
  * members.
  */
 export async function untilDiskWorks({ raft }: Config, clock: Clock, logger: Logger): Promise<void> {
-  // Test the parent folder, as the folder itself may have to be renamed.
+  // Test the parent, since the directory itself may have to be renamed.
   const folder = dirname(raft.dataDir);
   let said = "";
   for (;;) {
@@ -148,8 +148,8 @@ function tryDisk(folder: string): string | undefined {
 }
 
 /**
- * Renames the old folder. Call this once the members have admitted a new incarnation, because until then they count on
- * the old one.
+ * Renames the old raft directory. Call this once the members have admitted a new incarnation, because until then they
+ * count on the old one.
  */
 export function takeOutOfUse(config: Config, clock: Clock, logger: Logger): void {
   const aside = quarantine(foldersOf(config), clock.wall());

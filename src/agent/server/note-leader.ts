@@ -5,21 +5,21 @@ import { WhileLeading, type Replica } from "../../replica/index.ts";
 
 const LOOK_MS = 250;
 
-/** Notes in the state who leads since when. So the history lists the elections, on every server. */
+/** Records in the state who is the leader since when, so that the history lists the elections on every server. */
 export function noteLeader(clock: Clock, replica: Replica): WhileLeading {
   let own: string | undefined;
   const look = async (): Promise<void> => {
-    // A release before would take this for something that a user has stored.
+    // An older release would take this for a user's setting.
     if (replica.clusterVersion() < commandSince("authored")) return;
     if (own === undefined) {
-      // The notes of leaders before may not be applied yet.
+      // The records of earlier leaders may not be applied yet.
       if ((await replica.prepareRead({ isConsistent: true })) !== undefined) return;
     }
     const server = parseMemberKey(replica.status().self).id;
     const noted = replica.fsm.settings(LEADER);
-    // After its restart, a server alone leads as before.
+    // A server that is re-elected, as a single one is after a restart, keeps its record.
     own ??= noteOfLeader(replica)?.server === server ? noted : JSON.stringify({ server, at: clock.wall() });
-    // A restore brings the note of the backup.
+    // A restore brings the record of the backup.
     if (own !== undefined && own !== noted) await replica.write({ kind: "settings-set", name: LEADER, text: own });
   };
   return new WhileLeading(

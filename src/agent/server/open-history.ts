@@ -6,7 +6,7 @@ import type { KonsulFsm } from "../../fsm/index.ts";
 import type { SnapshotStore } from "../../node/index.ts";
 import type { NodeStart } from "../start-options.ts";
 
-/** Opens the file with the changes of the last days. Undefined: it is turned off, or cannot be opened now. */
+/** Opens `history.db`. Undefined: the history is disabled, or cannot be opened now. */
 export async function openHistory(
   { config, clock, logger, isDev }: NodeStart,
   fsm: KonsulFsm,
@@ -36,8 +36,8 @@ export async function openHistory(
 }
 
 /**
- * After its next start, a node does not apply the entries before a snapshot again. So a snapshot is complete only when
- * the history has their changes.
+ * After a restart, a node does not replay the entries before a snapshot. So a snapshot completes only when the history
+ * has their changes on disk.
  */
 export function snapshotsAfterHistory(snapshots: SnapshotStore, history: History | undefined): SnapshotStore {
   if (history === undefined) return snapshots;

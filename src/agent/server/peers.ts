@@ -39,7 +39,7 @@ const CONFESSION_MS_MAX = 1000;
 const TRACE_TIMEOUT_MS = 5000;
 
 /**
- * Answers a call of another member. The handshake has proved the member's key, so no member can speak for another one.
+ * Handles a call of another member. The handshake has proved the member's key, so no member can impersonate another.
  */
 export type MemberCall = (
   call: { readonly from: MemberKey; readonly boot: BootId; readonly body: Uint8Array },
@@ -52,7 +52,10 @@ export interface PeersOptions extends PeerPortOptions {
   readonly formations: FormationStore;
 }
 
-/** The peer port: answers others before this node belongs to a cluster, and carries Raft's messages afterwards. */
+/**
+ * The peer port. It handles bootstrap and join calls before this node belongs to a cluster, and also Raft's messages
+ * afterwards.
+ */
 export class Peers implements OwnCluster {
   readonly transport: TcpTransport;
   readonly forwarding: Forwarding;
@@ -60,7 +63,7 @@ export class Peers implements OwnCluster {
   #identity: Identity | undefined;
   /** Address of a leader that has invited this node into its cluster. */
   #invitedBy: string | undefined;
-  /** Addresses of members that clients have named. */
+  /** Addresses of members that clients have asked this node to join. */
   readonly #named = new Set<string>();
   #node: RaftNode | undefined;
   #onForeign: OtherClustersOptions["onForeign"] | undefined;
@@ -98,7 +101,7 @@ export class Peers implements OwnCluster {
     transport.serve((call, answer) => this.#answer(call, answer));
   }
 
-  /** Opens the port. The error is a sentence for the operator. */
+  /** Opens the port. The error is a message for the operator. */
   static open(options: PeersOptions): Result<Peers, string> {
     const holder: { peers?: Peers } = {};
     const transport = createPeerPort(options, () => holder.peers);
@@ -121,13 +124,13 @@ export class Peers implements OwnCluster {
     return this.#startSeq;
   }
 
-  /** From now on this node belongs to a cluster; peers are told how much its log held at the start. */
+  /** Call this when the node belongs to a cluster. Peers are told the log's `seq` at startup. */
   identify(identity: Identity, log: LogStore): void {
     this.#identity = identity;
     this.#startSeq = log.initial.seq;
   }
 
-  /** From now on this node can let others in. */
+  /** From now on this node can admit others. */
   attach(node: RaftNode): void {
     this.#node = node;
     const { clock, logger } = this.#options;
@@ -151,8 +154,7 @@ export class Peers implements OwnCluster {
   }
 
   /**
-   * Stops this node if it turns out to be in the wrong cluster, finds members that have moved, and notices that this node
-   * was removed. Returns a function that ends all of it.
+   * Detects a split brain, members with new addresses, and this node's own removal. Returns a function that stops this.
    */
   watchOtherClusters(
     node: RaftNode,
@@ -179,12 +181,12 @@ export class Peers implements OwnCluster {
     };
   }
 
-  /** From now on this node answers the calls of this method, if another member makes them. */
+  /** Sets the handler of a method that only members may call. */
   serve(method: string, answer: MemberCall): void {
     this.#memberCalls.set(method, answer);
   }
 
-  /** Best effort: a peer that does not hear of it, or is too old to understand, has no spans in that trace. */
+  /** Best effort: a peer that misses the call, or is too old for it, has no spans in that trace. */
   tellTraces(to: MemberKey, entries: readonly TracedEntry[]): void {
     this.transport.call(
       to,
@@ -193,13 +195,13 @@ export class Peers implements OwnCluster {
     );
   }
 
-  /** Whether a node at one of these addresses hears a leader. */
+  /** Whether a node at one of these addresses knows a leader. */
   async knowsLeader(addresses: readonly string[]): Promise<boolean> {
     const asked = await Promise.all(addresses.map(async (address) => askStanding(this.#calls(), address)));
     return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
   }
 
-  /** For clients of a node that waits. */
+  /** For join requests to a node that has no cluster yet. */
   get joining(): Joining {
     return {
       ownAddress: this.#options.self.address,
@@ -212,7 +214,7 @@ export class Peers implements OwnCluster {
     };
   }
 
-  /** Decides how this node becomes part of a cluster; `known` are addresses where members were once. */
+  /** Bootstraps or joins a cluster. `known`: the last known addresses of members. */
   async form(known: readonly string[] = []): Promise<Formed> {
     const { config, clock, logger, self, formations, formerCluster } = this.#options;
     const { isBootstrap, bootstrapExpect } = config.raft;
@@ -238,7 +240,7 @@ export class Peers implements OwnCluster {
     });
   }
 
-  /** As the leader: dials the address and admits the node that answers. */
+  /** On the leader: dials the address and admits the node there. */
   async invite(address: string, id: string | undefined): Promise<InviteOutcome> {
     const [node, identity] = [this.#node, this.#identity];
     if (node === undefined || identity === undefined) return { kind: "not-leading" };
@@ -272,8 +274,8 @@ export class Peers implements OwnCluster {
   }
 
   /**
-   * Tells the connected members that this node's disk broke a promise: they must not count on it, even if it comes
-   * back.
+   * Tells the connected members that this node's disk lost or corrupted synced data. They must not count on it, even if
+   * it returns.
    */
   #confess(node: RaftNode): void {
     const { core, self } = node.status();

@@ -11,8 +11,8 @@ interface OwnFolder {
 }
 
 /**
- * Notes in the data folder that this node was removed from the cluster. Its log need not say so, and the other members
- * forget it.
+ * Records in the data directory that this node was removed from the cluster. Its log need not say so, and the other
+ * members do not remember it.
  */
 export function rememberRemoval({ config, logger }: Pick<StartOptions, "config" | "logger">, own: OwnFolder): void {
   const { identity, node, returns } = own;
@@ -27,7 +27,7 @@ export function rememberRemoval({ config, logger }: Pick<StartOptions, "config" 
   };
   node.observe({
     onObservation: (observation) => {
-      // A folder that was put back, or was distrusted before, gets the data of the others, and comes back.
+      // A node whose directory was rolled back or untrusted rejoins with the data of the others.
       if (observation.kind !== "role" || observation.role !== "removed") return;
       if (observation.reason !== "rolled-back" && !returns.isThere) remember();
     },

@@ -6,9 +6,9 @@ import { replaceFile } from "../../storage/index.ts";
 import type { StartOptions } from "../start-options.ts";
 
 /**
- * An empty file beside a log that is not trusted, while the other members are asked to let this node in anew. If the
- * process dies before it moves the folder aside, they may have done so, and the next process may find the folder whole.
- * Then it is told that it was removed, and must come back all the same.
+ * An empty file beside an untrusted log, while this node asks to rejoin as a new member. If the process dies before it
+ * quarantines the directory, the members may have replaced it, and the next process may find the directory intact. It
+ * is then told that it was removed, and must rejoin nevertheless.
  */
 export class ReturnMark {
   readonly #file: string | undefined;
@@ -27,7 +27,7 @@ export class ReturnMark {
     this.#change((file) => replaceFile(file, ""));
   }
 
-  /** Removes the mark once a leader counts on this folder: then nobody has taken its place. */
+  /** Removes the marker once this node has a leader: then it has not been replaced. */
   endWithLeader(node: RaftNode): void {
     if (!this.isThere) return;
     let isOver = false;

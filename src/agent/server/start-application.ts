@@ -42,26 +42,26 @@ import { rememberRemoval } from "./remember-removal.ts";
 import { ReturnMark } from "./return-mark.ts";
 import { startHistory } from "./start-history.ts";
 
-/** How long the stop waits for the collector of traces. */
+/** How long shutdown waits for the trace collector. */
 const TRACING_STOP_MS = 1000;
 
-/** A node that runs, and the application on it. */
+/** A running node, and the application on it. */
 export interface NodeAgent {
   /** Why this node should not get requests; undefined: it is ready. */
   notReady(): string | undefined;
-  /** Takes over the settings that changed in `config`. */
+  /** Applies a reloaded `config`. */
   reload(): void;
-  /** Ends waiting requests and all recurring work. */
+  /** Ends waiting requests and all background tasks. */
   release(): void;
-  /** Hands leadership to another member, if there is one. */
+  /** Transfers leadership to another member, if there is one. */
   handOver(deadline: number): void;
-  /** Hands leadership over and closes the stores, by `deadline` at the latest. The HTTP port stays open. */
+  /** Transfers leadership and closes the stores by `deadline`. The HTTP port stays open. */
   stop(deadline: number): Promise<void>;
-  /** The node cannot go on, and the process should end. */
+  /** The node cannot continue, and the process should exit. */
   onHalt(listener: (reason: string) => void): void;
-  /** The disk broke a promise, so the node serves no more requests. */
+  /** The disk lost or corrupted synced data, so the node serves no more requests. */
   onUntrusted(listener: (reason: string) => void): void;
-  /** Called when a client asks over HTTP that this node stops. */
+  /** A client has requested a shutdown over HTTP. */
   onStopRequest(listener: () => void): void;
 }
 
@@ -69,7 +69,7 @@ export interface ApplicationParts {
   readonly options: NodeStart;
   readonly node: RaftNode;
   readonly replica: Replica;
-  /** Undefined: it is turned off. */
+  /** Undefined: it is disabled. */
   readonly history: History | undefined;
   readonly identity: Identity;
   readonly peers: Peers | undefined;
@@ -78,7 +78,7 @@ export interface ApplicationParts {
   readonly tracing?: Tracing;
 }
 
-/** Starts the HTTP API, the recurring work and the metrics on an open node, then the node itself. */
+/** Starts the HTTP API, the background tasks and the metrics on an open node, then the node itself. */
 export function startApplication(given: ApplicationParts): NodeAgent {
   const { parts, clocks } = agreeOnTime(given);
   const { options, node, replica, history, peers, fullDisks, forgetRecord, tracing } = parts;
@@ -152,7 +152,7 @@ function watchOtherClusters({ options, replica, node, identity, peers }: Applica
   const { fsm } = replica;
   return peers?.watchOtherClusters(node, identity, {
     isEmpty: () => fsm.keyCount() + fsm.services.count === 0,
-    // The reader may have to choose between two folders.
+    // The operator may have to choose between two data directories.
     onForeign: ({ reason, address }) =>
       options.onForeign({
         reason: `${reason}. The folder of this node holds keys: ${fsm.keyCount()}, services: ${fsm.services.count}`,
@@ -161,7 +161,7 @@ function watchOtherClusters({ options, replica, node, identity, peers }: Applica
   });
 }
 
-/** Notes beside the log what this node needs to know if it comes back late, or without its log. */
+/** Records in the data directory what this node needs if it returns late, or without its log. */
 function noteInFolder({ options, identity, node }: ApplicationParts): ReturnMark {
   const returns = new ReturnMark(options);
   if (options.isDev) return returns;
@@ -171,7 +171,7 @@ function noteInFolder({ options, identity, node }: ApplicationParts): ReturnMark
   return returns;
 }
 
-/** Gives other members what they miss of the history, and asks them for the same. Returns a function that stops this. */
+/** Serves and requests backfills of the history. Returns a function that stops this. */
 function shareHistory({ options: { clock }, node, history, peers }: ApplicationParts): (() => void) | undefined {
   peers?.serve(
     "history",
@@ -219,7 +219,7 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
 }
 
 type Remembered = Pick<ServerContext, "machines" | "kvMoments" | "events" | "ownNodeName">;
-/** The parts that stay the same over a reload of the settings. */
+/** The parts that survive a reload of the configuration. */
 type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
 function rememberForClients(
@@ -295,7 +295,7 @@ async function collectGarbage(): Promise<void> {
   await collectDiskThreads();
 }
 
-/** An operator with write access to the leader's data folder may ask for a new first token by this file. */
+/** With this file, an operator with write access to the leader's data directory allows a new ACL bootstrap. */
 function aclResetFile(dataDir: string): ServerContext["aclReset"] {
   const file = join(dataDir, "acl-bootstrap-reset");
   return {

@@ -13,7 +13,7 @@ interface Parts {
 }
 
 const POLL_MS = 250;
-/** An entry counts as live if this follower had all earlier ones so recently. */
+/** An entry counts as live if this follower was up to date this recently. */
 const LIVE_MS = 2000;
 
 /** Tells the history the time of day, and whether entries are live. Returns a function that stops this. */
@@ -29,7 +29,7 @@ export function startHistory(
     isLive: () => replica.isSettledLeader() || clock.now() - upToDateAt < LIVE_MS,
   });
   return repeat(clock, POLL_MS, () => {
-    // The contact of the poll before: entries that the latest one announced may still be on their way.
+    // Use the contact of the previous poll: entries that the latest one announced may still be in flight.
     if (replica.lagMs() < POLL_MS / 2 && replica.hasCaughtUp()) upToDateAt = contactAt;
     contactAt = replica.hasCaughtUp() ? node.status().core.leaderContact : -Infinity;
   });

@@ -34,12 +34,12 @@ import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./start-tracing.ts";
 import { openStores, type Stores } from "./stores.ts";
 
-/** A new leader is there much sooner, if there is a quorum. */
+/** With a quorum, a new leader is elected much sooner. */
 const [LOOKS_MAX, LOOK_MS] = [6, 5_000];
 
 /**
- * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. If the folder
- * cannot be trusted, it stays in place until the other members have admitted a new incarnation of this node.
+ * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. An untrusted
+ * directory stays in place until the other members have admitted a new incarnation of this node.
  */
 export async function startNode(options: NodeStart): Promise<Result<NodeAgent, string>> {
   const { config, clock, logger, isDev, foreign } = options;
@@ -120,10 +120,7 @@ async function openState(
   return { fsm, history: await openHistory(options, fsm, terms) };
 }
 
-/**
- * Connects the replica with the other members: as a follower it hands writes to the leader, as the leader it takes
- * them.
- */
+/** Connects the replica with the other members, so that followers can forward writes to the leader. */
 function createReplica(
   given: Omit<ReplicaOptions, "disk">,
   {
@@ -142,7 +139,7 @@ function createReplica(
   return { replica, fullDisks };
 }
 
-/** Waits, for as long as it takes, until the other members let this node in as an empty learner. */
+/** Waits without a timeout until the other members admit this node as an empty learner. */
 async function comeBack(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<Formed> {
   const { config, clock, logger, onWaiting } = options;
   const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
@@ -162,12 +159,12 @@ async function comeBack(options: NodeStart, lost: LostMembership, peers: Peers |
   return formed;
 }
 
-/** The data cannot be restored from this folder, by any process. */
+/** For data that no process could recover from this directory. */
 async function startAnew(options: NodeStart, damage: string): Promise<Result<NodeAgent, string>> {
   return startNode({ ...options, distrust: damage, mayBeWhole: false });
 }
 
-/** Opens the folder once the members have let this node in. */
+/** Opens the directory once the members have admitted this node. */
 async function openAnew(
   returned: Formed | undefined,
   open: () => ReturnType<typeof openStores>,
@@ -176,8 +173,8 @@ async function openAnew(
 }
 
 /**
- * Ends the wait of a node whose disk has just failed, if no member can let it in: the others may wait for it, too, as
- * after a storage pool was full. Only a new process can open the folder again, and finds out whether it is whole.
+ * Ends the wait of a node whose disk has just failed, if there is no leader to admit it: the others may be waiting too,
+ * as after a storage pool was full. Only a new process can open the directory again, and find out whether it is intact.
  */
 async function whenNobodyLeads(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<Formed> {
   for (let looks = 0; looks < LOOKS_MAX; looks += 1) {

@@ -14,11 +14,14 @@ import {
 export interface Stores {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
-  /** Bytes inside of the log's file that wait for new entries. */
+  /** The free bytes inside the log's file. */
   readonly freeInLog: () => number;
   /** Faults that were found and repaired, for the operator. */
   readonly notes: readonly string[];
-  /** The cluster that this folder belonged to. It may never make or join another one, even if its log is empty now. */
+  /**
+   * The cluster that this directory belonged to. It may never bootstrap or join another one, even if its log is empty
+   * now.
+   */
   readonly formerMember: MembershipRecord | "damaged" | undefined;
 }
 
@@ -28,18 +31,18 @@ export interface StoresOptions {
   /** Keeps all data in memory. */
   readonly isDev: boolean;
   readonly onUntrusted: (failure: StorageFailure) => void;
-  /** The cluster to which this node belongs instead of that of its folder; undefined: there is none. */
+  /** The cluster to which this node belongs instead of the one in its data directory; undefined: none. */
   readonly foreign: Foreign | undefined;
 }
 
 export interface StoresFailure {
-  /** A sentence for the operator, with the remedy. */
+  /** A message for the operator, with the remedy. */
   readonly message: string;
   /** The evidence, if this disk has lost data that was synced. */
   readonly distrust: string | undefined;
 }
 
-/** Opens everything that keeps data. */
+/** Opens the log and snapshot stores. */
 export async function openStores(options: StoresOptions): Promise<Result<Stores, StoresFailure>> {
   const { config, boot, isDev, onUntrusted } = options;
   if (isDev)
@@ -63,14 +66,11 @@ export async function openStores(options: StoresOptions): Promise<Result<Stores,
   return err({ message: explain(dataDir, opened), distrust });
 }
 
-/**
- * A cluster of one that never held anything gives way to the one that the settings name. What holds data never gives
- * way.
- */
+/** A cluster of one that never had data is abandoned for the configured one. A node with data is never reset. */
 async function withinCluster(options: StoresOptions, stores: Stores): Promise<Result<Stores, StoresFailure>> {
   const { config, boot, foreign } = options;
   const { initial } = stores.log;
-  // A node that expects itself alone has no others to join: it would make a new cluster at each start.
+  // With `bootstrap_expect` 1 there is nothing to join, and the node would create a new cluster at each start.
   const mayGiveWay = config.raft.bootstrapExpect > 1 || foreign !== undefined;
   if (initial.identity === undefined || !mayGiveWay) return ok(stores);
   const isBlank = isBlankCluster(initial);

@@ -11,8 +11,8 @@ export interface TraceRaftOptions {
 }
 
 /**
- * Makes spans of the Raft node's work from the observations of its driver. The log does not say which entries belong to
- * a trace: the leader tells its followers by a separate call over the same connection. The returned function takes
+ * Creates spans for the Raft node's work from the observations of its driver. The log does not say which entries belong
+ * to a trace: the leader tells its followers by a separate call over the same connection. The returned function handles
  * these calls on a follower.
  */
 export function traceRaft(options: TraceRaftOptions): (entries: readonly TracedEntry[]) => void {

@@ -1,15 +1,15 @@
 import { oneLine, textOf } from "../keys/value-text.ts";
 import type { PastRow } from "./past-row.ts";
 
-/** A change of a value in one line: the first line that went, and the first one that came. */
+/** A one-line diff of a value: the first removed line and the first added one. */
 export interface ChangeText {
-  /** Null: the key was not there. */
+  /** Null: the key did not exist. */
   readonly was: string | null;
-  /** Null: the key is gone. */
+  /** Null: the key was deleted. */
   readonly now: string | null;
   /** How many lines differ. 0: the text is the same. */
   readonly lines: number;
-  /** One of the values is no text. */
+  /** One of the values is not text. */
   readonly binary?: true;
   /** One of the values was erased, and counts as empty. */
   readonly erased?: true;
@@ -28,7 +28,7 @@ export function changeText(before: PastRow, after: PastRow): ChangeText {
   };
 }
 
-/** Undefined: it is no text. */
+/** Undefined: it is not text. */
 function textIn(row: PastRow): string | undefined {
   return typeof row === "object" ? textOf(row.value) : "";
 }

@@ -6,7 +6,7 @@ import { historyOf, whileKnown } from "./moments.ts";
 import { keyAt, PAGE_BYTES_MAX } from "./past-keys.ts";
 import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
 
-/** A key that differs between two moments, with its last change. */
+/** A key that differs between two indexes, with its last change. */
 export interface Difference extends DatedEntry {
   readonly key: Uint8Array;
   readonly before: PastRow;
@@ -22,14 +22,14 @@ export interface Between {
   readonly prefix: Uint8Array;
   /** Only keys from this one on. */
   readonly from?: Uint8Array;
-  /** Keys that are looked at. */
+  /** The number of changed keys to examine. */
   readonly limit: number;
   readonly wantsTtls?: boolean;
 }
 
 /**
- * How keys under a prefix differ between two moments, in byte order. `next`: where to go on, if there may be more.
- * @throws ApiError if that is forgotten
+ * The diff of the keys under a prefix between two indexes, in byte order. `next`: the start of the next page, if there
+ * may be one. @throws ApiError if the history does not cover the range
  */
 export async function differences(
   context: ServerContext,
@@ -45,7 +45,7 @@ export async function differences(
   for (const { key, row, last, ttlMs } of rows) {
     if (size >= PAGE_BYTES_MAX) return { found, next: key };
     const { after, ...change } = last;
-    // A large value is not kept with its own change, and a restore gives rows new indexes without a change.
+    // A large value is not stored with its own change, and a restore gives rows new indexes without a change.
     const late = end === now ? present.get(key) : after === "large" ? await keyAt(context, key, end) : rowOf(after);
     const one = { key, before: rowOf(row), after: late, ttlMs, ...change };
     if (isSame(one)) continue;

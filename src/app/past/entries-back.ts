@@ -1,10 +1,10 @@
 import type { LogIndex } from "../../base/index.ts";
 import type { ChangeFilter, History, RowChange } from "../../history/index.ts";
 
-/** Changes that are read together. */
+/** The page size, in changes. */
 const STEP = 1000;
 
-/** The wanted changes behind one index and up to another, the newest first, with those of one entry together. */
+/** The matching changes in a range of indexes, newest first, grouped by entry. */
 export async function* entriesBack(
   history: History,
   { until, ...query }: ChangeFilter & { readonly behind: LogIndex; readonly until: LogIndex },
@@ -15,11 +15,11 @@ export async function* entriesBack(
     const last = hasMore ? changes.at(-1)?.index : undefined;
     const whole = changes.filter(({ index }) => index !== last);
     if (hasMore && whole.length === 0 && changes.length === limit) {
-      // One entry with more changes than that. It is read again as a whole.
+      // One entry has more changes than a page. Read it again with a larger one.
       limit *= 10;
       continue;
     }
-    // Of an entry whose values would fill the memory, the last ones must do.
+    // If the values of one entry exceed the memory limit, only its last changes are returned.
     yield* Map.groupBy(whole.length === 0 ? changes : whole, ({ index }) => index).values();
     if (last === undefined) return;
     [end, limit] = [whole.length === 0 ? last - 1 : last, STEP];

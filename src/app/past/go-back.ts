@@ -10,12 +10,12 @@ interface Way {
   readonly nodes?: readonly string[];
 }
 
-/** Others are served in between. */
+/** The page size. Other requests are served between pages. */
 const STEP = 1000;
 
 /**
- * Takes the changes behind one index and up to another back, the newest first, until nobody asks for more. Gives the
- * last change of each entry.
+ * Undoes the health changes in a range of indexes, newest first, as far as the caller iterates. Yields the last change
+ * of each entry.
  */
 export async function* goBack(history: History, back: HealthBack, way: Way): AsyncGenerator<HealthChange> {
   let next: LogIndex | undefined = way.until;

@@ -12,7 +12,7 @@ import { levelOf, type ServiceLevel } from "../insight/service-state.ts";
 import type { Replica } from "../../replica/index.ts";
 import { Line } from "./line.ts";
 
-/** Checks that do not pass, by their ids. */
+/** The checks that are not passing, by ID. */
 type Failing = Map<string, Condition>;
 
 interface PastNode {
@@ -26,18 +26,18 @@ interface PastInstance {
   readonly service: PastService;
   readonly node: PastNode;
   readonly failing: Failing;
-  /** It works on while its server is silent. */
+  /** It stays usable while its server is unreachable. */
   readonly isLookedAfter: boolean;
   readonly line: Line<Condition>;
   isThere: boolean;
-  /** Undefined: it was not there. */
+  /** Undefined: it was not registered. */
   condition: Condition | undefined;
 }
 
-/** An instance was registered (without `from`), deregistered (without `to`), or got another condition. */
+/** An instance was registered (without `from`), deregistered (without `to`), or changed its condition. */
 export interface InstanceEvent {
   readonly index: LogIndex;
-  /** Counts the changes of one log entry from 0. */
+  /** The position within its log entry, from 0. */
   readonly sub: number;
   /** Ms since 1970. */
   readonly time: number;
@@ -50,18 +50,18 @@ export interface InstanceEvent {
 export interface PastService {
   readonly name: string;
   readonly instances: Map<string, PastInstance>;
-  /** How many instances there are of each condition. */
+  /** The number of instances in each condition. */
   readonly counts: Record<Condition, number>;
   line: Line<ServiceLevel | "passing">;
-  /** What made it critical, the newest first. */
+  /** The checks that turned critical, newest first. */
   readonly failures: HealthChange[];
-  /** The newest first. */
+  /** Newest first. */
   readonly events: InstanceEvent[];
 }
 
 /**
- * How services were. It begins with how they are, and takes their changes back, the newest first. A service is read from
- * the registry when the first of its changes comes.
+ * Reconstructs past service health by undoing changes, newest first. A service is loaded from the catalog when its
+ * first change is undone.
  */
 export class HealthBack {
   readonly #moment: RegistryMoment;
@@ -74,24 +74,24 @@ export class HealthBack {
     this.#lists = lists;
   }
 
-  /** Those that were read. */
+  /** The services that were loaded. */
   get services(): ReadonlyMap<string, PastService> {
     return this.#services;
   }
 
-  /** Reads services as they are now, if they were not read yet. */
+  /** Loads the current state of the services that are not loaded yet. */
   async read(names: Iterable<string>): Promise<void> {
     for (const name of names) if (!this.#services.has(name)) await this.#lists.run(this.#readAll(name));
   }
 
-  /** Reads all services that do not pass now. */
+  /** Loads all services that are not passing now. */
   async readFailing(): Promise<void> {
     const names = new Set<string>();
     await this.#lists.run(collect(this.#moment.failingServices(), names));
     await this.read(names);
   }
 
-  /** Takes all changes of one entry back, the newest first. */
+  /** Undoes all changes of one entry, given newest first. */
   async undo(entry: readonly HealthChange[]): Promise<void> {
     for (const { service, node } of entry) await this.read(service === "" ? this.#moment.servicesOn(node) : [service]);
     const touched = new Map<PastInstance, HealthChange[]>();
@@ -123,7 +123,7 @@ export class HealthBack {
     this.#services.set(name, service);
   }
 
-  /** The instances that it touches. */
+  /** Returns the affected instances. */
   #undoOne(change: HealthChange): Iterable<PastInstance> {
     const { service, node: on, check, was } = change;
     if (service === "") {
@@ -151,7 +151,7 @@ export class HealthBack {
     add({ service, instance, node, failing, isLookedAfter: isLookedAfter({ ...placed, checks: own }) }, condition);
   }
 
-  /** An instance that the registry no longer has. */
+  /** Adds an instance that has since been deregistered. */
   #addGone(service: PastService, { instance, node: on, was, now }: HealthChange): PastInstance {
     const isOnMachine = (this.#moment.node(on)?.kind ?? "machine") === "machine";
     const isKept = !isOnMachine && ["native", "agent"].includes(was ?? now ?? "");
@@ -165,7 +165,7 @@ export class HealthBack {
   }
 }
 
-/** Adds the names one by one. */
+/** Adds one name in each step. */
 export function* collect(names: Iterable<string>, into: Set<string>): Steps {
   for (const name of names) {
     into.add(name);
@@ -182,7 +182,7 @@ function add(standing: Standing, condition: Condition | undefined): PastInstance
   return known;
 }
 
-/** Notes how an instance was before its changes in one entry. */
+/** Records the condition of an instance before its changes in one entry. */
 function settle(one: PastInstance, changes: readonly HealthChange[], sub: number): void {
   const [last] = changes;
   const { service, instance, line, condition: to } = one;
@@ -203,7 +203,7 @@ function set(failing: Failing, check: string, status: string | null): void {
   else failing.delete(check);
 }
 
-/** How an instance is, by its checks and those of its node. */
+/** The condition of an instance, by its checks and those of its node. */
 export function conditionIn({ checks, status }: Pick<PlacedInstance, "checks" | "status">): Condition {
   return checks.some(isMaintenance) ? "maintenance" : status;
 }
@@ -211,7 +211,7 @@ export function conditionIn({ checks, status }: Pick<PlacedInstance, "checks" | 
 function conditionOf({ failing, node, isLookedAfter: isKept }: PastInstance): Condition {
   let worst: Condition = "passing";
   for (const [check, status] of [...failing, ...node.failing]) {
-    // An operator took it out on purpose, whatever else is wrong.
+    // Maintenance is deliberate, so it takes precedence over failures.
     if (status === "maintenance") return status;
     if (!isKept || check !== SERF_HEALTH) worst = worse(worst, status);
   }

@@ -1,7 +1,7 @@
-/** `[kind, from, to]` in ms since 1970; without an end it goes on. */
+/** `[kind, from, to]` as Unix time in ms; null: it is ongoing. */
 export type Stretch<Kind extends string = string> = readonly [kind: Kind, from: number, to: number | null];
 
-/** What something was, from now backwards. Undefined: it was not there, which leaves a gap. */
+/** The states of something over time, built backwards from now. Undefined: it did not exist, which leaves a gap. */
 export class Line<Kind extends string> {
   #kind: Kind | undefined;
   #to: number | null = null;
@@ -11,25 +11,25 @@ export class Line<Kind extends string> {
     this.#kind = present;
   }
 
-  /** What it was before all that was told. */
+  /** The state before the oldest recorded change. */
   get first(): Kind | undefined {
     return this.#kind;
   }
 
-  /** Before this time it was that. */
+  /** Records that this was the state before this time. */
   back(kind: Kind | undefined, at: number): void {
     if (kind === this.#kind) return;
     this.#end(at);
     [this.#kind, this.#to] = [kind, at];
   }
 
-  /** Since when it is what it is now; undefined: since before all that was told, or it is gone. */
+  /** The start of the current state; undefined: it precedes all recorded changes, or the thing no longer exists. */
   get since(): number | undefined {
     const [last] = this.#later;
     return last?.[2] === null ? last[1] : undefined;
   }
 
-  /** Oldest first. `from`: where the line begins. */
+  /** Oldest first. `from`: the start of the first one. */
   stretches(from: number): readonly Stretch<Kind>[] {
     const first: readonly Stretch<Kind>[] = this.#kind === undefined ? [] : [[this.#kind, from, this.#to]];
     return [...first, ...this.#later.toReversed()];

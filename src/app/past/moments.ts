@@ -9,7 +9,7 @@ import { ApiError } from "../errors.ts";
  */
 export type Use = "state" | "difference" | "list";
 
-/** The changes of the last days. @throws ApiError if this server retains none */
+/** @throws ApiError if this server has no history */
 export function historyOf({ history }: Pick<ServerContext, "history">): History {
   if (history !== undefined) return history;
   throw new ApiError(
@@ -45,14 +45,14 @@ export function checkReached(context: Context, index: LogIndex): void {
   if (index > now) throw new ApiError("conflict", `Index ${index} is still to come: this server is at ${now}`);
 }
 
-/** Checks that all changes after this index are known here. `state`: an earlier one. @throws ApiError */
+/** Checks that the history has all changes after this index. `state`: one that was read earlier. @throws ApiError */
 export async function checkKnown(context: ServerContext, behind: LogIndex, state?: HistoryState): Promise<void> {
   checkReached(context, behind);
   const known = state ?? (await historyOf(context).state());
   if (behind < knownSince(known)) throw unknown(`the changes since index ${behind}`, known);
 }
 
-/** Searches changes after this index. All of them must be known from the beginning to the end. @throws ApiError */
+/** Runs a search of the changes after this index, which must be retained both before and after it. @throws ApiError */
 export async function whileKnown<Found>(
   context: ServerContext,
   behind: LogIndex,

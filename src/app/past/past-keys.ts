@@ -5,7 +5,7 @@ import type { ServerContext } from "../context.ts";
 import { checkKnown, checkReached, historyOf, whileKnown } from "./moments.ts";
 import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
 
-/** Where values are large, a page has fewer keys. */
+/** With large values, a page has fewer keys. */
 export const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
 interface PastPair {
@@ -16,7 +16,7 @@ interface PastPair {
 /** A page of keys as they were. */
 export interface PastPage {
   readonly pairs: readonly PastPair[];
-  /** The last key of the page, if there may be more behind it. */
+  /** The last key of the page, if more may follow. */
   readonly next: Uint8Array | undefined;
 }
 
@@ -29,13 +29,13 @@ export async function keyAt(context: ServerContext, key: Uint8Array, at: LogInde
   const before = await history.state();
   const [next] = (await history.changes({ table: KEYS_TABLE, key, behind: at, until, limit: 1 })).changes;
   const row = next === undefined ? now : rowOf(next.before);
-  // A row that was written by then proves itself, also before the oldest retained change.
+  // A row that was last modified by then is right, even before the oldest retained change.
   if (typeof row === "object" && row.modifyIndex <= at) return row;
   await Promise.all([checkKnown(context, at, before), checkKnown(context, at)]);
   return row;
 }
 
-/** Keys under a prefix as they were at an index, in byte order. @throws ApiError if that is forgotten */
+/** The keys under a prefix as they were at an index, in byte order. @throws ApiError if that is not known */
 export async function keysAt(
   context: ServerContext,
   at: LogIndex,
@@ -61,7 +61,7 @@ export async function keysAt(
   return { pairs, next: old.next && (pairs.at(-1) ?? old.rows.at(-1))?.key };
 }
 
-/** Present rows, with the old ones in place of those that have changed since; undefined: there was none. */
+/** The current rows, with old versions in place of those that have changed since; undefined: the key did not exist. */
 export function* merged<Row>(
   present: Iterable<readonly [Uint8Array, KvRow]>,
   old: readonly (readonly [key: Uint8Array, row: Row | undefined])[],
@@ -80,7 +80,7 @@ export function* merged<Row>(
   for (const [key, row] of old.slice(at)) if (row !== undefined) yield [key, row];
 }
 
-/** What a change made of a key. A large value is not kept with its own change. */
+/** The version of a key that a change wrote. A large value is not stored with its own change. */
 export async function afterOf(
   context: ServerContext,
   { key, index, after }: Pick<RowChange, "key" | "index" | "after">,

@@ -9,16 +9,16 @@ import { HealthBack, type PastService } from "./health-back.ts";
 import { historyOf, knownSince, whileKnown } from "./moments.ts";
 import { settled } from "./settled.ts";
 
-/** A time in which clients got no instance of a service, or only some. */
+/** A period in which a service was down or degraded. */
 interface PastOutage {
   readonly service: string;
   readonly state: "down" | "hurt";
-  /** Ms since 1970; 0: it began before the oldest change. */
+  /** Unix time in ms; 0: it began before the oldest change. */
   readonly from: number;
-  /** Null: it lasts. */
+  /** Null: it is ongoing. */
   readonly to: number | null;
   readonly cause: Cause;
-  /** What the check said that failed first. */
+  /** The output of the check that failed first. */
   readonly output: string;
 }
 
@@ -27,15 +27,15 @@ interface Span {
   readonly until: LogIndex;
 }
 
-/** Entries that are looked at. */
+/** The maximum number of entries to examine. */
 const ENTRIES_MAX = 100_000;
-/** More checks would tell no more about the cause. */
+/** More checks would add nothing about the cause. */
 const FAILURES_MAX = 8;
 
 /**
- * The outages that lasted at some time between two moments, the newest first. `isWhole`: no early ones are left out.
+ * The outages that overlap a range of indexes, newest first. `isWhole`: no early ones are left out.
  *
- * @throws ApiError if that is forgotten
+ * @throws ApiError if the history does not cover the range
  */
 export async function pastOutages(
   context: ServerContext,
@@ -46,7 +46,7 @@ export async function pastOutages(
   const back = new HealthBack(context.replica);
   await back.readFailing();
   return whileKnown(context, since, async () => {
-    // When the first changes behind the two moments were made.
+    // The times of the first changes after the two indexes.
     const first = { since: Infinity, until: Infinity };
     let count = 0;
     for await (const { index, time } of goBack(historyOf(context), back, { behind: since, until: now })) {
@@ -65,7 +65,7 @@ export async function pastOutages(
   });
 }
 
-/** Goes on for those that failed already at the first moment. */
+/** Rewinds further for the services that were already failing at the start of the range. */
 async function findBeginnings(
   context: ServerContext,
   back: HealthBack,

@@ -4,10 +4,10 @@ import type { Context, ServerContext } from "../context.ts";
 import { historyOf } from "./moments.ts";
 import type { PastRow } from "./past-row.ts";
 
-/** Why a revert leaves a key as it is. */
+/** Why a revert skips a key. */
 export type SkipReason = "locked" | "leased" | "changed" | "erased";
 
-/** How one key gets its old version back. */
+/** How one key is reverted. */
 export type RevertStep =
   | { readonly kind: "delete" }
   | { readonly kind: "set"; readonly row: KvRow }
@@ -24,7 +24,7 @@ export interface RevertedKey {
   readonly current: KvRow | undefined;
 }
 
-/** Decides how a key is reverted. A key that was to expire never becomes permanent, and no lock is brought back. */
+/** Decides how a key is reverted. An expiring key never becomes permanent, and no lock is revived. */
 export function planRevert(context: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
   if (old === undefined) return { kind: "delete" };
   if (old === "erased") return "erased";
@@ -40,7 +40,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
   return isReleasedLock ? "locked" : { kind: "set-on-lease", row: old, lease };
 }
 
-/** Why a revert of many keys must not touch this one: it belongs to a client that is still running. */
+/** Why a bulk revert must skip this key: it belongs to a client that is still running. */
 export function presentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
   if (holderOf(current) !== "") return "locked";
   const lease = current?.lease;

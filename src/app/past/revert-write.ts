@@ -12,7 +12,7 @@ export interface KeyStep {
   readonly cas: LogIndex | undefined;
 }
 
-/** Carries out one step as an entry of its own. `not-found`: the key or its lease is gone. @throws ApiError */
+/** Writes one step as its own entry. `not-found`: the key or its lease no longer exists. @throws ApiError */
 export async function writeStep(context: Context, call: WriteCall, { key, step, cas }: KeyStep): Promise<KvResult> {
   const target = cas === undefined ? { key } : { key, cas };
   if (step.kind === "delete") return write(context, call, { kind: "kv-delete", ...target });

@@ -10,10 +10,10 @@ import { writeStep, type KeyStep } from "./revert-write.ts";
 export interface RevertQuery {
   readonly prefix: Uint8Array;
   readonly to: LogIndex;
-  /** A key that changed after this index stays as it is. */
+  /** A key that changed after this index is skipped. */
   readonly until: LogIndex | undefined;
   readonly isDryRun: boolean;
-  /** Only keys from this one on, and at most so many. */
+  /** The first key and the size of the page. */
   readonly from: Uint8Array;
   readonly limit: number;
 }
@@ -61,8 +61,8 @@ const BATCH = {
 const PAGE = 1000;
 
 /**
- * Reverts the keys under a prefix to their versions at an index. A key is written only if nobody else changes it at the
- * same time. `next`: the limit ended it before this key. @throws ApiError, which says how many keys were reverted
+ * Reverts the keys under a prefix to their versions at an index. Each write is a compare-and-set, so concurrent changes
+ * are kept. `next`: the first key beyond the limit. @throws ApiError, which says how many keys were reverted
  */
 export async function revertKeys(
   context: ServerContext,
@@ -105,7 +105,7 @@ async function planPage(
   return { steps, next };
 }
 
-/** Plain keys share a transaction. Others, and all of a transaction that failed, get an entry each. */
+/** Plain keys share a transaction. Others, and all keys of a failed transaction, get an entry each. */
 async function writeBatch(
   context: Context,
   call: WriteCall,

@@ -4,7 +4,7 @@ import type { ServerContext } from "../context.ts";
 import { checkKnown, historyOf } from "./moments.ts";
 import { releaseOf } from "./told-change.ts";
 
-/** How a service or machine differs between two moments, in words. */
+/** A description of how a service or machine differs between two indexes. */
 export interface OtherDifference {
   readonly of: "services" | "machines";
   readonly name: string;
@@ -22,7 +22,7 @@ interface Span {
 
 const NOTHING = new Uint8Array(0);
 
-/** The rows of a table that changed between two moments, as they were and as they became. */
+/** The rows of a table that changed between two indexes, before and after. */
 async function sidesOf<Name extends Table>(
   context: ServerContext,
   name: Name,
@@ -34,10 +34,12 @@ async function sidesOf<Name extends Table>(
   return (await historyOf(context).rows(query)).rows.map(({ row, last }) => [read(row), read(last.after)]);
 }
 
-/** More would not be read. */
+/** No user would read a longer diff. */
 const ROWS_MAX = 20_000;
 
-/** Services and machines that differ between two moments. @throws ApiError if that is forgotten */
+/**
+ * The services and machines that differ between two indexes. @throws ApiError if the history does not cover the range
+ */
 export async function otherDifferences(context: ServerContext, span: Span): Promise<readonly OtherDifference[]> {
   await checkKnown(context, span.since);
   const services = new Map<string, ServiceSides>();
@@ -55,7 +57,7 @@ export async function otherDifferences(context: ServerContext, span: Span): Prom
     if (row !== undefined && row.service !== "") of(row.service).addCheck(...sides);
   }
   const { registry, stateIndex: now } = context.replica.fsm;
-  /** How many instances each service got since the second moment. */
+  /** How many instances each service has gained since the second index. */
   const later = new Map<string, number>();
   for (const [before, after] of await sidesOf(context, "instances", { since: span.until, until: now })) {
     const { service = "" } = after ?? before ?? {};
@@ -75,7 +77,7 @@ export async function otherDifferences(context: ServerContext, span: Span): Prom
 const NEW = { was: "did not exist", now: "here" };
 const GONE = { was: "here", now: "gone" };
 
-/** What changed of a service. */
+/** The changes of one service. */
 class ServiceSides {
   #added = 0;
   #removed = 0;
@@ -98,7 +100,7 @@ class ServiceSides {
     if (now !== "") this.#statuses.now.set(now, (this.#statuses.now.get(now) ?? 0) + 1);
   }
 
-  /** `count`: its instances at the second moment. */
+  /** `count`: its number of instances at the second index. */
   tell(name: string, count: number): readonly OtherDifference[] {
     const rows: (readonly [was: string, now: string])[] = [];
     const [was, now] = [count - this.#added + this.#removed, count];
@@ -121,7 +123,7 @@ function countText(count: number): string {
   return `${count} instance${count === 1 ? "" : "s"}`;
 }
 
-/** Empty: it passes, or is not there. */
+/** Empty: it is passing, or does not exist. */
 function statusOf(row: RecordedRow<"checks"> | undefined): string {
   if (row === undefined || row.status === "passing") return "";
   return isMaintenance(row) ? "in maintenance" : row.status;

@@ -6,7 +6,7 @@ type Level = ServiceLevel | "passing";
 const RANK: Readonly<Record<Level, number>> = { down: 4, hurt: 3, warning: 2, maintenance: 1, passing: 0 };
 const SHORT_MS = 10_000;
 
-/** Joins a short stretch with a worse one beside it: services fail and come back one instance after the other. */
+/** Merges a short period into a worse neighbour, since services fail and recover one instance at a time. */
 export function settled(stretches: readonly Stretch<Level>[]): readonly Stretch<Level>[] {
   const found: Stretch<Level>[] = [];
   for (let next of stretches) {
@@ -14,7 +14,7 @@ export function settled(stretches: readonly Stretch<Level>[]): readonly Stretch<
       const last = found.at(-1);
       if (last === undefined || last[2] !== next[1]) break;
       const isWorse = RANK[next[0]] > RANK[last[0]];
-      // What passed before an outage has no part in it.
+      // A healthy period before an outage is not part of it.
       const isPart = isWorse ? last[0] === "hurt" && isShort(last) : isShort(next);
       if (next[0] !== last[0] && !isPart) break;
       next = [isWorse ? next[0] : last[0], last[1], next[2]];

@@ -12,12 +12,12 @@ import type { RowChange } from "../../history/index.ts";
 import { LAST_BACKUP } from "../insight/noted.ts";
 import { firstLine } from "../insight/condition.ts";
 
-/** A change of something else than a key, in words. */
+/** Describes a change of anything but a key. */
 export interface ToldChange {
   readonly of: "services" | "machines" | "access" | "cluster";
   /** The service, machine, token, policy or setting. */
   readonly name: string;
-  /** Of the service. */
+  /** The instance of the service. */
   readonly instance?: string;
   /** `register`, `deregister`, `release`, `critical`, `passing`, …. */
   readonly kind: string;
@@ -26,7 +26,7 @@ export interface ToldChange {
   readonly text?: string;
 }
 
-/** The right that a client needs to hear of it. */
+/** The permission that a client needs to see it. */
 export function needOf({ of, name }: ToldChange): AclNeed {
   if (of === "services") return { resource: "service", capability: "read", scope: { exact: name } };
   return of === "access"
@@ -40,7 +40,7 @@ type Sides<Name extends RecordedTable> = readonly [
   key: string,
 ];
 
-/** What a change of each table means. Undefined: nothing that people would look for. */
+/** By table. Undefined: the change is of no interest to operators. */
 const TELL: ReadonlyMap<number, (change: Changed) => ToldChange | undefined> = new Map([
   teller("checks", (before, after) => {
     const { service, instance, node } = after ?? before ?? { service: "", instance: "", node: "" };
@@ -51,7 +51,7 @@ const TELL: ReadonlyMap<number, (change: Changed) => ToldChange | undefined> = n
     const [isOut, wasOut] = [after, before].map((row) => row !== undefined && isMaintenance(row));
     if (isOut !== wasOut)
       return { ...subject, kind: isOut === true ? "maintenance" : "back", text: firstLine(after?.notes ?? "") };
-    // A new check that passes says nothing.
+    // A new check that passes is of no interest.
     if (after === undefined || after.status === (before?.status ?? "passing")) return undefined;
     return { ...subject, kind: after.status, text: firstLine(after.output) };
   }),
@@ -87,7 +87,7 @@ const TELL: ReadonlyMap<number, (change: Changed) => ToldChange | undefined> = n
   }),
 ]);
 
-/** Settings whose changes people look for. */
+/** The settings whose changes are listed. */
 const SETTINGS: ReadonlyMap<string, string> = new Map([
   [LAST_BACKUP, "backup"],
   [LAST_RESTORE, "restore"],
@@ -98,7 +98,7 @@ function verbOf(before: unknown, after: unknown): string {
   return after === undefined ? "delete" : before === undefined ? "create" : "change";
 }
 
-/** The release of an instance, as its metadata tell. */
+/** The release of an instance, according to its metadata. */
 export function releaseOf(row: RecordedRow<"instances"> | undefined): string {
   const meta = new Map(row?.meta);
   return meta.get("release") ?? meta.get("version") ?? "";
@@ -106,7 +106,7 @@ export function releaseOf(row: RecordedRow<"instances"> | undefined): string {
 
 type Changed = Pick<RowChange, "key" | "before" | "after">;
 
-/** The number of a table, and what tells a change of one of its rows. */
+/** Pairs the number of a table with a function that describes a change of its rows. */
 function teller<Name extends RecordedTable>(
   name: Name,
   say: (...sides: Sides<Name>) => ToldChange | undefined,

@@ -14,12 +14,12 @@ import { MachineHub } from "./hub.ts";
 
 const { decode, encode } = format;
 
-/** Servers speak for their machines every second, and a leader that does not answer may be dead. */
+/** Servers report every second, and a leader that does not respond may be dead. */
 const REPORT_MS_MAX = 1_000;
 
-/** What a server does for the machines that are none. */
+/** What a server runs for client agents. */
 export interface HeldMachines {
-  /** Only the leader's knows something. */
+  /** It has state only on the leader. */
   readonly keeper: MachineKeeper;
   /** Undefined: this node is alone. */
   readonly hub: MachineHub | undefined;

@@ -14,53 +14,56 @@ import type { Session, Trouble } from "./session.ts";
 export interface HeartbeatReportsOptions {
   readonly clock: Clock;
   readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp">;
-  /** The machines for which this server speaks. */
+  /** The client agents whose active connection is to this server. */
   readonly sessions: () => readonly Session[];
-  /** Whether the machine may have the node of its name, which no client agent keeps. Undefined: not known now. */
+  /** Whether the client agent may take over the node of its name, which has no agent. Undefined: not known now. */
   readonly mayTakeOver: (session: Session) => Promise<boolean | undefined>;
   /** Time in which this process was awake. */
   readonly awakeNow: () => number;
-  /** Undefined: no leader answers that knows of machines. */
+  /** Undefined: no leader that supports client agents responds. */
   readonly tellLeader: (report: MachineReport) => Promise<MachineAnswer | undefined>;
 }
 
 const ROUND_MS = 1_000;
-/** Nodes that are not as their machines want them are looked at in every fifth round. */
+/** Nodes that differ from what their client agents reported are retried in every fifth round. */
 const LIST_ROUNDS = 5;
 const TROUBLES_MAX = 100;
-/** Machines that go over to another server in one round. */
+/** The number of client agents that are rebalanced in one round. */
 const MOVES_MAX = 20;
-/** An agent that starts again may be here before its last server has noticed the end of the old process. */
+/** A restarted agent may connect before its previous server has noticed that the old process exited. */
 const TWIN_ROUNDS = 3;
-/** A machine gives a sign of life every 3 s. */
+/** A heartbeat is due every 3 s. */
 const QUIET_MS = 4_500;
 const LISTED: Trouble = { kind: "", text: "" };
 
-/** What a report tells, by the names of the machines. */
+/** The input of a report, by machine name. */
 interface News {
   readonly here: ReadonlyMap<string, Session>;
-  /** Since the last report. They may have gone again. */
+  /** Those that connected since the last report. They may have disconnected again. */
   readonly came: readonly (readonly [name: string, session: Session])[];
   readonly isWhole: boolean;
 }
 
-/** Keeps the nodes of this server's machines in the registry, and tells the leader every second who came and went. */
+/**
+ * Registers the nodes of this server's client agents, and reports to the leader every second which connected and
+ * disconnected.
+ */
 export class HeartbeatReports {
   readonly #options: HeartbeatReportsOptions;
-  /** What the leader knows, by the name of the node in small letters. */
+  /** What the leader knows, by lowercase node name. */
   #told: ReadonlyMap<string, Session> = new Map();
   #toldIn: Term | undefined;
-  /** Machines that came since then. They may be gone before the leader hears of them. */
+  /** Machines that connected since the last report. They may disconnect before the next. */
   readonly #came = new Map<string, Session>();
   /**
-   * What machines said whose nodes are as they want them, by the names in lower case. So nobody compares all nodes again
-   * and again.
+   * The `hello` of each machine whose node is in sync, by lowercase name. It avoids comparing all nodes again and
+   * again.
    */
   readonly #settled = new Map<string, Session["hello"]>();
   readonly #steps: StepQueue;
-  /** Machines that another process is, too, and for how many rounds that has been so. */
+  /** Client agents whose identity another process also uses, and for how many rounds. */
   #twins: ReadonlyMap<Session, number> = new Map();
-  /** Machines that were asked to go to another server. */
+  /** Client agents that were asked to move to another server. */
   readonly #asked = new WeakSet<Session>();
   #round = 0;
   #isListing = false;
@@ -82,8 +85,8 @@ export class HeartbeatReports {
   }
 
   /**
-   * Puts the machine's node into the registry, unless it is there. If it is, the leader has to say first that no other
-   * process is this machine: a copy of its data folder would write its own address there.
+   * Registers or updates the machine's node. If the node exists, the leader must first confirm that no other process is
+   * this machine: an agent on a copied data directory would write its own address there.
    */
   async list(session: Session): Promise<void> {
     const { replica } = this.#options;
@@ -100,7 +103,7 @@ export class HeartbeatReports {
     }
     const [has, needs] = [replica.clusterVersion(), commandSince("registry-machine")];
     if (has < needs) return settle(session, tooEarly(has, needs));
-    // The command itself rejects the name of a server that is there.
+    // The command itself rejects the name of a live server.
     const isOfServer = known?.kind === "server" && registry.checkOn(name, SERF_HEALTH)?.status === "passing";
     if (known !== undefined && known.kind !== "machine" && !isOfServer) {
       const isAllowed = await this.#options.mayTakeOver(session);
@@ -116,12 +119,12 @@ export class HeartbeatReports {
     else this.#onListed(name, session);
   }
 
-  /** Whether another process is this machine, too. */
+  /** Whether another process uses the same identity. */
   isTwin({ id, boot }: Pick<Session, "id" | "boot">): boolean {
     return [...this.#twins.keys()].some((session) => session.id === id && session.boot === boot);
   }
 
-  /** The machine leaves the cluster. */
+  /** Deregisters a machine that leaves the cluster. */
   async remove(session: Session): Promise<void> {
     const { replica } = this.#options;
     const { name } = session;
@@ -149,7 +152,7 @@ export class HeartbeatReports {
     const { term } = replica.status().core;
     const isWhole = this.#toldIn !== term;
     const { here, twins } = this.#listed(all, isWhole);
-    // The others are still here, and the next report names them.
+    // The others are still connected, and the next report names them.
     const came = [...this.#came].filter(([name, { hello }]) => here.has(name) || hello === undefined);
     const answer = await tellLeader(this.#report(all, { here, came, isWhole }));
     if (answer === undefined) return;
@@ -181,7 +184,9 @@ export class HeartbeatReports {
     this.#isListing = false;
   }
 
-  /** Those whose node is theirs. Another machine may have the same name, and a twin also the same key. */
+  /**
+   * The client agents that own their node. Another machine may have the same name, and a duplicate also the same key.
+   */
   #listed(
     all: readonly Session[],
     isWhole: boolean,
@@ -193,7 +198,8 @@ export class HeartbeatReports {
       if (!isSettled && !isNodeOf(registry.node(session.name), session)) continue;
       const name = asciiLower(session.name);
       const first = this.#told.get(name);
-      // A new leader believes the first that it hears of. That must not be a copy, which no leader has accepted so far.
+      // A new leader accepts the first process that is reported. That must not be a duplicate, which no leader has
+      // accepted so far.
       if (isWhole && !isSettled && first === undefined) continue;
       if (first?.hello !== undefined && first.boot !== session.boot) twins.add(session);
       else here.set(name, session);
@@ -259,7 +265,7 @@ function notOwn(name: string, address: string): Trouble {
   };
 }
 
-/** The registry does not take such a name or such metadata. */
+/** The catalog rejects the name or the metadata. */
 function impossible(cause: unknown): Trouble {
   return { kind: "machine_not_listed", text: messageOf(cause) };
 }

@@ -20,19 +20,21 @@ import { RequestReceiver } from "./request-receiver.ts";
 import type { Fetch, Session } from "./session.ts";
 import { mayTakeOver } from "./takeover.ts";
 
-/** A machine gives a sign of life every 3 s. */
+/** A client agent sends a heartbeat every 3 s. */
 const SILENCE_MS_MAX = 9_000;
-/** One that keeps this connection in reserve does so every 30 s. */
+/** On a standby connection it sends one every 30 s. */
 const IDLE_MS_MAX = 90_000;
 const LOOK_MS = 1_000;
 const TICK_MS = 200;
 const RIGHTS_MS = 50;
 const SILENT_FOR_EVER_MS = 2 ** 40;
-/** Machines that get a frame in one turn of the event loop, so that Raft's own messages never wait long. */
+/**
+ * The number of client agents that get a frame in one turn of the event loop, so that Raft's messages never wait long.
+ */
 const SENDS_IN_TURN = 200;
-/** A machine that reads more slowly than the cluster changes is sent away, and gets a new copy. */
+/** A client agent that reads more slowly than the catalog changes is disconnected, and then resynchronises. */
 const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
-/** The rest of a whole copy follows when the machine has read so much. */
+/** A full sync pauses while this many bytes are queued. */
 const COPY_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
 const QUEUE_LOOK_MS = 20;
 /** The request that removes a machine may have come through its connection, and gets its response first. */
@@ -46,19 +48,19 @@ export interface HubOptions {
   readonly transport: Pick<TcpTransport, "serveAgents">;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
   readonly tellLeader: HeartbeatReportsOptions["tellLeader"];
-  /** So many bytes went to a machine for its copy. */
+  /** Counts the bytes sent to keep the client agents' caches up to date. */
   readonly onSent: (bytes: number) => void;
-  /** So much later than it happened, a change has left for all machines. */
+  /** The delay until a change has been sent to all client agents. */
   readonly onDelay?: (seconds: number) => void;
 }
 
-/** The server's side: holds the connections of all machines that chose this server. */
+/** Holds the connections of all client agents that chose this server. */
 export class MachineHub {
   readonly #options: HubOptions;
   readonly #sessions = new Map<Connection, Session>();
   readonly #calls: Calls;
   readonly #feed: Feed;
-  /** A server that was late itself must not take that for the silence of others. */
+  /** A pause of this server must not count as missed heartbeats. */
   readonly #awake: AwakeClock;
   readonly #rollCall: HeartbeatReports;
   readonly #ends: readonly (() => void)[];
@@ -70,7 +72,7 @@ export class MachineHub {
     this.#options = options;
     const { clock, node, replica, transport } = options;
     this.#calls = new Calls(clock);
-    // What cannot be read or done has an empty answer.
+    // A call that cannot be decoded or executed gets an empty response.
     this.#calls.serve(
       ({ method, body, peer }, answer) => void this.#answer(method, body, peer).then(answer, () => answer(EMPTY_BYTES)),
     );
@@ -124,18 +126,21 @@ export class MachineHub {
     ];
   }
 
-  /** From now on, `fetchFor` gives the application for the clients of a machine, and `judge` decides what they register. */
+  /**
+   * Starts serving requests. `fetchFor` returns the handler for a machine's clients, and `authorize` checks their
+   * registrations.
+   */
   serveRequests(fetchFor: (machine: string) => Fetch, judge: Judge): void {
     [this.#fetchFor, this.#judge] = [fetchFor, judge];
     for (const session of this.#sessions.values()) session.fetch = undefined;
   }
 
-  /** Those that machines keep in reserve count, too. */
+  /** Includes standby connections. */
   get connectionCount(): number {
     return this.#sessions.size;
   }
 
-  /** Sends the machines to other servers. Their requests are still answered until the peer port closes. */
+  /** Sends the client agents to other servers. Their requests are still served until the peer port closes. */
   stop(): void {
     for (const end of this.#ends) end();
     this.#rightsTimer?.cancel();
@@ -177,10 +182,10 @@ export class MachineHub {
   async #answer(method: string, body: Uint8Array, asker: Introduction): Promise<Uint8Array> {
     const { fsm } = this.#options.replica;
     if (method === "rights") return this.#rights(body);
-    // It would change the services of the machine whose data folder it has a copy of.
+    // It would change the services of the machine whose data directory was copied.
     if (this.#rollCall.isTwin(asker)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
     if (method === "services") {
-      // What this server has not heard of yet would be gone for good.
+      // A stale read could miss services, which would then be lost permanently.
       const failure = await this.#options.replica.prepareRead({ isConsistent: true });
       return failure === undefined ? servicesOf(fsm, asker, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
     }
@@ -224,7 +229,7 @@ export class MachineHub {
   async #rights(secretHash: Uint8Array): Promise<Uint8Array> {
     const { replica } = this.#options;
     const { acl } = replica.fsm;
-    // The token may have just been made. A server that cannot find out must not call it unknown.
+    // The token may have just been created. A server that cannot confirm its state must not report it as unknown.
     const isSure = isKnownToken(acl, secretHash) || (await replica.prepareRead({ isConsistent: true })) === undefined;
     return isSure ? rightsFor(acl, secretHash) : EMPTY_BYTES;
   }
@@ -241,7 +246,7 @@ export class MachineHub {
 
   #onHello(connection: Connection, session: Session, hello: MessageOf<"hello">): void {
     const { replica, cluster } = this.#options;
-    // It would take an old state for the present one.
+    // The client agent would take an old state for the current one.
     if (!replica.hasCaughtUp()) return connection.close();
     session.hello = hello;
     const { lineage } = replica.freshness();
@@ -262,7 +267,7 @@ export class MachineHub {
     session.isLive = false;
     session.catchUps += 1;
     const { catchUps } = session;
-    // The state may have been replaced meanwhile. Then a later one decides, and the machine would mix the two copies.
+    // A restore may start another sync meanwhile. Only the last one may send, or the client agent would mix the two.
     const isLast = (): boolean => session.catchUps === catchUps;
     const live = (): void => {
       if (isLast()) session.isLive = true;
@@ -270,7 +275,7 @@ export class MachineHub {
     void this.#feed.catchUp(index, (frame) => (isLast() ? this.#sendNext(connection, frame) : undefined), live);
   }
 
-  /** The promise ends when there is room for more. A copy may be larger than any queue. */
+  /** Backpressure: the promise resolves when the queue has drained. A full sync may be larger than any queue. */
   #sendNext(connection: Connection, frame: Uint8Array): Promise<void> | undefined {
     this.#send(connection, frame);
     const isFull = (): boolean => connection.queuedBytes > COPY_QUEUE_BYTES_MAX;
@@ -301,7 +306,7 @@ export class MachineHub {
     return { kind: "members", membership, leader: core.leader ?? "", term: core.term };
   }
 
-  /** For how long this server has heard no leader. */
+  /** The time since this server's last contact with a leader. */
   #silenceMs(): number {
     const { core, now } = this.#options.node.status();
     return Math.min(Math.max(0, Math.round(now - core.leaderContact)), SILENT_FOR_EVER_MS);

@@ -24,14 +24,14 @@ type Asked = format.ValueOf<typeof nodeWritesFormat>[number];
 
 export const NOT_WRITTEN = encode(writtenFormat, { isDone: false, index: 0, services: [], denied: [], obstacle: "" });
 
-/** Why the owner of this token may not register these rows; undefined: it may. */
+/** Why this token may not register these rows; undefined: it may. */
 export type Judge = (secret: string, command: RegistryRegister) => Promise<string | undefined>;
 
 type Asker = Pick<Session, "name" | "id">;
 
 /**
- * Writes what a machine says about its own node, and nothing else. It may register a service only with the token of
- * somebody who may. Results of checks and removals need none: they say what is true on that machine.
+ * Applies a client agent's writes, which must concern its own node. A registration needs a token with that permission.
+ * Check results and deregistrations need none, since the agent is the source of truth for its node.
  */
 export async function writeForMachine(
   replica: Pick<Replica, "fsm" | "write">,
@@ -56,7 +56,7 @@ export async function writeForMachine(
     denied.push({ at, reason: reason ?? "" });
     return true;
   };
-  // The rights of a token may be unknown at the moment.
+  // Authorisation may fail while the permissions of a token are unknown.
   const taken = await Promise.allSettled(decode(nodeWritesFormat, body).map(take));
   const isDone = taken.every((one) => one.status === "fulfilled" && one.value);
   const services = [...ids].map((id) => ({ id, index: indexOfService(fsm, node, id) }));
@@ -98,14 +98,14 @@ function servicesIn({ registry }: Pick<Replica["fsm"], "registry">, command: Com
 }
 
 /**
- * The commands that register all that is on the machine's node, for an agent that has lost its own memory. The agent has
- * proved a join token alone, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
+ * The commands that register everything on the machine's node, for an agent that has lost its local state. The agent
+ * has only proved a join token, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
  */
 export function servicesOf(fsm: Replica["fsm"], asker: Asker, hasAcls: boolean): Uint8Array {
   const node = nodeOf(fsm, asker);
   if (node === undefined) return EMPTY_BYTES;
   const { instances, checks } = rowsOn(fsm.registry, node);
-  // Services that were there before the agent belong to it from now on: `konsul migrate` may have brought them.
+  // The agent adopts the services that were already on its node, such as those from `konsul migrate`.
   const own = instances.filter(isOfMachine);
   const ids = new Set(["", ...own.map(({ id }) => id)]);
   const ownChecks = checks.filter(({ serviceId }) => ids.has(serviceId));
@@ -121,7 +121,7 @@ function isOfMachine({ origin }: Pick<InstanceRow, "origin">): boolean {
   return origin !== "server";
 }
 
-/** The index of a copy that has all that was written to the registry. */
+/** The index at which a cache contains all writes to the catalog. */
 export function registryIndex({ registry }: Pick<Replica["fsm"], "registry">): LogIndex {
   return Math.max(registry.indexOf(registryScope.everything), registry.indexOf(registryScope.nodes));
 }
@@ -131,7 +131,7 @@ function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: As
   return node?.kind === "machine" && node.id === id ? node.name : undefined;
 }
 
-/** The command as the machine may write it; undefined: it is about something else. No server runs these checks. */
+/** The command as the client agent may write it; undefined: it concerns another node. No server runs these checks. */
 function aboutNode(command: Command, node: string): Command | undefined {
   const isHere = (name: string): boolean => name.toLowerCase() === node.toLowerCase();
   if (command.kind === "registry-register") {

@@ -5,22 +5,24 @@ import { FRAME_BYTES_MAX } from "../../../transport/index.ts";
 import { prepareMessage } from "../../protocol/messages.ts";
 import { packRows } from "../../protocol/packed-rows.ts";
 
-/** A single change leaves soon. While changes keep coming, more of them share a batch. */
+/** A single change is sent soon. While changes keep coming, more of them share a batch. */
 const GATHER_MS = 100;
 const GATHER_BUSY_MS = 400;
 const BUSY_MS = 1_000;
-/** Batches of this size are kept for machines that come from another server. */
+/** This many bytes of batches are retained for client agents that switch from another server. */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 const ROWS_IN_FRAME = 2_000;
-/** Before they are compressed. Together with one more row it fits into a frame. */
+/** Before compression. With one more row it still fits into a frame. */
 const ROW_BYTES_IN_FRAME = FRAME_BYTES_MAX / 2;
 
 export interface FeedOptions {
   readonly clock: Clock;
   readonly fsm: Pick<KonsulFsm, "registry" | "stateIndex">;
-  /** Sends a frame to every machine whose copy is up to date. `since`: the wall clock time of its first change. */
+  /**
+   * Sends a frame to every client agent whose cache is up to date. `since`: the wall clock time of its first change.
+   */
   readonly send: (frame: Uint8Array, since: number) => void;
-  /** The state was replaced as a whole: every machine must catch up anew, without any copy. */
+  /** The state was replaced, so every client agent needs a full sync. */
   readonly onReset: () => void;
 }
 
@@ -31,20 +33,20 @@ interface Batch {
 }
 
 interface Missing {
-  /** The index of the copy that has taken them. */
+  /** The index of a cache that has applied them. */
   readonly to: number;
   readonly frames: Promise<readonly Uint8Array[]> | readonly Uint8Array[];
 }
 
-/** Changes of the registry as batches whose bytes are the same for every machine. */
+/** Streams catalog changes to client agents, in batches that are encoded once for all. */
 export class Feed {
   readonly #options: FeedOptions;
   readonly #steps: StepQueue;
   #changed = new ChangedRows();
-  /** Wall clock time of the first change that has not left yet. */
+  /** The wall clock time of the first unsent change. */
   #since: number | undefined;
   #sentAt = -Infinity;
-  /** A copy that was told everything has this index. */
+  /** The index of a cache that has received everything. */
   #sentTo: number;
   #kept: Batch[] = [];
   #keptBytes = 0;
@@ -60,8 +62,8 @@ export class Feed {
   }
 
   /**
-   * Sends all that a copy of this index lacks; 0: there is no copy. Then `live` is called: from that moment on the
-   * machine needs each batch. `send` returns a promise where the machine must read first.
+   * Sends what a cache at this index lacks; 0: it is empty. Then calls `live`: from then on the client agent needs
+   * every batch. `send` returns a promise for backpressure.
    */
   async catchUp(
     index: number,
@@ -80,7 +82,7 @@ export class Feed {
     }
   }
 
-  /** What leads on from this index, as far as it is there at the moment. */
+  /** The frames that follow this index, as far as they exist now. */
   #missing(at: number): Missing {
     if (!this.#leadsOnFrom(at)) return this.#wholeCopy();
     const batches = this.#kept.filter(({ to }) => to > at);
@@ -89,7 +91,7 @@ export class Feed {
 
   #onChange(change: RegistryChange): void {
     const { clock } = this.#options;
-    // No batch leads over a restore.
+    // No batch can span a restore.
     if (change.isReset) return this.#beginAnew();
     this.#changed.add(change);
     if (this.#since !== undefined) return;
@@ -112,7 +114,7 @@ export class Feed {
     this.#sentTo = fsm.stateIndex;
     const terms = { from, to: this.#sentTo, since, hasMore: false };
     const frame = rowsFrame([...fsm.registry.rows.changed(changed)], terms);
-    // No machine reads a longer one. A whole copy comes in parts.
+    // No client agent accepts a longer frame. A full sync is sent in parts.
     if (frame.length > FRAME_BYTES_MAX) return this.#beginAnew();
     this.#keep({ ...terms, frame });
     send(frame, since);
@@ -124,12 +126,12 @@ export class Feed {
     while (this.#keptBytes > KEPT_BYTES_MAX) this.#keptBytes -= this.#kept.shift()?.frame.length ?? 0;
   }
 
-  /** The kept batches lead on from this index to the present. */
+  /** Whether the retained batches cover everything after this index. */
   #leadsOnFrom(index: number): boolean {
     return (this.#kept[0]?.from ?? this.#sentTo) <= index;
   }
 
-  /** Made once for all that need it at about the same time. */
+  /** Built once for all client agents that need it at about the same time. */
   #wholeCopy(): Missing {
     if (this.#whole === undefined || !this.#leadsOnFrom(this.#whole.to)) this.#whole = this.#makeWhole();
     return this.#whole;

@@ -2,15 +2,15 @@ import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
 import { IncomingBody, OutgoingBody } from "../../protocol/bodies.ts";
 import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
 
-/** Longer answers travel in parts. */
+/** Longer responses are sent in parts. */
 const WHOLE_BYTES_MAX = 1024 * 1024;
 
 export interface RequestReceiverOptions {
   readonly clock: Pick<Clock, "defer">;
   readonly send: (message: StreamMessage) => boolean;
-  /** Answers a request of the machine's clients. */
+  /** Handles a request of the client agent's clients. */
   readonly fetch: (request: Request) => Response | Promise<Response>;
-  /** When the registry last changed. */
+  /** The index of the catalog's last change. */
   readonly registryIndex: () => number;
 }
 
@@ -20,7 +20,7 @@ interface Answered {
   sent: OutgoingBody | undefined;
 }
 
-/** The server's side of the requests that a machine hands on. */
+/** The server's side of the requests that a client agent forwards. */
 export class RequestReceiver {
   readonly #options: RequestReceiverOptions;
   readonly #running = new Map<number, Answered>();
@@ -37,7 +37,7 @@ export class RequestReceiver {
     else if (message.kind === "cancel") this.#end(message.number);
   }
 
-  /** The connection is closed: nobody waits for answers any more. */
+  /** Aborts all requests, since the connection has closed. */
   endAll(): void {
     for (const number of this.#running.keys()) this.#end(number);
   }
@@ -61,7 +61,7 @@ export class RequestReceiver {
     try {
       await this.#reply(number, answered, await fetch(request));
     } catch {
-      // The application answers all of its failures, so that only a body can fail here.
+      // The application turns its failures into responses, so only a body can fail here.
       send({ kind: "broken", number });
     }
     this.#running.delete(number);
@@ -94,7 +94,7 @@ type Beginning =
   | { readonly isWhole: true; readonly bytes: Uint8Array }
   | { readonly isWhole: false; readonly stream: ReadableStream<Uint8Array> };
 
-/** Most bodies are there at once, in one small piece. Then the machine's client learns the length. */
+/** Most bodies are available at once, in one small chunk. The client then gets a Content-Length. */
 async function beginning(body: ReadableStream<Uint8Array>, clock: Pick<Clock, "defer">): Promise<Beginning> {
   const reader = body.getReader();
   const later = new Promise<undefined>((resolve) => clock.defer(() => resolve(undefined)));

@@ -5,31 +5,31 @@ import type { RequestReceiver } from "./request-receiver.ts";
 export type Fetch = (request: Request) => Response | Promise<Response>;
 export type Trouble = Pick<MachineTrouble, "kind" | "text">;
 
-/** The connection of a machine with its server. */
+/** A client agent's connection to this server. */
 export interface Session {
   readonly name: string;
-  /** Follows from the machine's key. */
+  /** Derived from the machine's key. */
   readonly id: string;
-  /** The process that speaks for the machine. */
+  /** The boot ID of the agent's process. */
   readonly boot: string;
   readonly answering: RequestReceiver;
   readonly send: (message: StreamMessage) => void;
-  /** Answers the requests of the machine's clients. Made when the first one comes. */
+  /** Handles the requests of the agent's clients. Created for the first one. */
   fetch: Fetch | undefined;
-  /** What the machine said when this server began to speak for it; undefined: the connection is in reserve. */
+  /** What the agent sent when it made this its active connection; undefined: it is a standby connection. */
   hello: MessageOf<"hello"> | undefined;
-  /** The machine's copy is up to date, and gets each change. */
+  /** The agent's cache is up to date, and gets each change. */
   isLive: boolean;
-  /** Number of times that the copy had to catch up. */
+  /** The number of times that its cache had to catch up. */
   catchUps: number;
   /** On the awake clock. */
   heardAt: number;
-  /** It said that it comes back within this time; 0: it said nothing. */
+  /** It announced a restart within this time; 0: it did not. */
   awayMs: number;
   /** The ACL tokens of the services that it has tried to register while its node was not listed. */
   readonly secrets: Set<string>;
-  /** What the machine says that it cannot do. */
+  /** A problem that the agent reports. */
   trouble: Trouble | undefined;
-  /** Why its node is not in the registry; with empty texts: it is there; undefined: nobody knows yet. */
+  /** Why its node is not in the catalog; with empty texts: it is; undefined: not known yet. */
   refusal: Trouble | undefined;
 }
