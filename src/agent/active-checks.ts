@@ -4,7 +4,7 @@ import {
   CheckRunner,
   createProbe,
   refuseCheck,
-  refuseTarget,
+  validateTarget,
   type Probe,
   type ScriptRules,
   type UnrunChecks,
@@ -67,7 +67,7 @@ export class ActiveChecks {
 
   /** Why a check would not be run; undefined: it would. */
   refuse(kind: "http" | "tcp", target: string): string | undefined {
-    return refuseTarget(this.#networks, kind, target);
+    return validateTarget(this.#networks, kind, target);
   }
 
   /** The same for a check of any kind. */

@@ -9,7 +9,7 @@ import {
   type Incarnation,
   type Result,
 } from "../base/index.ts";
-import type { Formed } from "../cluster/index.ts";
+import type { BootstrapOutcome } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
 import { encodeCommand } from "../fsm/index.ts";
 import type { Identity, LogStore, StoredState } from "../node/index.ts";
@@ -49,7 +49,7 @@ export interface Identifying {
   readonly log: LogStore;
   readonly self: Member;
   readonly peerKey: PeerKey;
-  readonly form: () => Promise<Formed>;
+  readonly form: () => Promise<BootstrapOutcome>;
 }
 
 export type Identified = Result<{ readonly identity: Identity; readonly stored: StoredState }, string>;

@@ -1,6 +1,6 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, type Result } from "../base/index.ts";
-import type { Foreign } from "../cluster/index.ts";
+import type { ForeignCluster } from "../cluster/index.ts";
 import { Announcement } from "./announcement.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
@@ -43,7 +43,7 @@ interface Reason {
   /** Why its folder is not trusted. */
   readonly distrust?: string;
   /** The cluster to which it belongs instead of its own. */
-  readonly foreign?: Foreign;
+  readonly foreign?: ForeignCluster;
 }
 
 /** Keeps one HTTP port open while the node behind it may be started again. */
@@ -124,7 +124,7 @@ class RestartingAgent implements Agent {
   }
 
   /** Starts again if the node's own cluster may give way: that shows in its log, which must be closed for that. */
-  #onForeign(foreign: Foreign): void {
+  #onForeign(foreign: ForeignCluster): void {
     if (this.#options.isDev) this.#halt.tell(foreign.reason);
     else void this.#startAnew({ foreign });
   }

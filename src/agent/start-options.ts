@@ -1,6 +1,6 @@
 import type { HttpServer, Waiting } from "../api/http/index.ts";
 import type { Clock } from "../base/index.ts";
-import type { Foreign } from "../cluster/index.ts";
+import type { ForeignCluster } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { CertificateFiles } from "./certificates.ts";
@@ -27,9 +27,9 @@ export interface NodeStart extends StartOptions {
   /** The folder may be whole nevertheless, which only a new process can find out. */
   readonly mayBeWhole: boolean;
   /** The cluster to which this node belongs instead of that of its folder; undefined: there is none. */
-  readonly foreign: Foreign | undefined;
+  readonly foreign: ForeignCluster | undefined;
   /** This node turns out to be in another cluster than it should. */
-  readonly onForeign: (foreign: Foreign) => void;
+  readonly onForeign: (foreign: ForeignCluster) => void;
   /** The node cannot serve requests for a while. */
   readonly onWaiting: (waiting: Waiting) => void;
 }

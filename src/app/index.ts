@@ -1,3 +1,4 @@
+export type { LeftOut } from "../fsm/index.ts";
 export { editAcl, type AclLook, type ComputeAcl } from "./acl-edit.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
@@ -34,20 +35,19 @@ export { bindKvCounters } from "./keys/kv-counters.ts";
 export { KvMoments } from "./keys/kv-moments.ts";
 export { putWithTtl } from "./keys/put-with-ttl.ts";
 export { BEFORE_HIT, shortText, textOf } from "./keys/value-text.ts";
-export { changeText } from "./past/change-text.ts";
-export { differences, type Between } from "./past/differences.ts";
-export { entriesBack } from "./past/entries-back.ts";
-export { goBack } from "./past/go-back.ts";
-export { HealthBack, type InstanceEvent } from "./past/health-back.ts";
-export { checkKnown, historyOf, indexOf, isoOf, knownSince, whileKnown, type Use } from "./past/moments.ts";
-export { afterOf, keyAt, keysAt, merged } from "./past/past-keys.ts";
+export { describeChange, permissionToSee } from "./past/change-description.ts";
+export { entriesNewestFirst } from "./past/entries-newest-first.ts";
+export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
+export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
+export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
 export { pastOutages } from "./past/past-outages.ts";
-export { rowOf, unerased, type PastRow } from "./past/past-row.ts";
+export { rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
+export { checkKnown, historyOf, indexOf, isoOf, knownSince, whileKnown, type Use } from "./past/point-in-time.ts";
 export { planRevert, ttlOf, type SkipReason } from "./past/revert-plan.ts";
 export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
-export { otherDifferences } from "./past/service-differences.ts";
-export { needOf, tell } from "./past/told-change.ts";
+export { diffServices } from "./past/service-diff.ts";
+export { diffValues } from "./past/value-diff.ts";
 export { notReady } from "./readiness.ts";
 export {
   FROM_CLIENT,
@@ -80,4 +80,3 @@ export {
   writeOptionsOf,
   type WriteCall,
 } from "./write.ts";
-export type { LeftOut } from "../fsm/index.ts";

@@ -1,4 +1,4 @@
-import { REMOVED } from "../replica/index.ts";
+import { REMOVED_MESSAGE } from "../replica/index.ts";
 import type { ServerContext } from "./context.ts";
 
 /** Undefined: ready. Else why this node should not get requests. */
@@ -6,7 +6,7 @@ export function notReady(context: Pick<ServerContext, "replica" | "health">): st
   const { condition, core, leaderCommit } = context.replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted") return condition.reason;
   if (condition.kind !== "running") return "this node is not running";
-  if (core.role === "removed") return REMOVED;
+  if (core.role === "removed") return REMOVED_MESSAGE;
   if (core.leader === undefined) return "no node leads";
   const { lagEntriesMax, lagMsMax, lastContactMsMax } = context.health;
   const lag = leaderCommit - core.applied;

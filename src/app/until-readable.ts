@@ -1,8 +1,8 @@
-import type { ReadFailure, ReadTerms, Replica } from "../replica/index.ts";
+import type { ReadFailure, ReadOptions, Replica } from "../replica/index.ts";
 import { readFailure } from "./failures.ts";
 
 /** The same for terms that do not come from the parameters. @throws ApiError (or rejects with one) */
-export function untilReadable(replica: Replica, terms: ReadTerms): undefined | Promise<undefined> {
+export function untilReadable(replica: Replica, terms: ReadOptions): undefined | Promise<undefined> {
   const prepared = replica.prepareRead(terms);
   return prepared instanceof Promise ? prepared.then(refuse) : refuse(prepared);
 }

@@ -10,14 +10,19 @@ import {
   type KonsulFsm,
   type RegistryChange,
 } from "../fsm/index.ts";
-import { CheckBatches, toReport, type CheckChange, type WriteOptions, type WriteOutcome } from "../replica/index.ts";
-import { aliasResult } from "./alias.ts";
-import { Budget } from "./budget.ts";
+import {
+  CheckBatches,
+  checkUpdateCommands,
+  type CheckChange,
+  type WriteOptions,
+  type WriteOutcome,
+} from "../replica/index.ts";
+import { ConcurrencyLimit } from "./concurrency-limit.ts";
+import { aliasResult, sessionResult } from "./derived-checks.ts";
 import type { ProbeResult } from "./probe-result.ts";
 import type { NotRun, Probe } from "./probe.ts";
 import { Schedule } from "./schedule.ts";
-import { sessionResult } from "./session-check.ts";
-import { Verdict } from "./verdict.ts";
+import { StatusThresholds } from "./status-thresholds.ts";
 
 export interface CheckRunnerOptions {
   readonly fsm: Pick<KonsulFsm, "services" | "registry" | "sessions">;
@@ -39,8 +44,8 @@ export interface CheckRunnerOptions {
 interface Running {
   readonly key: string;
   row: CheckRow;
-  readonly verdict: Verdict;
-  isSilent: boolean;
+  readonly thresholds: StatusThresholds;
+  hasTimedOut: boolean;
   /** The last result did not count, so the check was run again at once. */
   isRepeated: boolean;
   /** Since when this server should have run the check, but could not. */
@@ -75,7 +80,7 @@ export class CheckRunner {
   readonly #options: CheckRunnerOptions;
   readonly #checks = new Map<string, Running>();
   readonly #schedule: Schedule<Running>;
-  readonly #budget = new Budget();
+  readonly #limit = new ConcurrencyLimit();
   readonly #batches: CheckBatches;
   readonly #stopListening: () => void;
   #changed: CheckChange[] = [];
@@ -162,7 +167,14 @@ export class CheckRunner {
     const intervalMs = intervalOf(row);
     const spreadMs = row.status === "critical" ? Math.min(intervalMs, 1000) : intervalMs;
     const now = clock.now();
-    const running = { key, row, verdict: new Verdict(now), isSilent: false, isRepeated: false, notRunSince: undefined };
+    const running = {
+      key,
+      row,
+      thresholds: new StatusThresholds(now),
+      hasTimedOut: false,
+      isRepeated: false,
+      notRunSince: undefined,
+    };
     this.#checks.set(key, running);
     this.#schedule.add(running, now + random() * spreadMs);
   }
@@ -200,7 +212,7 @@ export class CheckRunner {
       this.#judge(running, derived);
       return this.#schedule.add(running, now + intervalOf(row));
     }
-    if (this.#budget.take(running.isSilent)) void this.#run(running);
+    if (this.#limit.take(running.hasTimedOut)) void this.#run(running);
     else this.#schedule.add(running, now + SWEEP_MS);
   }
 
@@ -217,13 +229,13 @@ export class CheckRunner {
 
   async #run(running: Running): Promise<void> {
     const { clock, probe, onRun } = this.#options;
-    const { isSilent } = running;
+    const { hasTimedOut } = running;
     const { definition } = running.row;
     const startedAt = clock.now();
     const result = await probe(definition);
-    this.#budget.release(isSilent);
+    this.#limit.release(hasTimedOut);
     const tookMs = clock.now() - startedAt;
-    running.isSilent = tookMs >= definition.timeoutMs;
+    running.hasTimedOut = tookMs >= definition.timeoutMs;
     if (!this.#isCurrent(running)) return;
     // If this process was paused, it may have missed the response. So run the check again, and count that result in any
     // case.
@@ -260,8 +272,8 @@ export class CheckRunner {
     this.#options.onUnrun?.(this.#unrun);
   }
 
-  #judge({ row, verdict }: Running, result: ProbeResult): void {
-    const change = verdict.take(row, result, this.#options.clock.now());
+  #judge({ row, thresholds }: Running, result: ProbeResult): void {
+    const change = thresholds.take(row, result, this.#options.clock.now());
     // At cluster version 1 the output is part of the instance, so each new output would count as a change of the
     // instance.
     const isKept =
@@ -275,7 +287,7 @@ export class CheckRunner {
     const changes = this.#changed.slice(0, UPDATES_MAX);
     this.#changed = this.#changed.slice(UPDATES_MAX);
     try {
-      const commands = toReport(this.#options.fsm, changes);
+      const commands = checkUpdateCommands(this.#options.fsm, changes);
       await Promise.all(commands.map(async (command) => this.#options.write(command, { forwards: true })));
     } finally {
       this.#isWriting = false;

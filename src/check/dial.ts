@@ -10,7 +10,7 @@ export class NotAllowed extends Error {
 /** All addresses of a name. */
 export type Resolve = (host: string) => Promise<readonly string[]>;
 
-export interface Dialling {
+export interface DialOptions {
   readonly resolve: Resolve;
   readonly networks: AllowedNetworks;
   /** Aborted when the check times out. */
@@ -24,7 +24,7 @@ export interface Dialling {
  */
 export async function dial<T>(
   host: string,
-  { resolve, networks, signal, timeoutMs }: Dialling,
+  { resolve, networks, signal, timeoutMs }: DialOptions,
   attempt: (address: string, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const endsAt = performance.now() + timeoutMs;

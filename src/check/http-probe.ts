@@ -1,6 +1,6 @@
 import type { CheckDefinition } from "../fsm/index.ts";
-import type { Dialling } from "./dial.ts";
-import { askByHttp } from "./http-exchange.ts";
+import type { DialOptions } from "./dial.ts";
+import { sendHttpRequest } from "./http-request.ts";
 import type { ProbeResult } from "./probe-result.ts";
 
 const REDIRECTS_MAX = 10;
@@ -21,11 +21,11 @@ const FOR_ONE_SERVER = new Set(["host", "authorization", "cookie"]);
  * 2xx passes, 429 is a warning, everything else is critical. The target of a redirect must be in an allowed network,
  * too.
  */
-export async function probeHttp(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
+export async function probeHttp(definition: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
   const { method, target, followsRedirects } = definition;
   let next = definition;
   for (let redirects = 0; ; redirects += 1) {
-    const { code, words, location, body } = await askByHttp(next, dialling);
+    const { code, words, location, body } = await sendHttpRequest(next, dialOptions);
     const redirect = followsRedirects ? REDIRECTS.get(code) : undefined;
     if (redirect !== undefined && location !== undefined) {
       if (redirects === REDIRECTS_MAX) throw new Error(`more than ${REDIRECTS_MAX} redirects`);

@@ -2,9 +2,8 @@ import type { ClientHttp2Session } from "node:http2";
 import { isIP } from "node:net";
 import { ByteReader, utf8 } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
-import { closedEarly, overConnection } from "./connection.ts";
-import type { Dialling } from "./dial.ts";
-import { overHttp2 } from "./http2-session.ts";
+import { closedEarly, withConnection, withHttp2Session } from "./connection.ts";
+import type { DialOptions } from "./dial.ts";
 import type { ProbeResult } from "./probe-result.ts";
 import { targetOf } from "./socket-probes.ts";
 
@@ -16,8 +15,8 @@ const STATUS_WORDS: Readonly<Record<string, string>> = {
 };
 
 /** Passes when the server responds to an HTTP/2 ping. */
-export async function probeH2Ping(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
-  return within(definition, dialling, async (session) => {
+export async function probeH2Ping(definition: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
+  return within(definition, dialOptions, async (session) => {
     await new Promise<void>((resolve, reject) => {
       session.ping((error) => (error === null ? resolve() : reject(error)));
     });
@@ -26,11 +25,11 @@ export async function probeH2Ping(definition: CheckDefinition, dialling: Diallin
 }
 
 /** Uses the gRPC health checking protocol. The target is HOST:PORT or HOST:PORT/SERVICE. */
-export async function probeGrpc(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
+export async function probeGrpc(definition: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
   const { target } = definition;
   const at = target.indexOf("/");
   const service = at === -1 ? "" : target.slice(at + 1);
-  return within(definition, dialling, async (session) => {
+  return within(definition, dialOptions, async (session) => {
     const state = await ask(session, service);
     const name = STATES[state] ?? String(state);
     return { status: state === SERVING ? "passing" : "critical", output: `gRPC check ${target}: ${name}` };
@@ -39,7 +38,7 @@ export async function probeGrpc(definition: CheckDefinition, dialling: Dialling)
 
 async function within(
   definition: CheckDefinition,
-  dialling: Dialling,
+  dialOptions: DialOptions,
   talk: (session: ClientHttp2Session) => Promise<ProbeResult>,
 ): Promise<ProbeResult> {
   const { usesTls, tlsServerName } = definition;
@@ -48,7 +47,9 @@ async function within(
   const host = isIP(target.host) === 6 ? `[${target.host}]` : target.host;
   const authority = usesTls && tlsServerName !== "" ? tlsServerName : `${host}:${target.port}`;
   const origin = `${usesTls ? "https" : "http"}://${authority}`;
-  return overConnection(target, { definition, dialling }, async ({ socket }) => overHttp2(socket, origin, talk));
+  return withConnection(target, { definition, dialOptions }, async ({ socket }) =>
+    withHttp2Session(socket, origin, talk),
+  );
 }
 
 /** Returns an index into `STATES`. */

@@ -3,13 +3,13 @@ import { devNull } from "node:os";
 import { firstBytes } from "../base/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { AllowedNetworks } from "./allowed-networks.ts";
-import { NotAllowed, reasonOf, resolveForCheck, type Dialling, type Resolve } from "./dial.ts";
+import { NotAllowed, reasonOf, resolveForCheck, type DialOptions, type Resolve } from "./dial.ts";
 import { probeHttp } from "./http-probe.ts";
 import { probeGrpc, probeH2Ping } from "./http2-probes.ts";
 import type { ProbeResult } from "./probe-result.ts";
 import { probeScript } from "./script-probe.ts";
 import { probeTcp, probeUdp } from "./socket-probes.ts";
-import { mayRun, type ScriptRules } from "./target.ts";
+import { mayRunScript, type ScriptRules } from "./target.ts";
 
 /** The check was not run, as this server is not allowed to, or not able to. This says nothing about the service. */
 export interface NotRun {
@@ -36,7 +36,7 @@ export function createProbe({ networks, resolve = resolveForCheck, ...scripts }:
     });
     try {
       const run = async (): Promise<ProbeResult> => {
-        if (check.kind === "script" && !mayRun(scripts, check.args))
+        if (check.kind === "script" && !mayRunScript(scripts, check.args))
           throw new NotAllowed("checks.scripts is off on this server");
         if (check.kind !== "script" && !networks.isAny)
           throw new NotAllowed("checks.allow names no network on this server");
@@ -77,20 +77,20 @@ function canOpenFiles(): boolean {
   }
 }
 
-async function probe(check: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
+async function probe(check: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
   switch (check.kind) {
     case "http":
-      return probeHttp(check, dialling);
+      return probeHttp(check, dialOptions);
     case "tcp":
-      return probeTcp(check, dialling);
+      return probeTcp(check, dialOptions);
     case "udp":
-      return probeUdp(check, dialling);
+      return probeUdp(check, dialOptions);
     case "grpc":
-      return probeGrpc(check, dialling);
+      return probeGrpc(check, dialOptions);
     case "h2ping":
-      return probeH2Ping(check, dialling);
+      return probeH2Ping(check, dialOptions);
     case "script":
-      return probeScript(check, dialling.signal);
+      return probeScript(check, dialOptions.signal);
     case "none":
     case "ttl":
     case "alias":

@@ -1,8 +1,8 @@
 import { createSocket } from "node:dgram";
 import { isIP } from "node:net";
 import type { CheckDefinition } from "../fsm/index.ts";
-import { overConnection } from "./connection.ts";
-import { dial, type Dialling } from "./dial.ts";
+import { withConnection } from "./connection.ts";
+import { dial, type DialOptions } from "./dial.ts";
 import type { ProbeResult } from "./probe-result.ts";
 import { parseTarget, type Target } from "./target.ts";
 
@@ -14,17 +14,17 @@ export function targetOf({ kind, target }: CheckDefinition): Target {
 }
 
 /** Passes when the connection is established and, with TLS, the certificate is valid. */
-export async function probeTcp(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
+export async function probeTcp(definition: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
   const target = { ...targetOf(definition), usesTls: definition.usesTls };
-  return overConnection(target, { definition, dialling }, async () =>
+  return withConnection(target, { definition, dialOptions }, async () =>
     Promise.resolve({ status: "passing", output: `TCP connect ${definition.target}: Success` }),
   );
 }
 
 /** Passes with any response. No response is a failure, since a host that is down sends none either. */
-export async function probeUdp(definition: CheckDefinition, dialling: Dialling): Promise<ProbeResult> {
+export async function probeUdp(definition: CheckDefinition, dialOptions: DialOptions): Promise<ProbeResult> {
   const { host, port } = targetOf(definition);
-  return dial(host, dialling, async (address, signal) => {
+  return dial(host, dialOptions, async (address, signal) => {
     const socket = createSocket(isIP(address) === 6 ? "udp6" : "udp4");
     try {
       const answer = await new Promise<string>((resolve, reject) => {

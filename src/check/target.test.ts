@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { checkDefinition, type CheckDefinition } from "../fsm/index.ts";
 import { AllowedNetworks } from "./allowed-networks.ts";
-import { parseTarget, refuseCheck, refuseTarget } from "./target.ts";
+import { parseTarget, refuseCheck, validateTarget } from "./target.ts";
 
 describe("the target of a check", () => {
   test("names a host and a port", () => {
@@ -35,13 +35,13 @@ describe("the target of a check", () => {
   test("is rejected with a reason if it is not allowed", () => {
     const none = new AllowedNetworks([]);
     const loopback = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
-    expect(refuseTarget(none, "tcp", "127.0.0.1:80")).toContain("checks.allow must name the networks");
-    expect(refuseTarget(loopback, "tcp", "127.0.0.1:80")).toBeUndefined();
-    expect(refuseTarget(loopback, "tcp", "10.0.0.1:80")).toContain("10.0.0.1, which is in no network");
-    expect(refuseTarget(loopback, "http", "http://0x7f.1/")).toBeUndefined();
-    expect(refuseTarget(loopback, "http", "nonsense")).toContain("must be http://");
+    expect(validateTarget(none, "tcp", "127.0.0.1:80")).toContain("checks.allow must name the networks");
+    expect(validateTarget(loopback, "tcp", "127.0.0.1:80")).toBeUndefined();
+    expect(validateTarget(loopback, "tcp", "10.0.0.1:80")).toContain("10.0.0.1, which is in no network");
+    expect(validateTarget(loopback, "http", "http://0x7f.1/")).toBeUndefined();
+    expect(validateTarget(loopback, "http", "nonsense")).toContain("must be http://");
     // The address of a name is known only when the check runs.
-    expect(refuseTarget(loopback, "http", "http://metadata.example/")).toBeUndefined();
+    expect(validateTarget(loopback, "http", "http://metadata.example/")).toBeUndefined();
   });
 });
 

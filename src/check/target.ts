@@ -27,7 +27,7 @@ export function parseTarget(kind: "http" | "tcp", text: string): Target | undefi
 }
 
 /** Why a check with this target is rejected; undefined: it is allowed, as far as is known without a DNS lookup. */
-export function refuseTarget(networks: AllowedNetworks, kind: "http" | "tcp", text: string): string | undefined {
+export function validateTarget(networks: AllowedNetworks, kind: "http" | "tcp", text: string): string | undefined {
   if (!networks.isAny)
     return "makes this server connect somewhere: checks.allow must name the networks, and names none. Set checks.allow: [127.0.0.0/8], or wider networks, on every node, and send SIGHUP";
   const target = parseTarget(kind, text);
@@ -47,7 +47,7 @@ export interface ScriptRules {
   readonly commands?: readonly string[];
 }
 
-export function mayRun({ runsScripts, commands = [] }: ScriptRules, args: readonly string[]): boolean {
+export function mayRunScript({ runsScripts, commands = [] }: ScriptRules, args: readonly string[]): boolean {
   return runsScripts || commands.includes(JSON.stringify(args));
 }
 
@@ -59,8 +59,8 @@ export function refuseCheck(
   const { networks } = rules;
   if (kind === "none" || kind === "ttl" || kind === "alias" || kind === "session") return undefined;
   if (kind === "script")
-    return mayRun(rules, args) ? undefined : "runs a command on the servers: checks.scripts is off";
+    return mayRunScript(rules, args) ? undefined : "runs a command on the servers: checks.scripts is off";
   return kind === "http"
-    ? refuseTarget(networks, "http", target)
-    : refuseTarget(networks, "tcp", kind === "grpc" ? (target.split("/")[0] ?? "") : target);
+    ? validateTarget(networks, "http", target)
+    : validateTarget(networks, "tcp", kind === "grpc" ? (target.split("/")[0] ?? "") : target);
 }

@@ -1,6 +1,6 @@
 import { memberKey, type Clock, type MemberKey } from "../base/index.ts";
 import type { ChangeOutcome, Identity, Member, MembershipChange, RaftNode } from "../node/index.ts";
-import { WAS_REMOVED, type AdmissionAnswer, type Applicant } from "./wire.ts";
+import { WAS_REMOVED, type JoinRequest, type JoinResponse } from "./join-wire.ts";
 
 /** The timeout for the log entry that admits a node. */
 const ADMISSION_MS_MAX = 10_000;
@@ -18,8 +18,8 @@ export interface AdmissionOptions {
  */
 export function admit(
   options: AdmissionOptions,
-  { member, formerCluster }: Applicant,
-  done: (answer: AdmissionAnswer) => void,
+  { member, formerCluster }: JoinRequest,
+  done: (answer: JoinResponse) => void,
 ): void {
   const { node, identity, clock } = options;
   if (formerCluster !== "" && formerCluster !== identity.clusterId) {
@@ -31,7 +31,7 @@ export function admit(
     const leader = core.leader === undefined ? undefined : core.membership.members.get(core.leader);
     return done({ kind: "ask-leader", address: leader?.address ?? "" });
   }
-  const admitted: AdmissionAnswer = { kind: "admitted", clusterId: identity.clusterId, epoch: identity.epoch };
+  const admitted: JoinResponse = { kind: "admitted", clusterId: identity.clusterId, epoch: identity.epoch };
   // The node is already a member. Its new address or name is ignored, since it has not proved its identity.
   if (core.membership.members.has(memberKey(member.id, member.incarnation))) return done(admitted);
   const change = changeFor(core.membership.members, member);
@@ -56,18 +56,14 @@ function changeFor(members: ReadonlyMap<MemberKey, Member>, member: Member): Mem
 }
 
 /** Two nodes claim one ID or address. Tells the operator which one is the member. */
-function explainInUse(
-  answer: Extract<AdmissionAnswer, { kind: "refused" }>,
-  old: Member,
-  member: Member,
-): AdmissionAnswer {
+function explainInUse(answer: Extract<JoinResponse, { kind: "refused" }>, old: Member, member: Member): JoinResponse {
   if (answer.code !== "in-use") return answer;
   const what = old.id === member.id ? `the id ${old.id}` : `the address ${old.address}`;
   const reason = `${what} is in use by a live node, ${old.id} at ${old.address}: give this node another one, or stop that node first`;
   return { ...answer, reason };
 }
 
-function answerFor(outcome: ChangeOutcome, admitted: AdmissionAnswer): AdmissionAnswer {
+function answerFor(outcome: ChangeOutcome, admitted: JoinResponse): JoinResponse {
   if (outcome.kind === "ok") return admitted;
   if (outcome.kind === "unknown") return { kind: "refused", code: "outcome_unknown", reason: outcome.reason };
   const { refusal } = outcome;

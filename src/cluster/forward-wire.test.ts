@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { format, MalformedBytes, utf8 } from "../base/index.ts";
-import { forwardedAnswerFormat, forwardedRequestFormat } from "./forward-wire.ts";
+import { forwardedRequestFormat, forwardedResponseFormat } from "./forward-wire.ts";
 
 const { decode, encode } = format;
 
@@ -17,13 +17,13 @@ const answer = { status: 409, headers: [], body: Uint8Array.of(7) } as const;
 
 describe("a forwarded request", () => {
   test("has the bytes of release 0.1.0, and so does its response", () => {
-    const [asked, answered] = [encode(forwardedRequestFormat, request), encode(forwardedAnswerFormat, answer)];
+    const [asked, answered] = [encode(forwardedRequestFormat, request), encode(forwardedResponseFormat, answer)];
     expect(Buffer.from(asked).toString("hex")).toBe(
       "01030000005055540b0000002f6b762f613f6361733d330201000000780100000031010000007902000000c3bc020000000102",
     );
     expect(Buffer.from(answered).toString("hex")).toBe("0199010000000100000007");
     expect(decode(forwardedRequestFormat, asked)).toEqual(request);
-    expect(decode(forwardedAnswerFormat, answered)).toEqual(answer);
+    expect(decode(forwardedResponseFormat, answered)).toEqual(answer);
   });
 
   test("that is truncated anywhere, or has trailing bytes, is rejected", () => {
@@ -38,9 +38,9 @@ describe("a forwarded request", () => {
     bytes[0] = 2;
     expect(() => decode(forwardedRequestFormat, bytes)).toThrow("version 2");
     const many = new Uint8Array([1, 200, 0, 0, 0, 65, ...new Uint8Array(65 * 8), 0, 0, 0, 0]);
-    expect(() => decode(forwardedAnswerFormat, many)).toThrow("65");
-    const answered = encode(forwardedAnswerFormat, { status: 200, headers: [], body: utf8("") });
+    expect(() => decode(forwardedResponseFormat, many)).toThrow("65");
+    const answered = encode(forwardedResponseFormat, { status: 200, headers: [], body: utf8("") });
     answered[1] = 99;
-    expect(() => decode(forwardedAnswerFormat, answered)).toThrow("from 200 to 599");
+    expect(() => decode(forwardedResponseFormat, answered)).toThrow("from 200 to 599");
   });
 });

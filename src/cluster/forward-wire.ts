@@ -23,15 +23,15 @@ export type ForwardedRequest = format.ValueOf<typeof forwardedRequestFormat>;
 
 const status = where(u32, "The status of an answer must be from 200 to 599", (code) => code >= 200 && code <= 599);
 
-export const forwardedAnswerFormat = versioned(
+export const forwardedResponseFormat = versioned(
   1,
   "the answer to a forwarded request",
   whole(record({ status, headers, body: bytes() })),
 );
-export type ForwardedAnswer = format.ValueOf<typeof forwardedAnswerFormat>;
+export type ForwardedResponse = format.ValueOf<typeof forwardedResponseFormat>;
 
 /** The outcome of a forwarded request. `lost`: the other server may have executed it. */
 export type ForwardOutcome =
-  | { readonly kind: "answer"; readonly answer: ForwardedAnswer }
+  | { readonly kind: "answer"; readonly answer: ForwardedResponse }
   | { readonly kind: "not-sent"; readonly reason: string }
   | { readonly kind: "lost"; readonly reason: string };

@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, format, repeat, type Clock, type MemberKey } from "../base/index.ts";
 import type { NodeStatus } from "../node/index.ts";
-import { tryDecode } from "./asking.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { tryDecode, type PeerCalls } from "./peer-calls.ts";
 
 const TELL_EVERY_MS = 500;
 /** A report that is not repeated within this time expires: the member has space again, or is down. */

@@ -1,35 +1,33 @@
-export { askStanding } from "./asking.ts";
-export { findMovedMembers } from "./moved-members.ts";
-export { answerPeer, type AnsweringOptions } from "./answering.ts";
+export { Autopilot, type AutopilotView } from "./autopilot/autopilot.ts";
+export { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "./autopilot/server-health.ts";
+export type { AutopilotSettings } from "./autopilot/settings.ts";
+export type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
+export { bootstrapOrJoin } from "./bootstrap.ts";
+export { handleClusterCall, type ClusterCallOptions } from "./cluster-calls.ts";
+export { DiscoveredNodes } from "./discovered-nodes.ts";
+export { failureTolerance } from "./failure-tolerance.ts";
 export type { Formation, FormationStore } from "./formation.ts";
-export { invite, type InviteOutcome } from "./invitation.ts";
 export {
-  forwardedAnswerFormat,
   forwardedRequestFormat,
-  type ForwardedAnswer,
-  type ForwardOutcome,
+  forwardedResponseFormat,
   type ForwardedRequest,
+  type ForwardedResponse,
+  type ForwardOutcome,
   type HeaderList,
 } from "./forward-wire.ts";
-export { decodeTraces, encodeTraces } from "./trace-wire.ts";
-export { failureTolerance } from "./failure-tolerance.ts";
-export { form } from "./forming.ts";
-export { FoundNodes } from "./found-nodes.ts";
-export type { Formed, FormingOptions } from "./forming-options.ts";
-export { watchOtherClusters, type Foreign, type OtherClustersOptions } from "./other-clusters.ts";
-export { watchOwnRemoval } from "./own-removal.ts";
-export { ServerClocks } from "./server-clocks.ts";
 export { FullDisks } from "./full-disks.ts";
-export { keepOwnRecord } from "./own-record.ts";
-export { RecordKeeper } from "./records.ts";
-export type { PeerCalls, PeerIdentity } from "./peer-calls.ts";
+export { invite, type InviteOutcome } from "./invitation.ts";
 export {
-  admissionAnswerFormat,
-  applicantFormat,
-  standingFormat,
-  type AdmissionAnswer,
-  type StandingAnswer,
-} from "./wire.ts";
-export { Autopilot, type AutopilotView } from "./autopilot/autopilot.ts";
-export type { AutopilotSettings } from "./autopilot/settings.ts";
-export { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "./autopilot/server-health.ts";
+  joinRequestFormat,
+  joinResponseFormat,
+  joinStateFormat,
+  type JoinResponse,
+  type JoinState,
+} from "./join-wire.ts";
+export { keepOwnRecord, MemberRecordUpdater } from "./member-records.ts";
+export { findMovedMembers } from "./moved-members.ts";
+export { watchOwnRemoval } from "./own-removal.ts";
+export { askJoinState, type PeerCalls, type PeerIdentity } from "./peer-calls.ts";
+export { ServerClocks } from "./server-clocks.ts";
+export { detectSplitBrain, type ForeignCluster, type SplitBrainOptions } from "./split-brain.ts";
+export { decodeTraces, encodeTraces } from "./trace-wire.ts";

@@ -1,9 +1,8 @@
 import { format, memberKey, type Clock } from "../base/index.ts";
 import type { Identity, RaftNode } from "../node/index.ts";
 import { admit } from "./admission.ts";
-import { ask, tryDecode } from "./asking.ts";
-import type { PeerCalls } from "./peer-calls.ts";
-import { applicantFormat, type AdmissionAnswer } from "./wire.ts";
+import { joinRequestFormat, type JoinResponse } from "./join-wire.ts";
+import { ask, tryDecode, type PeerCalls } from "./peer-calls.ts";
 
 const { encode, record, text, union, versioned } = format;
 
@@ -13,15 +12,15 @@ const INVITE_MS_MAX = 5_000;
 export const invitationFormat = versioned(1, "an invitation", text());
 
 /** The response to an invitation: the node's record if it is empty, or the cluster that it belongs to. */
-export const invitationAnswerFormat = versioned(
+export const invitationResponseFormat = versioned(
   1,
   "an answer to an invitation",
   union({
-    free: record({ applicant: applicantFormat }),
+    free: record({ applicant: joinRequestFormat }),
     belongs: record({ clusterId: text(), nodeId: text(), incarnation: text() }),
   }),
 );
-type InvitationAnswer = format.ValueOf<typeof invitationAnswerFormat>;
+type InvitationAnswer = format.ValueOf<typeof invitationResponseFormat>;
 
 export type InviteOutcome =
   | { readonly kind: "in"; readonly nodeId: string; readonly status: "learner" | "voter" }
@@ -56,7 +55,7 @@ export async function invite(
     const wanted = "that node must run, and this leader must reach its peer port";
     return { kind: "wrong-address", reason: `no answer (${outcome.reason}); ${wanted}` };
   }
-  const answer = tryDecode(invitationAnswerFormat, outcome.body);
+  const answer = tryDecode(invitationResponseFormat, outcome.body);
   if (answer === undefined)
     return { kind: "wrong-address", reason: "the program at this address is no node of this release" };
   const nodeId = answer.kind === "free" ? answer.applicant.member.id : answer.nodeId;
@@ -64,7 +63,7 @@ export async function invite(
     return { kind: "wrong-address", reason: `${nodeId} answers there, not ${asked.id}` };
   }
   if (answer.kind === "belongs") return standingOf(options, answer);
-  const admission = await new Promise<AdmissionAnswer>((resolve) => admit(options, answer.applicant, resolve));
+  const admission = await new Promise<JoinResponse>((resolve) => admit(options, answer.applicant, resolve));
   if (admission.kind === "admitted") return { kind: "in", nodeId, status: "learner" };
   if (admission.kind === "ask-leader") return { kind: "not-leading" };
   return { kind: "refused", nodeId, reason: admission.reason };

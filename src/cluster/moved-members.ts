@@ -1,9 +1,8 @@
 import { pause, type Clock, type MemberKey } from "../base/index.ts";
 import type { Identity, RaftNode } from "../node/index.ts";
-import { askStanding } from "./asking.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { askJoinState, type PeerCalls } from "./peer-calls.ts";
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 export interface MovedMembersOptions {
   readonly clock: Clock;
@@ -23,21 +22,21 @@ export function findMovedMembers(options: MovedMembersOptions): () => void {
   const { clock, calls, identity, node, joinAddresses, onFound } = options;
   const addresses = new Set(joinAddresses);
   const search = { isOver: false };
-  const look = async (address: string): Promise<void> => {
-    const { peer, standing } = await askStanding(calls, address);
+  const poll = async (address: string): Promise<void> => {
+    const { peer, standing } = await askJoinState(calls, address);
     if (search.isOver || peer?.clusterId !== identity.clusterId) return;
     if (node.status().core.unconnected.includes(peer.key)) onFound(peer.key, peer.address);
     // Also ask at the address where the other node sees the leader.
     if (standing !== undefined && standing.leaderAddress !== "") addresses.add(standing.leaderAddress);
   };
-  const lookAgain = async (): Promise<void> => {
+  const pollAgain = async (): Promise<void> => {
     while (!search.isOver) {
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
       const { core } = node.status();
-      if (core.leader === undefined && core.unconnected.length > 0) await Promise.all([...addresses].map(look));
+      if (core.leader === undefined && core.unconnected.length > 0) await Promise.all([...addresses].map(poll));
     }
   };
-  if (joinAddresses.length > 0) void lookAgain();
+  if (joinAddresses.length > 0) void pollAgain();
   return () => {
     search.isOver = true;
   };

@@ -1,10 +1,9 @@
 import { format, isSameEpoch, memberKeyFormat, pause, type Clock } from "../base/index.ts";
 import type { Identity, NodeStatus, RaftNode } from "../node/index.ts";
-import { ask, tryDecode } from "./asking.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { ask, tryDecode, type PeerCalls } from "./peer-calls.ts";
 
 const { decode, encode, record, u53, versioned } = format;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /**
  * Asks whether a member key is still in the membership. `index`: of the newest committed membership that the caller
@@ -28,16 +27,16 @@ export interface OwnRemovalOptions {
  */
 export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }: OwnRemovalOptions): () => void {
   const watch = { isOver: false };
-  const look = async (address: string, { core, self }: NodeStatus): Promise<void> => {
+  const poll = async (address: string, { core, self }: NodeStatus): Promise<void> => {
     const body = encode(questionFormat, { key: self, index: core.committedMembershipIndex });
     const { outcome, peer } = await ask(calls, address, { method: "membership", body });
     const isOwn = peer?.clusterId === identity.clusterId && isSameEpoch(peer.epoch, identity.epoch);
     const at = outcome.kind === "answer" && isOwn ? tryDecode(answerFormat, outcome.body) : undefined;
     if (at !== undefined && at > 0 && !watch.isOver) node.onRemoved(at);
   };
-  const lookAgain = async (): Promise<void> => {
+  const pollAgain = async (): Promise<void> => {
     while (!watch.isOver) {
-      await pause(clock, LOOK_MS);
+      await pause(clock, POLL_MS);
       const status = node.status();
       const { leader, role, committedMembership } = status.core;
       // A node that was just admitted does not know itself as a member yet, and others may learn it even later.
@@ -45,17 +44,17 @@ export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }:
       const others = [...committedMembership.members].flatMap(([key, { address }]) =>
         key === status.self || address === "" ? [] : address,
       );
-      await Promise.all([...new Set([...others, ...joinAddresses])].map(async (address) => look(address, status)));
+      await Promise.all([...new Set([...others, ...joinAddresses])].map(async (address) => poll(address, status)));
     }
   };
-  void lookAgain();
+  void pollAgain();
   return () => {
     watch.isOver = true;
   };
 }
 
 /** A member key is never readmitted, so a later membership without it proves the removal. @throws MalformedBytes */
-export function answerMembership(node: Pick<RaftNode, "status"> | undefined, body: Uint8Array): Uint8Array {
+export function handleMembershipQuery(node: Pick<RaftNode, "status"> | undefined, body: Uint8Array): Uint8Array {
   const { key, index } = decode(questionFormat, body);
   const core = node?.status().core;
   const isRemoved =

@@ -1,4 +1,5 @@
-import type { Epoch, MemberKey } from "../base/index.ts";
+import { EMPTY_BYTES, format, type Epoch, type MemberKey } from "../base/index.ts";
+import { joinStateFormat, type JoinState } from "./join-wire.ts";
 
 /** The outcome of a call. `not-sent`: it has certainly reached no node. `lost`: it may have reached one. */
 export type PeerOutcome =
@@ -30,4 +31,44 @@ export interface PeerCalls {
     request: PeerRequest,
     done: (outcome: PeerOutcome, peer: PeerIdentity | undefined) => void,
   ): void;
+}
+
+const ASK_MS_MAX = 3_000;
+
+export interface CallResult {
+  readonly outcome: PeerOutcome;
+  /** The node that responded or rejected the call; undefined: none did. */
+  readonly peer: PeerIdentity | undefined;
+}
+
+export async function ask(
+  calls: Pick<PeerCalls, "ask">,
+  address: string,
+  { method, body = EMPTY_BYTES, timeoutMs = ASK_MS_MAX }: Partial<PeerRequest> & Pick<PeerRequest, "method">,
+): Promise<CallResult> {
+  return new Promise((resolve) => {
+    calls.ask(address, { method, body, timeoutMs }, (outcome, peer) => resolve({ outcome, peer }));
+  });
+}
+
+/**
+ * Asks a node which cluster it belongs to, if any. `standing` is undefined without a response that this release
+ * understands.
+ */
+export async function askJoinState(
+  calls: Pick<PeerCalls, "ask">,
+  address: string,
+): Promise<CallResult & { readonly standing: JoinState | undefined }> {
+  const answered = await ask(calls, address, { method: "standing" });
+  const { outcome } = answered;
+  return { ...answered, standing: outcome.kind === "answer" ? tryDecode(joinStateFormat, outcome.body) : undefined };
+}
+
+/** Undefined: the bytes are in another release's format, which counts as no response. */
+export function tryDecode<T>(as: format.Format<T>, body: Uint8Array): T | undefined {
+  try {
+    return format.decode(as, body);
+  } catch {
+    return undefined;
+  }
 }

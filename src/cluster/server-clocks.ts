@@ -1,11 +1,10 @@
 import { EMPTY_BYTES, format, repeat, type Clock, type MemberKey } from "../base/index.ts";
 import type { NodeStatus } from "../node/index.ts";
-import { tryDecode } from "./asking.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { tryDecode, type PeerCalls } from "./peer-calls.ts";
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /** A new or restarted member is polled soon. */
-const FIRST_LOOKS_MS = 500;
+const FIRST_POLLS_MS = 500;
 const ANSWER_MS_MAX = 2_000;
 /** The clock of a member that has been unreachable for longer does not count. */
 const KNOWN_MS = 60_000;
@@ -44,9 +43,9 @@ export class ServerClocks {
 
   constructor(options: ServerClocksOptions) {
     this.#options = options;
-    this.#look();
-    const restMs = (): number => (this.#isComplete() ? LOOK_MS : FIRST_LOOKS_MS);
-    this.#end = repeat(options.clock, restMs, () => this.#look());
+    this.#poll();
+    const restMs = (): number => (this.#isComplete() ? POLL_MS : FIRST_POLLS_MS);
+    this.#end = repeat(options.clock, restMs, () => this.#poll());
   }
 
   /** The host's clock, with the agreed time of day. */
@@ -95,7 +94,7 @@ export class ServerClocks {
     this.#end();
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock, status, calls } = this.#options;
     const { core, self } = status();
     this.#voters = core.membership.voters;

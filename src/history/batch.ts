@@ -28,9 +28,9 @@ export interface Batch {
   readonly bytes: Uint8Array;
 }
 
-/** The indexes above `behind`, up to and including `until`. */
-export interface Stretch {
-  readonly behind: LogIndex;
+/** The indexes above `afterIndex`, up to and including `until`. */
+export interface IndexRange {
+  readonly afterIndex: LogIndex;
   readonly until: LogIndex;
 }
 
@@ -76,8 +76,8 @@ export class BatchWriter {
   #beforeLast: LogIndex = 0;
 
   /** `capacity`: the expected size in bytes. */
-  constructor(room = 16 * 1024) {
-    this.#writer = new ByteWriter(room);
+  constructor(capacity = 16 * 1024) {
+    this.#writer = new ByteWriter(capacity);
   }
 
   get length(): number {
@@ -148,7 +148,7 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
       (by === undefined || by === entry.by) &&
       (wantedKey === undefined || size === wantedKey.length) &&
       (prefix === undefined || (size >= prefix.length && beginsWith(bytes, from, prefix))) &&
-      (holds === undefined || holdsOne(bytes.subarray(from, from + size), holds));
+      (holds === undefined || containsAny(bytes.subarray(from, from + size), holds));
     at = from + size;
     if (isWanted) {
       const reader = new ByteReader(bytes, at);
@@ -234,7 +234,7 @@ export function withoutErased(bytes: Uint8Array, erasures: readonly Erasure[]): 
 }
 
 /** The part of a batch within a range; undefined: there is none. @throws MalformedBytes */
-export function cutBatch(bytes: Uint8Array, { behind, until }: Stretch): Batch | undefined {
+export function cutBatch(bytes: Uint8Array, { afterIndex, until }: IndexRange): Batch | undefined {
   const reader = new ByteReader(bytes);
   let [from, to] = [0, 0];
   let first: { readonly index: LogIndex; readonly time: number } | undefined;
@@ -245,7 +245,7 @@ export function cutBatch(bytes: Uint8Array, { behind, until }: Stretch): Batch |
     if (reader.u8() === ENTRY) {
       const entry = { index: reader.u53(), time: reader.u53() % DATING_UNIT };
       reader.skip(reader.u32());
-      isInside = entry.index > behind && entry.index <= until;
+      isInside = entry.index > afterIndex && entry.index <= until;
       if (!isInside) continue;
       if (first === undefined) from = at;
       first ??= entry;
@@ -272,7 +272,7 @@ function datingOf(storedTime: number): Dating {
   return storedTime < DATING_UNIT ? "exact" : (DATINGS[Math.floor(storedTime / DATING_UNIT)] ?? "after");
 }
 
-function holdsOne(key: Uint8Array, texts: readonly string[]): boolean {
+function containsAny(key: Uint8Array, texts: readonly string[]): boolean {
   const text = Buffer.from(key.buffer, key.byteOffset, key.length);
   return texts.some((one) => text.includes(one));
 }

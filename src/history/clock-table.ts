@@ -27,7 +27,7 @@ export class ClockTable {
   }
 
   /** Deletes the readings up to this index, except the last few: later readings are judged against them. */
-  forget(until: LogIndex): void {
+  deleteUntil(until: LogIndex): void {
     this.#database.run(
       'DELETE FROM clock WHERE "index" < (SELECT "index" FROM clock WHERE "index" <= ? ORDER BY "index" DESC LIMIT 1 OFFSET 8)',
       [until],

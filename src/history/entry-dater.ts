@@ -3,7 +3,7 @@ import type { DatedEntry } from "./batch.ts";
 import { CLOCK_TOLERANCE_MS } from "./timeline.ts";
 
 /** What a server knows about the current time. */
-export interface Present {
+export interface CurrentTime {
   /** Ms since 1970. */
   readonly wall: () => number;
   /** Whether the entry that is being applied was written just now: this server is not replaying or catching up. */
@@ -16,13 +16,13 @@ export interface Present {
  * this server's clock, which is right for live entries and an upper bound for others.
  */
 export class EntryDater {
-  readonly #present: Present;
+  readonly #present: CurrentTime;
   /** The time of day at which cluster time was 0; undefined: not known for this term. */
   #offset: number | undefined;
   /** The time of the newest entry that has an exact one. */
   #latest: number;
 
-  constructor(present: Present, latest: number) {
+  constructor(present: CurrentTime, latest: number) {
     this.#present = present;
     this.#latest = latest;
   }

@@ -31,15 +31,15 @@ const TEXT_MAX = 1000;
 export function healthChangesOf(bytes: Uint8Array): readonly HealthChange[] {
   const found: HealthChange[] = [];
   for (const change of readBatch(bytes, { tables: [RECORDED_TABLES.checks, RECORDED_TABLES.instances] })) {
-    const told = change.table === RECORDED_TABLES.checks ? checkChange(change) : instanceChange(change);
-    if (told !== undefined) found.push({ index: change.index, time: change.time, ...told });
+    const details = change.table === RECORDED_TABLES.checks ? checkChange(change) : instanceChange(change);
+    if (details !== undefined) found.push({ index: change.index, time: change.time, ...details });
   }
   return found;
 }
 
-type Told = Omit<HealthChange, "index" | "time">;
+type Details = Omit<HealthChange, "index" | "time">;
 
-function checkChange(change: RowChange): Told | undefined {
+function checkChange(change: RowChange): Details | undefined {
   const [before, after] = sidesOf("checks", change);
   const row = after ?? before;
   const [was, now] = [statusOf(before), statusOf(after)];
@@ -50,7 +50,7 @@ function checkChange(change: RowChange): Told | undefined {
   return { node, service, instance, check: id, was, now, text: text.slice(0, TEXT_MAX) };
 }
 
-function instanceChange(change: RowChange): Told | undefined {
+function instanceChange(change: RowChange): Details | undefined {
   const [before, after] = sidesOf("instances", change);
   const row = after ?? before;
   if (row === undefined || (before !== undefined && after !== undefined)) return undefined;

@@ -1,9 +1,9 @@
 import type { Database, Statement } from "bun:sqlite";
 import type { LogIndex } from "../base/index.ts";
-import type { Stretch } from "./batch.ts";
+import type { IndexRange } from "./batch.ts";
 import type { HealthChange } from "./health-change.ts";
 
-export interface HealthQuery extends Stretch {
+export interface HealthQuery extends IndexRange {
   /** Only these services and these nodes; missing: all. */
   readonly services?: readonly string[];
   readonly nodes?: readonly string[];
@@ -42,19 +42,19 @@ export class HealthTable {
       this.#insert.run(index, time, node, service, instance, check, was, now, text);
   }
 
-  forget(stretch: Stretch): void {
-    this.#database.run('DELETE FROM health WHERE "index" > ? AND "index" <= ?', [stretch.behind, stretch.until]);
+  deleteRange(range: IndexRange): void {
+    this.#database.run('DELETE FROM health WHERE "index" > ? AND "index" <= ?', [range.afterIndex, range.until]);
   }
 
   /** `buffered`: changes that are not in the table yet, oldest first. */
-  find(query: HealthQuery, fresh: readonly HealthChange[]): FoundHealth {
-    const { behind, until, services, nodes, limit } = query;
+  find(query: HealthQuery, buffered: readonly HealthChange[]): FoundHealth {
+    const { afterIndex, until, services, nodes, limit } = query;
     const isWanted = ({ index, service, node }: HealthChange): boolean =>
-      index > behind &&
+      index > afterIndex &&
       index <= until &&
       (services === undefined || (service === "" ? nodes?.includes(node) === true : services.includes(service)));
     const changes: HealthChange[] = [];
-    for (const change of this.#both(query, fresh.filter(isWanted))) {
+    for (const change of this.#both(query, buffered.filter(isWanted))) {
       const last = changes.at(-1)?.index;
       if (changes.length >= limit && change.index !== last) return { changes, next: change.index };
       changes.push(change);
@@ -66,8 +66,11 @@ export class HealthTable {
     this.#insert.finalize();
   }
 
-  *#both({ behind, until, services, nodes = [] }: HealthQuery, fresh: readonly HealthChange[]): Iterable<HealthChange> {
-    yield* fresh.toReversed();
+  *#both(
+    { afterIndex, until, services, nodes = [] }: HealthQuery,
+    buffered: readonly HealthChange[],
+  ): Iterable<HealthChange> {
+    yield* buffered.toReversed();
     const order = 'ORDER BY "index" DESC, rowid DESC';
     const found = this.#database.query<HealthChange, (string | number)[]>(
       services === undefined
@@ -76,6 +79,6 @@ export class HealthTable {
             OR service = '' AND node IN (SELECT value FROM json_each(?))) ${order}`,
     );
     const names = services === undefined ? [] : [JSON.stringify(services), JSON.stringify(nodes)];
-    yield* found.iterate(behind, until, ...names);
+    yield* found.iterate(afterIndex, until, ...names);
   }
 }

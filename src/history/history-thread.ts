@@ -1,8 +1,8 @@
 import { workerUrl } from "../base/index.ts";
-import type { Calls, Op, Question, Reply } from "./calls.ts";
+import type { Op, WorkerCalls, WorkerRequest, WorkerResponse } from "./worker-protocol.ts";
 
 interface Waiting {
-  readonly resolve: (answer: never) => void;
+  readonly resolve: (response: never) => void;
   readonly reject: (cause: Error) => void;
 }
 
@@ -16,7 +16,7 @@ export class HistoryThread {
 
   constructor(wall: () => number) {
     this.#wall = wall;
-    this.#worker.addEventListener("message", (event: MessageEvent<Reply>) => this.#onReply(event.data));
+    this.#worker.addEventListener("message", (event: MessageEvent<WorkerResponse>) => this.#onReply(event.data));
     this.#worker.addEventListener("error", (event) => {
       event.preventDefault();
       this.#onEnd(event.message);
@@ -25,13 +25,17 @@ export class HistoryThread {
   }
 
   /** `transfer`: buffers of the request that are moved to the Worker instead of copied. Rejects if the call fails. */
-  async call<K extends Op>(op: K, ask: Calls[K]["ask"], moved: ArrayBuffer[] = []): Promise<Calls[K]["answer"]> {
+  async call<K extends Op>(
+    op: K,
+    request: WorkerCalls[K]["request"],
+    transfer: ArrayBuffer[] = [],
+  ): Promise<WorkerCalls[K]["response"]> {
     if (this.#failure !== undefined) throw this.#failure;
     this.#lastId += 1;
-    const question: Question<K> = { id: this.#lastId, op, ask, now: this.#wall() };
+    const message: WorkerRequest<K> = { id: this.#lastId, op, request, now: this.#wall() };
     return new Promise((resolve, reject) => {
-      this.#waiting.set(question.id, { resolve, reject });
-      this.#worker.postMessage(question, moved);
+      this.#waiting.set(message.id, { resolve, reject });
+      this.#worker.postMessage(message, transfer);
     });
   }
 
@@ -40,11 +44,11 @@ export class HistoryThread {
     this.#worker.terminate();
   }
 
-  #onReply({ id, answer, error }: Reply): void {
+  #onReply({ id, response, error }: WorkerResponse): void {
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);
-    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the Worker answers as `Calls` says
-    if (error === undefined) waiting?.resolve(answer as never);
+    // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the Worker answers as `WorkerCalls` says
+    if (error === undefined) waiting?.resolve(response as never);
     else waiting?.reject(new Error(error));
   }
 

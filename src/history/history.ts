@@ -1,15 +1,15 @@
 import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
 import type { KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
-import type { Backfill, HistoryLimits, HistoryState } from "./calls.ts";
-import type { Present } from "./entry-dater.ts";
+import type { ChangeCount } from "./change-counts.ts";
+import type { CurrentTime } from "./entry-dater.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { HistoryThread } from "./history-thread.ts";
 import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
+import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRows, OldRowsQuery } from "./scan.ts";
 import type { IndexTime } from "./times-table.ts";
-import type { Tally } from "./tally.ts";
-import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, MomentQuery, OldRows } from "./scan.ts";
+import type { Backfill, HistoryLimits, HistoryState } from "./worker-protocol.ts";
 
 export interface HistoryOptions extends HistoryLimits {
   readonly path: string;
@@ -23,7 +23,7 @@ export interface HistoryOptions extends HistoryLimits {
 }
 
 /** The time according to the running node. */
-export interface NodeTime extends Present {
+export interface NodeTime extends CurrentTime {
   /** Whether a majority of the servers agrees with `wall`. */
   readonly isAgreed: () => boolean;
 }
@@ -44,12 +44,12 @@ export class History {
   #fsm: FollowedState | undefined;
   #recorder: Recorder | undefined;
   /** The changes up to this index were passed to the Worker, or dropped. */
-  #handedUntil: LogIndex = 0;
+  #passedUntil: LogIndex = 0;
   #waitingBytes = 0;
   /** Changes were dropped, and the gap is not recorded yet. */
-  #hasLost = false;
+  #hasDropped = false;
   /** The last index whose changes may have been dropped. */
-  #lostUntil: LogIndex = 0;
+  #droppedUntil: LogIndex = 0;
   readonly #stops: (() => void)[] = [];
 
   constructor(options: HistoryOptions) {
@@ -69,14 +69,14 @@ export class History {
       known: until,
       onBatch: this.#append.bind(this),
       onInstalled: (index) => {
-        this.#handedUntil = Math.max(this.#handedUntil, index);
+        this.#passedUntil = Math.max(this.#passedUntil, index);
         this.#erase().catch((cause: unknown) => this.#fail(cause));
         void this.#skip(index);
       },
     });
     this.#recorder = recorder;
     this.#fsm = fsm;
-    this.#handedUntil = until;
+    this.#passedUntil = until;
     fsm.follow(recorder);
     this.#stops.push(repeat(clock, FLUSH_MS, () => recorder.flushDated()));
   }
@@ -95,79 +95,79 @@ export class History {
   }
 
   /** Resolves when all changes that were applied so far are durable, or the file has failed. */
-  async settle(): Promise<void> {
-    await this.#told();
-    await this.#thread.call("settle", undefined).catch(() => undefined);
+  async sync(): Promise<void> {
+    await this.#flushed();
+    await this.#thread.call("sync", undefined).catch(() => undefined);
   }
 
   /** Resolves when all erasures that were applied so far are carried out here. Rejects if the file failed. */
   async finishErasures(): Promise<void> {
-    await this.#told();
+    await this.#flushed();
     await this.#erase();
   }
 
   /** Deletes the older half of the changes, to free space on a full disk. */
-  async giveSpaceBack(): Promise<void> {
+  async shrink(): Promise<void> {
     await this.#thread.call("shrink", undefined).catch(() => undefined);
   }
 
   async state(): Promise<HistoryState> {
-    await this.#told();
+    await this.#flushed();
     const state = await this.#thread.call("state", undefined);
-    if (this.#lostUntil <= state.until) return state;
-    return { ...state, gaps: [...state.gaps, { behind: state.until, until: this.#lostUntil }] };
+    if (this.#droppedUntil <= state.until) return state;
+    return { ...state, gaps: [...state.gaps, { afterIndex: state.until, until: this.#droppedUntil }] };
   }
 
   /** `time`: Unix time in ms. */
   async indexAt(time: number): Promise<IndexAt> {
-    await this.#told();
+    await this.#flushed();
     return this.#thread.call("indexAt", time);
   }
 
   async changes(query: ChangeQuery): Promise<FoundChanges> {
-    await this.#told();
+    await this.#flushed();
     return this.#thread.call("changes", query);
   }
 
-  async rows(query: MomentQuery): Promise<OldRows> {
-    await this.#told();
+  async rows(query: OldRowsQuery): Promise<OldRows> {
+    await this.#flushed();
     return this.#thread.call("rows", query);
   }
 
   async health(query: HealthQuery): Promise<FoundHealth> {
-    await this.#told();
+    await this.#flushed();
     return this.#thread.call("health", query);
   }
 
   async times(after: LogIndex): Promise<readonly IndexTime[]> {
-    await this.#told();
+    await this.#flushed();
     return this.#thread.call("times", after);
   }
 
-  async tallies(since: number): Promise<readonly Tally[]> {
-    await this.#told();
-    return this.#thread.call("tallies", since);
+  async changeCounts(since: number): Promise<readonly ChangeCount[]> {
+    await this.#flushed();
+    return this.#thread.call("changeCounts", since);
   }
 
   async batches(query: BatchQuery): Promise<FoundBatches> {
-    await this.#told();
+    await this.#flushed();
     return this.#thread.call("batches", query);
   }
 
-  async mend(part: Backfill): Promise<void> {
-    await this.#thread.call("mend", { ...part, erasures: this.#fsm?.erasures() ?? [] });
+  async backfill(part: Backfill): Promise<void> {
+    await this.#thread.call("backfill", { ...part, erasures: this.#fsm?.erasures() ?? [] });
   }
 
   /** Assigns the history to the lineage that a recovery begins. */
   async adopt(lineage: string): Promise<void> {
-    await this.#told();
+    await this.#flushed();
     await this.#thread.call("adopt", lineage);
   }
 
   /** Returns by the deadline. Changes that are not written by then are replayed from the log at the next start. */
   async close(deadline?: number): Promise<void> {
     for (const stop of this.#stops) stop();
-    const written = this.#told().then(async () => this.#thread.call("close", undefined).catch(() => undefined));
+    const written = this.#flushed().then(async () => this.#thread.call("close", undefined).catch(() => undefined));
     if (deadline === undefined) await written;
     else {
       const late = Promise.withResolvers<undefined>();
@@ -178,18 +178,18 @@ export class History {
     this.#thread.end();
   }
 
-  async #told(): Promise<void> {
+  async #flushed(): Promise<void> {
     const recorder = this.#recorder;
-    if (recorder !== undefined) await new Promise<void>((resolve) => recorder.whenTold(resolve));
+    if (recorder !== undefined) await new Promise<void>((resolve) => recorder.whenFlushed(resolve));
   }
 
   #append(batch: Batch | undefined, until: LogIndex, time: number): void {
-    this.#handedUntil = until;
+    this.#passedUntil = until;
     const size = batch?.bytes.length ?? 0;
     const isShort = this.#options.isShortOfSpace();
-    if (isShort || this.#hasLost || this.#waitingBytes + size > WAITING_BYTES_MAX) {
-      this.#hasLost = true;
-      this.#lostUntil = until;
+    if (isShort || this.#hasDropped || this.#waitingBytes + size > WAITING_BYTES_MAX) {
+      this.#hasDropped = true;
+      this.#droppedUntil = until;
       // The Worker has caught up, so recording resumes.
       if (this.#waitingBytes === 0 && !isShort) void this.#skip(until);
       this.#erase().catch(() => undefined);
@@ -197,9 +197,9 @@ export class History {
     }
     this.#waitingBytes += size;
     const buffer = batch?.bytes.buffer;
-    const moved = buffer instanceof ArrayBuffer ? [buffer] : [];
+    const transfer = buffer instanceof ArrayBuffer ? [buffer] : [];
     void this.#thread
-      .call("append", batch === undefined ? { until, time } : { batch, until, time }, moved)
+      .call("append", batch === undefined ? { until, time } : { batch, until, time }, transfer)
       .catch((cause: unknown) => this.#fail(cause))
       .finally(() => (this.#waitingBytes -= size));
   }
@@ -208,7 +208,7 @@ export class History {
     try {
       await this.#thread.call("skip", until);
       // More changes may have been dropped meanwhile.
-      if (this.#lostUntil <= until) this.#hasLost = false;
+      if (this.#droppedUntil <= until) this.#hasDropped = false;
     } catch (cause) {
       this.#fail(cause);
     }
@@ -216,11 +216,11 @@ export class History {
 
   /** Carries out the erasures that were missed or have failed. A later one must wait for the changes before it. */
   async #erase(): Promise<void> {
-    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= this.#handedUntil) ?? []);
+    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= this.#passedUntil) ?? []);
   }
 
   #fail(cause: unknown): void {
-    if (!this.#hasLost) this.#options.warn(`Cannot write the history: ${messageOf(cause)}`);
-    this.#hasLost = true;
+    if (!this.#hasDropped) this.#options.warn(`Cannot write the history: ${messageOf(cause)}`);
+    this.#hasDropped = true;
   }
 }

@@ -2,37 +2,40 @@ import { rmSync } from "node:fs";
 import { SQLiteError } from "bun:sqlite";
 import { messageOf } from "../base/index.ts";
 import { goBehindOtherThreads } from "../storage/index.ts";
-import type { Calls, Op, Question, Reply } from "./calls.ts";
 import { UnsupportedFormat } from "./history-file.ts";
-import { Retained } from "./retained.ts";
+import { RetainedHistory } from "./retained-history.ts";
 import { findBatches } from "./scan.ts";
 import { Segments } from "./segments.ts";
+import type { Op, WorkerCalls, WorkerRequest, WorkerResponse } from "./worker-protocol.ts";
 
 // The Worker that owns `history.db`. It accepts new changes between the steps of a search.
 declare const self: Worker;
 
 type Handlers = {
-  readonly [K in Op]: (ask: Calls[K]["ask"], now: number) => Calls[K]["answer"] | Promise<Calls[K]["answer"]>;
+  readonly [K in Op]: (
+    request: WorkerCalls[K]["request"],
+    now: number,
+  ) => WorkerCalls[K]["response"] | Promise<WorkerCalls[K]["response"]>;
 };
 
 /** A search yields to other calls after this time. */
-const GO_MS = 20;
+const SLICE_MS = 20;
 
-let opened: Retained | undefined;
+let opened: RetainedHistory | undefined;
 
 const handlers: Handlers = {
   open: ({ path, lineage, ...limits }) => {
     goBehindOtherThreads();
     const { segments, note } = openFile(path, lineage);
-    opened = new Retained(segments, limits);
+    opened = new RetainedHistory(segments, limits);
     return { until: segments.until, latestTime: opened.latestTime, note };
   },
-  append: (ask) => file().append(ask),
+  append: (request) => file().append(request),
   skip: (until) => file().segments.skip(until),
-  mend: (ask) => file().mend(ask),
+  backfill: (request) => file().backfill(request),
   erase: (erasures) => file().catchUp(erasures),
   trim: ({ isClockSure }, now) => fileAt(now).trim(isClockSure),
-  settle: () => file().segments.settle(),
+  sync: () => file().segments.sync(),
   shrink: () => file().segments.shrink(),
   state: (_, now) => fileAt(now).state,
   indexAt: (time, now) => fileAt(now).indexAt(time, now),
@@ -40,32 +43,32 @@ const handlers: Handlers = {
   rows: async (query, now) => inSteps(fileAt(now).rows(query)),
   health: (query, now) => fileAt(now).health(query),
   times: (after, now) => fileAt(now).times(after),
-  tallies: async (since) => inSteps(file().segments.tallies(since)),
+  changeCounts: async (since) => inSteps(file().segments.changeCounts(since)),
   batches: async (query) => inSteps(findBatches(file().segments, query)),
   adopt: (lineage) => file().segments.file.setFact("lineage", lineage),
   close: () => file().segments.close(),
 };
 
-self.addEventListener("message", (event: MessageEvent<Question>) => void handle(event.data));
+self.addEventListener("message", (event: MessageEvent<WorkerRequest>) => void handle(event.data));
 
-async function handle<K extends Op>({ id, op, ask, now }: Question<K>): Promise<void> {
+async function handle<K extends Op>({ id, op, request, now }: WorkerRequest<K>): Promise<void> {
   try {
-    post({ id, answer: await handlers[op](ask, now) });
+    post({ id, response: await handlers[op](request, now) });
   } catch (cause) {
     post({ id, error: messageOf(cause) });
   }
 }
 
-function post(reply: Reply): void {
+function post(reply: WorkerResponse): void {
   self.postMessage(reply);
 }
 
-function file(): Retained {
+function file(): RetainedHistory {
   if (opened === undefined) throw new Error("The history is not open");
   return opened;
 }
 
-function fileAt(now: number): Retained {
+function fileAt(now: number): RetainedHistory {
   file().expire(now);
   return file();
 }
@@ -92,9 +95,9 @@ function openFile(path: string, lineage: string): { readonly segments: Segments;
     else note = `The history was damaged, and begins anew: ${cause.message}`;
   }
   for (const end of ["", "-wal", "-shm"]) rmSync(`${path}${end}`, { force: true });
-  const fresh = new Segments(path);
-  fresh.file.setFact("lineage", lineage);
-  return { segments: fresh, note };
+  const empty = new Segments(path);
+  empty.file.setFact("lineage", lineage);
+  return { segments: empty, note };
 }
 
 async function inSteps<Found>(steps: Generator<undefined, Found>): Promise<Found> {
@@ -102,7 +105,7 @@ async function inSteps<Found>(steps: Generator<undefined, Found>): Promise<Found
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    if (performance.now() - since < GO_MS) continue;
+    if (performance.now() - since < SLICE_MS) continue;
     await new Promise<void>((resolve) => setImmediate(resolve));
     since = performance.now();
   }

@@ -25,7 +25,10 @@ export function indexAt(segments: Segments, time: number, now: number): IndexAt 
     ? { index: floor, time: floorTime, dating: "exact" }
     : undefined;
   let next: Dating | undefined;
-  for (const bytes of segments.read({ behind: Math.max(floor, searchStart(segments, time)), until: segments.until })) {
+  for (const bytes of segments.read({
+    afterIndex: Math.max(floor, searchStart(segments, time)),
+    until: segments.until,
+  })) {
     eachChange(bytes, (place) => {
       if (next !== undefined || place.index <= floor) return;
       const { index, dating, time: changedAt } = timeline.correct(place);

@@ -1,19 +1,19 @@
 import { runSlowly, type ByteReader, type Clock, type LogIndex, type Steps } from "../base/index.ts";
 import type { FollowedEntry, RowFollower } from "../fsm/index.ts";
 import { BatchWriter, type Batch, type DatedEntry } from "./batch.ts";
-import { EntryDater, type Present } from "./entry-dater.ts";
+import { EntryDater, type CurrentTime } from "./entry-dater.ts";
 
 /** A batch of this size is flushed at once. It fills a segment. */
 const BATCH_BYTES = 512 * 1024;
 /** How long entries without a time wait for their term's clock reading, unless somebody reads the history. */
 const UNDATED_WAIT_MS = 3000;
 /** Extra capacity for the last rows, so that the buffer of a full batch need not grow. */
-const ROOM_BYTES = 16 * 1024;
+const SPARE_BYTES = 16 * 1024;
 
 export interface RecorderOptions {
   readonly clock: Pick<Clock, "now" | "wall" | "defer">;
   /** Missing: no entry is live. */
-  readonly isLive?: Present["isLive"];
+  readonly isLive?: CurrentTime["isLive"];
   /** The time of the last recorded entry. */
   readonly latestTime?: number;
   /** Entries up to this index are recorded already: a node replays its log at startup. */
@@ -44,10 +44,10 @@ export class Recorder implements RowFollower {
   #undated: (readonly [at: number, clusterTime: number])[] = [];
   #undatedSince = 0;
   #until: LogIndex = 0;
-  #told: LogIndex = 0;
+  #flushed: LogIndex = 0;
 
   /** Callbacks that wait until the differences made by a restore are written. */
-  #held: (() => void)[] | undefined;
+  #waiting: (() => void)[] | undefined;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
@@ -106,16 +106,16 @@ export class Recorder implements RowFollower {
     };
     const held: (() => void)[] = [];
     // A second restore waits for the first one.
-    const [run, waiting] = [(): void => runSlowly(differences(tell), clock, done), this.#held];
+    const [run, earlier] = [(): void => runSlowly(differences(tell), clock, done), this.#waiting];
     const done = (failure?: unknown): void => {
       if (failure !== undefined) throw new Error("Cannot compare the restored state", { cause: failure });
       leave(index);
-      if (this.#held === held) this.#held = undefined;
+      if (this.#waiting === held) this.#waiting = undefined;
       for (const go of held) go();
     };
-    this.#held = held;
-    if (waiting === undefined) run();
-    else waiting.push(run);
+    this.#waiting = held;
+    if (earlier === undefined) run();
+    else earlier.push(run);
   }
 
   applied(index: LogIndex): void {
@@ -128,7 +128,7 @@ export class Recorder implements RowFollower {
     this.flush();
     this.#until = index;
     // The time of this index is unknown, so `flush` must not report it.
-    this.#told = index;
+    this.#flushed = index;
     this.#later(() => this.#options.onInstalled(index));
   }
 
@@ -136,13 +136,13 @@ export class Recorder implements RowFollower {
   flush(): void {
     const until = this.#until;
     const { known, onBatch } = this.#options;
-    if (until <= known || until === this.#told) return;
-    this.#told = until;
+    if (until <= known || until === this.#flushed) return;
+    this.#flushed = until;
     const writer = this.#writer;
     const { time } = this.#entry;
     if (writer.length === 0) return this.#later(() => onBatch(undefined, until, time));
     const { first, last } = writer;
-    this.#writer = new BatchWriter(ROOM_BYTES + Math.min(writer.length, BATCH_BYTES));
+    this.#writer = new BatchWriter(SPARE_BYTES + Math.min(writer.length, BATCH_BYTES));
     this.#undated = [];
     const batch = { first, last, begun: this.#begun, ended: this.#ended, bytes: writer.release() };
     this.#later(() => onBatch(batch, until, time));
@@ -154,7 +154,7 @@ export class Recorder implements RowFollower {
   }
 
   /** Calls back when all changes so far are passed on. */
-  whenTold(go: () => void): void {
+  whenFlushed(go: () => void): void {
     this.flush();
     this.#later(go);
   }
@@ -170,7 +170,7 @@ export class Recorder implements RowFollower {
   }
 
   #later(go: () => void): void {
-    if (this.#held === undefined) go();
-    else this.#held.push(go);
+    if (this.#waiting === undefined) go();
+    else this.#waiting.push(go);
   }
 }

@@ -24,14 +24,14 @@ test("cached pages equal separate searches while changes arrive, and scan old ch
   };
   change(2000);
   let fullSearches = 0;
-  const read = (stretch) => {
-    if (stretch.behind === 0) fullSearches += 1;
-    return segments.read(stretch);
+  const read = (range) => {
+    if (range.afterIndex === 0) fullSearches += 1;
+    return segments.read(range);
   };
   const pages = new RowPages({ read });
   let count = 0;
   for (let from = EMPTY_BYTES; from !== undefined; count += 1) {
-    const query = { table: 1, prefix: EMPTY_BYTES, from, limit: 100, behind: 0, until: segments.until };
+    const query = { table: 1, prefix: EMPTY_BYTES, from, limit: 100, afterIndex: 0, until: segments.until };
     const page = resultOf(pages.find(query));
     expect(page).toEqual(resultOf(findOldRows(segments, query)));
     from = page.next;

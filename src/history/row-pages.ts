@@ -1,11 +1,12 @@
-import { isSameBytes, type LogIndex } from "../base/index.ts";
-import { findOldRows, firstRows, type MomentQuery, type OldRow, type OldRows } from "./scan.ts";
-import { withTtls } from "./old-ttls.ts";
+import { fromUtf8, isSameBytes, type LogIndex } from "../base/index.ts";
+import { readKvRow, readRecorded, RECORDED_TABLES } from "../fsm/index.ts";
+import { readBatch, type IndexRange } from "./batch.ts";
+import { findOldRows, firstRows, type OldRow, type OldRows, type OldRowsQuery } from "./scan.ts";
 import type { Segments } from "./segments.ts";
 
 /** The result of one search, large enough for many pages. */
 interface Window {
-  readonly query: MomentQuery;
+  readonly query: OldRowsQuery;
   /** The rows include the changes up to this index. */
   until: LogIndex;
   readonly rows: OldRow[];
@@ -30,7 +31,7 @@ export class RowPages {
     this.#segments = segments;
   }
 
-  *find(query: MomentQuery): Generator<undefined, OldRows> {
+  *find(query: OldRowsQuery): Generator<undefined, OldRows> {
     if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix)) return yield* this.#rows(query);
     const windows = this.#windows;
     const at = windows.findIndex((one) => covers(one, query));
@@ -55,12 +56,12 @@ export class RowPages {
     this.#windows.splice(0, Infinity, ...used);
   }
 
-  *#rows(query: MomentQuery): Generator<undefined, OldRows> {
+  *#rows(query: OldRowsQuery): Generator<undefined, OldRows> {
     const { rows, next } = yield* findOldRows(this.#segments, query);
     return { rows: query.wantsTtls === true ? yield* withTtls(this.#segments, rows, query) : rows, next };
   }
 
-  *#search(query: MomentQuery): Generator<undefined, Window> {
+  *#search(query: OldRowsQuery): Generator<undefined, Window> {
     const { rows, next } = yield* this.#rows({ ...query, ...WINDOW });
     return { query, until: query.until, rows: [...rows], next, isUsed: true };
   }
@@ -68,7 +69,7 @@ export class RowPages {
   /** Adds the changes since the window was made, such as those of a revert in progress. False: there are too many. */
   *#update(window: Window, until: LogIndex): Generator<undefined, boolean> {
     if (until === window.until) return true;
-    const newer = yield* this.#rows({ ...window.query, behind: window.until, until, limit: 2 * PAGE_MAX });
+    const newer = yield* this.#rows({ ...window.query, afterIndex: window.until, until, limit: 2 * PAGE_MAX });
     if (newer.next !== undefined) return false;
     for (const row of newer.rows) {
       if (window.next !== undefined && Buffer.compare(row.key, window.next) >= 0) break;
@@ -82,9 +83,9 @@ export class RowPages {
   }
 }
 
-function covers({ query, until }: Window, wanted: MomentQuery): boolean {
+function covers({ query, until }: Window, wanted: OldRowsQuery): boolean {
   const isSameSearch =
-    query.table === wanted.table && query.behind === wanted.behind && query.wantsTtls === wanted.wantsTtls;
+    query.table === wanted.table && query.afterIndex === wanted.afterIndex && query.wantsTtls === wanted.wantsTtls;
   return (
     isSameSearch &&
     until <= wanted.until &&
@@ -94,11 +95,11 @@ function covers({ query, until }: Window, wanted: MomentQuery): boolean {
 }
 
 /** Whether the window contains the whole page. */
-function hasPage(window: Window, query: MomentQuery): boolean {
+function hasPage(window: Window, query: OldRowsQuery): boolean {
   return window.next === undefined || pageOf(window, query).next !== window.next;
 }
 
-function pageOf({ rows, next }: Window, query: MomentQuery): OldRows {
+function pageOf({ rows, next }: Window, query: OldRowsQuery): OldRows {
   const start = positionOf(rows, query.from);
   const page = firstRows(rows.slice(start, start + query.limit + 1), query);
   return { rows: page.rows, next: page.next ?? next };
@@ -113,4 +114,27 @@ function positionOf(rows: readonly OldRow[], key: Uint8Array): number {
     else high = middle;
   }
   return low;
+}
+
+/**
+ * Adds the TTLs to old rows of keys. A key's own lease is deleted by the entry that replaces the row, so a second pass
+ * over the same changes finds them all.
+ */
+export function* withTtls(
+  segments: Segments,
+  rows: readonly OldRow[],
+  range: IndexRange,
+): Generator<undefined, readonly OldRow[]> {
+  const leases = rows.map(({ row }) => (row instanceof Uint8Array ? readKvRow(row).lease : undefined));
+  const missing = new Set(leases.filter((lease) => lease !== undefined));
+  const ttls = new Map<string | undefined, number>();
+  for (const bytes of missing.size === 0 ? [] : segments.read(range)) {
+    for (const { index, key, before } of readBatch(bytes, { table: RECORDED_TABLES.leases })) {
+      if (index <= range.afterIndex || !(before instanceof Uint8Array) || !missing.delete(fromUtf8(key))) continue;
+      const { isOfKey, ttlMs } = readRecorded.leases(before);
+      if (isOfKey) ttls.set(fromUtf8(key), ttlMs);
+    }
+    yield undefined;
+  }
+  return rows.map((row, at) => (ttls.has(leases[at]) ? { ...row, ttlMs: ttls.get(leases[at]) } : row));
 }

@@ -5,13 +5,13 @@ import {
   type Batch,
   type ChangeFilter,
   type DatedEntry,
+  type IndexRange,
   type RowChange,
-  type Stretch,
 } from "./batch.ts";
+import { hashOfKey } from "./segment-summary.ts";
 import type { Segments } from "./segments.ts";
-import { hashOfKey } from "./summary.ts";
 
-export interface ChangeQuery extends ChangeFilter, Stretch {
+export interface ChangeQuery extends ChangeFilter, IndexRange {
   readonly isNewestFirst?: boolean;
   readonly limit: number;
   /** A search also ends when the rows that it found reach this size. */
@@ -27,8 +27,8 @@ export interface FoundChanges {
 /** A thousand changes of large values would fill the memory. */
 const FOUND_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Selects rows of a table as they were at the index `behind`. */
-export interface MomentQuery extends Stretch {
+/** Selects rows of a table as they were at the index `afterIndex`. */
+export interface OldRowsQuery extends IndexRange {
   readonly table: number;
   readonly prefix: Uint8Array;
   /** Only keys from this one on. */
@@ -52,12 +52,12 @@ export interface OldRow {
 
 /** The changes that match the query. Yields after each segment. */
 export function* findChanges(segments: Segments, query: ChangeQuery): Generator<undefined, FoundChanges> {
-  const { behind, until, isNewestFirst = false, limit, bytesMax = FOUND_BYTES_MAX } = query;
+  const { afterIndex, until, isNewestFirst = false, limit, bytesMax = FOUND_BYTES_MAX } = query;
   const changes: RowChange[] = [];
   let size = 0;
   const hash = query.key === undefined ? undefined : hashOfKey(query.key);
-  for (const bytes of segments.read({ behind, until }, isNewestFirst, hash)) {
-    const batch = [...readBatch(bytes, query)].filter(({ index }) => index > behind && index <= until);
+  for (const bytes of segments.read({ afterIndex, until }, isNewestFirst, hash)) {
+    const batch = [...readBatch(bytes, query)].filter(({ index }) => index > afterIndex && index <= until);
     for (const change of isNewestFirst ? batch.toReversed() : batch) {
       if (changes.length >= limit || size >= bytesMax) return { changes, hasMore: true };
       changes.push(change);
@@ -76,12 +76,13 @@ export interface OldRows {
 }
 
 /** The rows that changed after an index, as they were at it. All other rows are unchanged. */
-export function* findOldRows(segments: Segments, query: MomentQuery): Generator<undefined, OldRows> {
-  const { behind, until, table, prefix, from } = query;
+export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator<undefined, OldRows> {
+  const { afterIndex, until, table, prefix, from } = query;
   const found = new FirstRows(query);
-  for (const bytes of segments.read({ behind, until })) {
+  for (const bytes of segments.read({ afterIndex, until })) {
     for (const change of readBatch(bytes, { table, prefix })) {
-      if (change.index > behind && change.index <= until && Buffer.compare(change.key, from) >= 0) found.add(change);
+      if (change.index > afterIndex && change.index <= until && Buffer.compare(change.key, from) >= 0)
+        found.add(change);
     }
     yield undefined;
   }
@@ -94,7 +95,7 @@ function withChange(known: OldRow | undefined, change: RowChange): OldRow {
   return { ...(known ?? { key, row: before }), last: { index, time, dating, by, after } };
 }
 
-type PageLimits = Pick<MomentQuery, "limit" | "bytesMax">;
+type PageLimits = Pick<OldRowsQuery, "limit" | "bytesMax">;
 
 /** As many of the sorted rows as the limits allow, and at least one. */
 export function firstRows(sorted: readonly OldRow[], { limit, bytesMax = FOUND_BYTES_MAX }: PageLimits): OldRows {
@@ -151,7 +152,7 @@ function sizeOf(row: RowChange["before" | "after"]): number {
   return row instanceof Uint8Array ? row.length : 0;
 }
 
-export interface BatchQuery extends Stretch {
+export interface BatchQuery extends IndexRange {
   readonly bytesMax: number;
   /** The number of batches that the caller already has. */
   readonly skip?: number;
@@ -171,12 +172,12 @@ export interface FoundBatches {
  * together. Yields after each segment.
  */
 export function* findBatches(segments: Segments, query: BatchQuery): Generator<undefined, FoundBatches> {
-  const { behind, until, bytesMax, skip = 0 } = query;
+  const { afterIndex, until, bytesMax, skip = 0 } = query;
   const batches: Batch[] = [];
   let [count, size, takenBytes, first] = [0, 0, 0, until + 1];
-  for (const bytes of segments.read({ behind, until }, true)) {
+  for (const bytes of segments.read({ afterIndex, until }, true)) {
     yield undefined;
-    const batch = cutBatch(bytes, { behind, until });
+    const batch = cutBatch(bytes, { afterIndex, until });
     if (batch === undefined) continue;
     if (size >= bytesMax && batch.last < first) break;
     // A restore is one entry, whose changes may not fit in memory.

@@ -1,8 +1,8 @@
 import type { Database, Statement } from "bun:sqlite";
 import { EMPTY_BYTES, type LogIndex } from "../base/index.ts";
-import { cutBatch, type Batch, type Stretch } from "./batch.ts";
-import { holdsHash } from "./summary.ts";
-import { tallyOf, type Tally } from "./tally.ts";
+import { cutBatch, type Batch, type IndexRange } from "./batch.ts";
+import { countChanges, type ChangeCount } from "./change-counts.ts";
+import { hasKeyHash } from "./segment-summary.ts";
 
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS segments (
@@ -25,7 +25,7 @@ export class SegmentTable {
   readonly #database: Database;
   readonly #insert: Statement<unknown, [number, number, number, number, number, Uint8Array, Uint8Array]>;
   /** By row ID. */
-  readonly #tallies = new Map<number, readonly Tally[]>();
+  readonly #changeCounts = new Map<number, readonly ChangeCount[]>();
   #lastRowId: number;
 
   /** Segments beyond `until` hold a part of an entry. They are deleted, as the entry is replayed from the log. */
@@ -57,22 +57,22 @@ export class SegmentTable {
   }
 
   /** The segments that overlap the range and may have a key of this hash. Those added after this call are left out. */
-  read(range: Stretch, isNewestFirst: boolean, hash?: number): Generator<Uint8Array, void> {
+  read(range: IndexRange, isNewestFirst: boolean, hash?: number): Generator<Uint8Array, void> {
     return this.#read({ ...range, lastRowId: this.#lastRowId }, isNewestFirst, hash);
   }
 
   /** The counts of the segments that end at or after this Unix time in ms. Yields after each one that is not cached. */
-  *tallies(since: number): Generator<undefined, Tally[]> {
+  *changeCounts(since: number): Generator<undefined, ChangeCount[]> {
     const rows = this.#database
       .query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE ended >= ? ORDER BY first, rowid")
       .all(since);
-    const counted = new Map<number, readonly Tally[]>();
+    const counted = new Map<number, readonly ChangeCount[]>();
     for (const { rowid } of rows) {
-      const stored = this.#tallies.has(rowid) ? undefined : this.#bytesOf(rowid);
-      counted.set(rowid, this.#tallies.get(rowid) ?? (stored === undefined ? [] : tallyOf(stored)));
+      const stored = this.#changeCounts.has(rowid) ? undefined : this.#bytesOf(rowid);
+      counted.set(rowid, this.#changeCounts.get(rowid) ?? (stored === undefined ? [] : countChanges(stored)));
       if (stored !== undefined) yield undefined;
     }
-    for (const [rowid, tally] of counted) this.#tallies.set(rowid, tally);
+    for (const [rowid, counts] of counted) this.#changeCounts.set(rowid, counts);
     return [...counted.values()].flat();
   }
 
@@ -83,7 +83,7 @@ export class SegmentTable {
     );
     for (let found = next.get(0); found !== null; found = next.get(found.rowid)) {
       const { rowid, keys } = found;
-      if (hashes?.some((hash) => holdsHash(keys, hash)) === false) continue;
+      if (hashes?.some((hash) => hasKeyHash(keys, hash)) === false) continue;
       const bytes = edit(this.#bytesOf(rowid) ?? EMPTY_BYTES);
       if (bytes !== undefined)
         this.#database.run("UPDATE segments SET bytes = ? WHERE rowid = ?", [compress(bytes), rowid]);
@@ -94,10 +94,10 @@ export class SegmentTable {
   deleteUntil(floor: LogIndex): void {
     const found = this.#database.query<{ rowid: number }, [number]>("SELECT rowid FROM segments WHERE first <= ?");
     for (const { rowid } of found.all(floor)) {
-      this.#tallies.delete(rowid);
+      this.#changeCounts.delete(rowid);
       if (this.#database.run("DELETE FROM segments WHERE rowid = ? AND last <= ?", [rowid, floor]).changes > 0)
         continue;
-      const rest = cutBatch(this.#bytesOf(rowid) ?? EMPTY_BYTES, { behind: floor, until: Infinity });
+      const rest = cutBatch(this.#bytesOf(rowid) ?? EMPTY_BYTES, { afterIndex: floor, until: Infinity });
       const values = [rest?.begun ?? 0, compress(rest?.bytes ?? EMPTY_BYTES), rowid];
       this.#database.run("UPDATE segments SET begun = ?, bytes = ? WHERE rowid = ?", values);
     }
@@ -109,7 +109,7 @@ export class SegmentTable {
   }
 
   *#read(
-    { behind, until, lastRowId }: Stretch & { readonly lastRowId: number },
+    { afterIndex, until, lastRowId }: IndexRange & { readonly lastRowId: number },
     isNewestFirst: boolean,
     hash?: number,
   ): Generator<Uint8Array, void> {
@@ -122,10 +122,10 @@ export class SegmentTable {
     let cursor = { first: isNewestFirst ? Number.MAX_SAFE_INTEGER : -1, rowid: 0 };
     for (;;) {
       const [from, to] = isNewestFirst ? [0, Math.min(until, cursor.first)] : [cursor.first, until];
-      const found = next.get(behind, from, to, cursor.first, cursor.rowid, lastRowId);
+      const found = next.get(afterIndex, from, to, cursor.first, cursor.rowid, lastRowId);
       if (found === null) return;
       cursor = found;
-      if (hash !== undefined && !holdsHash(found.keys, hash)) continue;
+      if (hash !== undefined && !hasKeyHash(found.keys, hash)) continue;
       const bytes = this.#bytesOf(found.rowid);
       if (bytes !== undefined) yield bytes;
     }

@@ -1,13 +1,13 @@
 import type { LogIndex } from "../base/index.ts";
-import type { Batch, Stretch } from "./batch.ts";
+import type { Batch, IndexRange } from "./batch.ts";
+import { countChanges, type ChangeCount } from "./change-counts.ts";
 import { ClockTable } from "./clock-table.ts";
 import { healthChangesOf } from "./health-change.ts";
 import { HealthTable, type FoundHealth, type HealthQuery } from "./health-table.ts";
 import { HistoryFile } from "./history-file.ts";
+import { summaryOf } from "./segment-summary.ts";
 import { SegmentTable, type BatchBounds } from "./segment-table.ts";
-import { summaryOf } from "./summary.ts";
 import { TimesTable } from "./times-table.ts";
-import { tallyOf, type Tally } from "./tally.ts";
 
 /** New batches are buffered until they have this size together. Then they are written as one segment. */
 const SEGMENT_BYTES = 512 * 1024;
@@ -22,7 +22,7 @@ export class Segments {
   readonly clock: ClockTable;
   readonly #stored: SegmentTable;
   readonly #health: HealthTable;
-  /** A crash loses them. The Raft log keeps their entries until `settle`, and is replayed at the next start. */
+  /** A crash loses them. The Raft log keeps their entries until `sync`, and is replayed at the next start. */
   #buffered: readonly Batch[] = [];
   #bufferedBytes = 0;
   #until: LogIndex;
@@ -35,7 +35,7 @@ export class Segments {
     this.#until = Number(this.file.fact("until") ?? 0);
     this.#stored = new SegmentTable(database, this.#until);
     this.#health = new HealthTable(database);
-    this.#health.forget({ behind: this.#until, until: Number.MAX_SAFE_INTEGER });
+    this.#health.deleteRange({ afterIndex: this.#until, until: Number.MAX_SAFE_INTEGER });
     this.times = new TimesTable(database);
     this.clock = new ClockTable(database);
   }
@@ -57,8 +57,10 @@ export class Segments {
   }
 
   /** The ranges whose changes are missing, oldest first. */
-  get gaps(): readonly Stretch[] {
-    return this.file.database.query<Stretch, []>("SELECT behind, until FROM gaps ORDER BY until").all();
+  get gaps(): readonly IndexRange[] {
+    return this.file.database
+      .query<IndexRange, []>("SELECT behind AS afterIndex, until FROM gaps ORDER BY until")
+      .all();
   }
 
   get oldest(): BatchBounds | undefined {
@@ -78,18 +80,18 @@ export class Segments {
 
   /** Records a gap up to this index, such as one that an installed snapshot leaves. */
   skip(until: LogIndex): void {
-    const behind = this.until;
-    if (until <= behind) return;
+    const afterIndex = this.until;
+    if (until <= afterIndex) return;
     this.#flush();
     this.#until = until;
     this.file.transaction(() => {
-      this.file.database.run("INSERT OR REPLACE INTO gaps VALUES (?, ?)", [until, behind]);
+      this.file.database.run("INSERT OR REPLACE INTO gaps VALUES (?, ?)", [until, afterIndex]);
       this.file.setFact("until", until);
     });
   }
 
-  /** Adds the newest changes of a gap, which then ends at `behind`. */
-  mend(gap: Stretch, batches: readonly Batch[], behind: LogIndex): void {
+  /** Adds the newest changes of a gap, which then ends at `afterIndex`. */
+  backfill(gap: IndexRange, batches: readonly Batch[], afterIndex: LogIndex): void {
     const { database } = this.file;
     this.file.transaction(() => {
       for (const batch of batches) {
@@ -98,12 +100,12 @@ export class Segments {
       }
       this.times.write();
       database.run("DELETE FROM gaps WHERE until = ?", [gap.until]);
-      if (behind > gap.behind) database.run("INSERT INTO gaps VALUES (?, ?)", [behind, gap.behind]);
+      if (afterIndex > gap.afterIndex) database.run("INSERT INTO gaps VALUES (?, ?)", [afterIndex, gap.afterIndex]);
     });
   }
 
   /** Makes all changes so far durable. */
-  settle(): void {
+  sync(): void {
     this.#flush();
     this.file.sync();
   }
@@ -112,9 +114,9 @@ export class Segments {
    * The batches that overlap the range, in order or newest first. Those without a key of this hash may be left out.
    * Batches may be appended between two steps.
    */
-  *read(range: Stretch, isNewestFirst = false, hash?: number): Generator<Uint8Array, void> {
+  *read(range: IndexRange, isNewestFirst = false, hash?: number): Generator<Uint8Array, void> {
     const buffered = this.#buffered
-      .filter(({ first, last }) => last > range.behind && first <= range.until)
+      .filter(({ first, last }) => last > range.afterIndex && first <= range.until)
       .map(({ bytes }) => bytes);
     // Both are fixed now, so a batch that is flushed meanwhile is read exactly once.
     const stored = this.#stored.read(range, isNewestFirst, hash);
@@ -129,9 +131,9 @@ export class Segments {
   }
 
   /** The numbers of changes since this Unix time in ms. */
-  *tallies(since: number): Generator<undefined, readonly Tally[]> {
-    const stored = yield* this.#stored.tallies(since);
-    return [...stored, ...this.#buffered.flatMap(({ bytes }) => tallyOf(bytes))].filter(({ at }) => at >= since);
+  *changeCounts(since: number): Generator<undefined, readonly ChangeCount[]> {
+    const stored = yield* this.#stored.changeCounts(since);
+    return [...stored, ...this.#buffered.flatMap(({ bytes }) => countChanges(bytes))].filter(({ at }) => at >= since);
   }
 
   /** Changes of service health, newest first. */
@@ -153,7 +155,7 @@ export class Segments {
   }
 
   /** Deletes the changes up to an index that has this time, and leaves no copy in the file. */
-  forget(until: LogIndex, time: number): void {
+  deleteUntil(until: LogIndex, time: number): void {
     if (until <= this.floor) return;
     if (this.#buffered.some(({ first }) => first <= until)) this.#flush();
     this.#raiseFloor(until, time);
@@ -184,9 +186,9 @@ export class Segments {
       this.#stored.deleteUntil(floor);
       file.database.run("DELETE FROM gaps WHERE until <= ?", [floor]);
       file.database.run("UPDATE gaps SET behind = ? WHERE behind < ?", [floor, floor]);
-      this.#health.forget({ behind: 0, until: floor });
-      this.times.forget(floor);
-      this.clock.forget(floor);
+      this.#health.deleteRange({ afterIndex: 0, until: floor });
+      this.times.deleteUntil(floor);
+      this.clock.deleteUntil(floor);
       file.setFact("floor", floor);
       file.setFact("floor_time", `${floor} ${time}`);
     });

@@ -10,7 +10,7 @@ const MINUTE_MS = 60_000;
 export class TimesTable {
   readonly #database: Database;
   /** By minute: pairs that are not written yet. */
-  readonly #fresh = new Map<number, IndexTime>();
+  readonly #buffered = new Map<number, IndexTime>();
 
   constructor(database: Database) {
     this.#database = database;
@@ -20,20 +20,20 @@ export class TimesTable {
   }
 
   note(index: LogIndex, time: number): void {
-    this.#fresh.set(Math.floor(time / MINUTE_MS), [index, time]);
+    this.#buffered.set(Math.floor(time / MINUTE_MS), [index, time]);
   }
 
   write(): void {
-    for (const [minute, [index, time]] of this.#fresh)
+    for (const [minute, [index, time]] of this.#buffered)
       this.#database.run(
         `INSERT INTO times VALUES (?, ?, ?) ON CONFLICT (minute) DO UPDATE
           SET "index" = excluded."index", time = excluded.time WHERE excluded."index" > "index"`,
         [minute, index, time],
       );
-    this.#fresh.clear();
+    this.#buffered.clear();
   }
 
-  forget(until: LogIndex): void {
+  deleteUntil(until: LogIndex): void {
     this.#database.run('DELETE FROM times WHERE "index" <= ?', [until]);
   }
 
@@ -42,7 +42,7 @@ export class TimesTable {
     const written = this.#database
       .query<{ index: number; time: number }, [number]>('SELECT "index", time FROM times WHERE "index" > ?')
       .all(index);
-    const fresh = [...this.#fresh.values()].filter(([at]) => at > index);
-    return [...written.map((row) => [row.index, row.time] as const), ...fresh].toSorted(([a], [b]) => a - b);
+    const buffered = [...this.#buffered.values()].filter(([at]) => at > index);
+    return [...written.map((row) => [row.index, row.time] as const), ...buffered].toSorted(([a], [b]) => a - b);
   }
 }

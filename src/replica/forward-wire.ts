@@ -19,9 +19,9 @@ const proposalFormat = record({
 });
 
 /** A proposal that a follower forwards to the leader. */
-export type HandedProposal = format.ValueOf<typeof proposalFormat>;
+export type ForwardedProposal = format.ValueOf<typeof proposalFormat>;
 /** An encoded command, with the facts that decide whether it may be proposed. */
-export type Proposal = Omit<HandedProposal, "trace">;
+export type Proposal = Omit<ForwardedProposal, "trace">;
 
 /** The proposals of one turn of a follower. */
 export const batchFormat = versioned(
@@ -35,9 +35,9 @@ export const batchFormat = versioned(
     }),
   ),
 );
-export type HandedBatch = format.ValueOf<typeof batchFormat>;
+export type ForwardedBatch = format.ValueOf<typeof batchFormat>;
 
-export type HandedOutcome =
+export type LeaderOutcome =
   | WriteOutcome
   /** Not proposed: the entry at this index changed the ACLs, and the follower had not applied it. */
   | { readonly kind: "rights-changed"; readonly index: LogIndex };
@@ -50,7 +50,7 @@ const TOO_LARGE = resultToText({
 /** The outcome of each proposal, as text. */
 const answerFormat = versioned(1, "an answer to proposals", whole(list(text(U32_MAX), U32_MAX, u32)));
 
-export function encodeOutcomes(outcomes: readonly HandedOutcome[]): Uint8Array {
+export function encodeOutcomes(outcomes: readonly LeaderOutcome[]): Uint8Array {
   let size = 0;
   const texts = outcomes.map((outcome) => {
     const result = resultToText(outcome);
@@ -62,17 +62,17 @@ export function encodeOutcomes(outcomes: readonly HandedOutcome[]): Uint8Array {
 }
 
 /** @throws MalformedBytes, RangeError, SyntaxError */
-export function decodeOutcomes(answer: Uint8Array): readonly HandedOutcome[] {
+export function decodeOutcomes(answer: Uint8Array): readonly LeaderOutcome[] {
   return decode(answerFormat, answer).map((outcome) => toOutcome(resultFromText(outcome)));
 }
 
-const KINDS: ReadonlySet<unknown> = new Set<HandedOutcome["kind"]>(["done", "refused", "unknown", "rights-changed"]);
+const KINDS: ReadonlySet<unknown> = new Set<LeaderOutcome["kind"]>(["done", "refused", "unknown", "rights-changed"]);
 
-function toOutcome(value: unknown): HandedOutcome {
+function toOutcome(value: unknown): LeaderOutcome {
   if (isOutcome(value)) return value;
   throw new RangeError("this outcome of a proposal is unknown here");
 }
 
-function isOutcome(value: unknown): value is HandedOutcome {
+function isOutcome(value: unknown): value is LeaderOutcome {
   return typeof value === "object" && value !== null && "kind" in value && KINDS.has(value.kind);
 }

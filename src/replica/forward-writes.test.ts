@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { format, utf8 } from "../base/index.ts";
-import { batchFormat, encodeOutcomes, type HandedOutcome } from "./forward-wire.ts";
-import { WriteForwarder, type FollowersOutcome, type MemberAnswer } from "./forward-writes.ts";
+import { batchFormat, encodeOutcomes, type LeaderOutcome } from "./forward-wire.ts";
+import { WriteForwarder, type ForwardedWriteOutcome, type MemberCallOutcome } from "./forward-writes.ts";
 
 /** A follower with a simulated leader, and the outcomes for the follower's clients. */
 class Follower {
@@ -9,11 +9,11 @@ class Follower {
   readonly #deferred: (() => void)[] = [];
   /** Commands of each call, as text. */
   readonly calls: string[][] = [];
-  readonly told: FollowersOutcome[] = [];
+  readonly told: ForwardedWriteOutcome[] = [];
   leader: string | undefined = "leader";
   readonly #handOver: WriteForwarder;
 
-  constructor(answer: (commands: readonly string[]) => MemberAnswer) {
+  constructor(answer: (commands: readonly string[]) => MemberCallOutcome) {
     this.#handOver = new WriteForwarder({
       clock: {
         now: () => 0,
@@ -43,13 +43,13 @@ class Follower {
   }
 }
 
-function answered(outcomes: readonly HandedOutcome[]): MemberAnswer {
+function answered(outcomes: readonly LeaderOutcome[]): MemberCallOutcome {
   return { kind: "answer", body: encodeOutcomes(outcomes) };
 }
 
 test("the writes of one turn are forwarded in one call, and each gets its own result", () => {
   const row = { value: utf8("v"), flags: 2n ** 63n, createIndex: 1, modifyIndex: 2 };
-  const results: readonly HandedOutcome[] = [
+  const results: readonly LeaderOutcome[] = [
     { kind: "done", index: 3, result: { kind: "kv-set", modifyIndex: 3, createIndex: 3 } },
     {
       kind: "done",
@@ -65,14 +65,14 @@ test("the writes of one turn are forwarded in one call, and each gets its own re
 });
 
 test("a lost or unreadable response is an unknown outcome; a call that was not sent or accepted is a rejection", () => {
-  const toldAfter = (answer: MemberAnswer): readonly string[] => {
+  const toldAfter = (answer: MemberCallOutcome): readonly string[] => {
     const follower = new Follower(() => answer);
     follower.write("a", "b");
     return follower.told.map(({ kind }) => kind);
   };
   expect(toldAfter({ kind: "lost", reason: "no answer came in time" })).toEqual(["unknown", "unknown"]);
   expect(toldAfter({ kind: "answer", body: utf8("nonsense") })).toEqual(["unknown", "unknown"]);
-  const one: HandedOutcome = { kind: "refused", refusal: { kind: "overloaded" } };
+  const one: LeaderOutcome = { kind: "refused", refusal: { kind: "overloaded" } };
   expect(toldAfter(answered([one]))).toEqual(["refused", "unknown"]);
   expect(toldAfter({ kind: "not-sent", reason: "no connection" })).toEqual(["refused", "refused"]);
   // A node's response to an unknown method.

@@ -2,9 +2,9 @@ import { format, type Clock, type MemberKey } from "../base/index.ts";
 import {
   batchFormat,
   decodeOutcomes,
-  type HandedBatch,
-  type HandedOutcome,
-  type HandedProposal,
+  type ForwardedBatch,
+  type ForwardedProposal,
+  type LeaderOutcome,
 } from "./forward-wire.ts";
 
 /**
@@ -17,7 +17,7 @@ const CALL_BYTES_MAX = 1024 * 1024;
 /**
  * The outcome of a call to another member. `not-sent`: the call did not reach it. `lost`: the call may have reached it.
  */
-export type MemberAnswer =
+export type MemberCallOutcome =
   | { readonly kind: "answer"; readonly body: Uint8Array }
   | { readonly kind: "not-sent"; readonly reason: string }
   | { readonly kind: "lost"; readonly reason: string };
@@ -26,7 +26,7 @@ export type MemberAnswer =
 export type CallMember = (
   to: MemberKey,
   request: { readonly method: "propose"; readonly body: Uint8Array; readonly timeoutMs: number },
-  done: (answer: MemberAnswer) => void,
+  done: (answer: MemberCallOutcome) => void,
 ) => void;
 
 export interface WriteForwarderOptions {
@@ -38,14 +38,14 @@ export interface WriteForwarderOptions {
   readonly appliedIndex: () => number;
 }
 
-export type FollowersOutcome =
-  | HandedOutcome
+export type ForwardedWriteOutcome =
+  | LeaderOutcome
   /** The leader did not execute the call: its release does not support it, or it is not ready. */
   | { readonly kind: "not-taken" };
 
 interface Waiting {
-  readonly proposal: HandedProposal;
-  readonly done: (outcome: FollowersOutcome) => void;
+  readonly proposal: ForwardedProposal;
+  readonly done: (outcome: ForwardedWriteOutcome) => void;
 }
 
 /** Forwards a follower's writes to the leader: all proposals of one turn in one call. */
@@ -60,7 +60,7 @@ export class WriteForwarder {
   }
 
   /** `done` is called once, never inside the call. */
-  propose(proposal: HandedProposal, done: (outcome: FollowersOutcome) => void): void {
+  propose(proposal: ForwardedProposal, done: (outcome: ForwardedWriteOutcome) => void): void {
     if (this.#waiting.length === 0) {
       this.#decidedAt = this.#options.appliedIndex();
       this.#options.clock.defer(() => this.#send());
@@ -77,11 +77,11 @@ export class WriteForwarder {
   }
 
   #call(leader: MemberKey, batch: readonly Waiting[]): void {
-    const handed: HandedBatch = { decidedAt: this.#decidedAt, proposals: batch.map(({ proposal }) => proposal) };
+    const forwarded: ForwardedBatch = { decidedAt: this.#decidedAt, proposals: batch.map(({ proposal }) => proposal) };
     const timeoutMs = this.#options.limits.requestTimeoutMs + GRACE_MS;
     this.#options.callMember(
       leader,
-      { method: "propose", body: format.encode(batchFormat, handed), timeoutMs },
+      { method: "propose", body: format.encode(batchFormat, forwarded), timeoutMs },
       (answer) => {
         if (answer.kind === "answer") return settleEach(batch, answer.body);
         const { reason } = answer;
@@ -109,14 +109,14 @@ function cut(waiting: readonly Waiting[]): readonly (readonly Waiting[])[] {
   return batches;
 }
 
-function settle(batch: readonly Waiting[], outcome: FollowersOutcome): void {
+function settle(batch: readonly Waiting[], outcome: ForwardedWriteOutcome): void {
   for (const { done } of batch) done(outcome);
 }
 
 function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
   // A node responds to an unknown method with an empty body.
   if (answer.length === 0) return settle(batch, { kind: "not-taken" });
-  let outcomes: readonly HandedOutcome[] = [];
+  let outcomes: readonly LeaderOutcome[] = [];
   let reason = "is incomplete";
   try {
     outcomes = decodeOutcomes(answer);
@@ -132,7 +132,7 @@ function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
 }
 
 /** It is the leader that is stopping, not this node, so the write can be retried soon. */
-function fromLeader(outcome: HandedOutcome): HandedOutcome {
+function fromLeader(outcome: LeaderOutcome): LeaderOutcome {
   return outcome.kind === "refused" && outcome.refusal.kind === "shutting-down"
     ? { kind: "refused", refusal: { kind: "leader-unreachable", reason: "it is stopping" } }
     : outcome;

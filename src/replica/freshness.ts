@@ -11,7 +11,7 @@ export interface Freshness {
 }
 
 /** The message of a node that was removed from the cluster, with the remedy. */
-export const REMOVED =
+export const REMOVED_MESSAGE =
   "this node was removed from the cluster: stop it, or start it with an empty data folder to have it join once more";
 
 const AGE_MS_MAX = 10;
@@ -53,7 +53,7 @@ export class FreshnessTracker {
         if (this.#leaderChanges.length > ELECTIONS_KEPT) this.#leaderChanges.shift();
       },
       onApplied: () => {
-        if (!this.#hasCaughtUp) this.#look();
+        if (!this.#hasCaughtUp) this.#checkCaughtUp();
       },
     });
   }
@@ -61,7 +61,7 @@ export class FreshnessTracker {
   /** A removed node receives no more changes, so it counts as halted. */
   get condition(): NodeStatus["condition"] {
     return this.#isRemoved && this.#condition.kind === "running"
-      ? { kind: "halted", reason: REMOVED }
+      ? { kind: "halted", reason: REMOVED_MESSAGE }
       : this.#condition;
   }
 
@@ -84,7 +84,7 @@ export class FreshnessTracker {
    * entry of its own term.
    */
   hasCaughtUp(): boolean {
-    if (!this.#hasCaughtUp) this.#look();
+    if (!this.#hasCaughtUp) this.#checkCaughtUp();
     return this.#hasCaughtUp;
   }
 
@@ -119,7 +119,7 @@ export class FreshnessTracker {
     return this.#leaderChanges.length;
   }
 
-  #look(): void {
+  #checkCaughtUp(): void {
     const { core, leaderCommit } = this.#node.status();
     const isOfThisTerm = core.leader !== undefined && core.appliedTerm === core.term;
     this.#hasCaughtUp = isOfThisTerm && core.applied >= leaderCommit;

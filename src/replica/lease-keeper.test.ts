@@ -46,14 +46,14 @@ class World {
   create(ttlMs: number): void {
     const terms = { name: "", ttlMs, behavior: "release", lockDelayMs: 0 } as const;
     this.write({ kind: "session-create", id: "s", terms });
-    void this.keeper.leading.look();
+    void this.keeper.leading.poll();
   }
 
   /** Time passes as it does for a live process: a sweep every 200 ms. */
   async pass(ms: number): Promise<void> {
     for (const end = this.now + ms; this.now < end;) {
       this.now = Math.min(end, this.now + 200);
-      void this.keeper.leading.look();
+      void this.keeper.leading.poll();
       await Promise.resolve();
     }
   }
@@ -102,7 +102,7 @@ describe("a session", () => {
     world.create(5000);
     for (let pause = 0; pause < 10; pause += 1) {
       world.now += 60_000;
-      void world.keeper.leading.look();
+      void world.keeper.leading.poll();
     }
     expect(world.isAlive).toBe(true);
   });

@@ -1,9 +1,9 @@
 import type { Clock, Term } from "../base/index.ts";
 import type { Command } from "../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
+import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import type { ReadFailure, WriteOutcome } from "./outcome.ts";
-import { WhileLeading } from "./while-leading.ts";
 
 interface Timed {
   /** 0: it never ends by itself. */
@@ -49,7 +49,7 @@ export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #awake: AwakeClock;
   readonly #leases: Leases<void>;
-  readonly leading: WhileLeading;
+  readonly leading: LeaderLoop;
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
@@ -57,7 +57,7 @@ export class LeaseKeeper {
     this.#leases = new Leases(this.#awake);
     options.rows.onChange((id, row) => this.#onChange(id, row));
     const begin = (): void => this.#leases.begin();
-    this.leading = new WhileLeading({ ...options, everyMs: SWEEP_MS }, { begin, look: () => this.#endLate() });
+    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#endLate() });
   }
 
   /**
@@ -97,7 +97,7 @@ export class LeaseKeeper {
     this.#awake.tick();
     // The sizes differ at the first look of a term, and after a restored backup.
     if (this.#leases.size !== rows.count) this.#lookThroughAll();
-    const late = this.#leases.late(endedMax * COMMANDS_MAX).map(([id]) => id);
+    const late = this.#leases.expired(endedMax * COMMANDS_MAX).map(([id]) => id);
     for (const ids of this.#groups(late)) void this.#leases.end(ids, async () => write(toEnd(ids)));
   }
 

@@ -25,10 +25,10 @@ describe("a lease", () => {
     pass(800);
     leases.set("a", 1000, "second");
     pass(200);
-    expect(leases.late(9)).toEqual([["a", "second"]]);
+    expect(leases.expired(9)).toEqual([["a", "second"]]);
     leases.renew("a");
     pass(999);
-    expect(leases.late(9)).toEqual([]);
+    expect(leases.expired(9)).toEqual([]);
   });
 
   test("gets its full TTL in each term, also if an earlier renewal arrives late", () => {
@@ -39,7 +39,7 @@ describe("a lease", () => {
     leases.learn("a", 1000, "");
     leases.renew("a", 100);
     pass(900);
-    expect(leases.late(9)).toEqual([]);
+    expect(leases.expired(9)).toEqual([]);
   });
 
   test("has one expiry in flight at a time, and an unknown outcome lasts until a later write", async () => {
@@ -48,12 +48,12 @@ describe("a lease", () => {
     pass(1000);
     const write = Promise.withResolvers<WriteOutcome>();
     const ended = leases.end(["a"], async () => write.promise);
-    expect([leases.late(9), leases.isEnding("a")]).toEqual([[], true]);
+    expect([leases.expired(9), leases.isEnding("a")]).toEqual([[], true]);
     const decided = leases.isDecided("a");
     write.resolve(UNKNOWN);
     expect([await ended, await decided]).toEqual([UNKNOWN, false]);
-    expect([leases.isEnding("a"), leases.late(9).length]).toEqual([true, 1]);
-    leases.overtake("a");
+    expect([leases.isEnding("a"), leases.expired(9).length]).toEqual([true, 1]);
+    leases.supersede("a");
     expect(await leases.isDecided("a")).toBe(true);
   });
 

@@ -81,14 +81,14 @@ export class Leases<T> {
   }
 
   /** At most `max` expired leases whose expiry is not being written yet. */
-  late(max: number, isOpen: (of: T) => boolean = () => true): readonly (readonly [key: string, of: T])[] {
+  expired(max: number, isOpen: (of: T) => boolean = () => true): readonly (readonly [key: string, of: T])[] {
     const now = this.#awake.now();
-    const late: (readonly [string, T])[] = [];
+    const expired: (readonly [string, T])[] = [];
     for (const [key, { ttlMs, of, at }] of this.#leases) {
-      if (ttlMs > 0 && now - at >= ttlMs && !this.#ending.has(key) && isOpen(of)) late.push([key, of]);
-      if (late.length === max) break;
+      if (ttlMs > 0 && now - at >= ttlMs && !this.#ending.has(key) && isOpen(of)) expired.push([key, of]);
+      if (expired.length === max) break;
     }
-    return late;
+    return expired;
   }
 
   /** Writes the expiry of these leases, and remembers if its outcome is unknown. */
@@ -118,7 +118,7 @@ export class Leases<T> {
   }
 
   /** A later write has superseded the expiry whose outcome was unknown. */
-  overtake(key: string): void {
+  supersede(key: string): void {
     this.#doubtful.delete(key);
   }
 }

@@ -4,7 +4,7 @@ import type { LogIndex } from "../base/index.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** The metadata of a list response. */
-export interface ListNote {
+export interface ListMetadata {
   /** When its part of the state last changed. */
   readonly index?: LogIndex;
   readonly isEmpty?: boolean;
@@ -18,7 +18,7 @@ export interface ListNote {
 export class ListText {
   /** The state index at which the list was read. */
   readonly stateIndex: LogIndex;
-  readonly note: ListNote;
+  readonly note: ListMetadata;
   readonly sizeBytes: number;
   readonly #pieces: readonly Uint8Array[];
   readonly #queue: Pick<StepQueue, "pass">;

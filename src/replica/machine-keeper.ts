@@ -13,11 +13,11 @@ import {
 } from "../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
 import { ClusterTime } from "./cluster-time.ts";
-import { emptyLargeNode } from "./empty-node.ts";
+import { drainLargeNode } from "./drain-node.ts";
+import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
 import type { MachineAnswer, MachineReport, MachineTrouble } from "./machine-report.ts";
 import type { WriteOutcome } from "./outcome.ts";
-import { WhileLeading } from "./while-leading.ts";
 
 export interface MachineTerms {
   /** A machine turns critical after this time without a heartbeat. */
@@ -86,7 +86,7 @@ const SPARE_MIN = 10;
  * removed costs a log entry. A new leader gives every machine its full TTL.
  */
 export class MachineKeeper {
-  readonly leading: WhileLeading;
+  readonly leading: LeaderLoop;
   readonly #options: MachineKeeperOptions;
   readonly #awake: AwakeClock;
   readonly #time: ClusterTime;
@@ -111,9 +111,9 @@ export class MachineKeeper {
       for (const node of changedNodes(change)) this.#doubtful.add(node);
       if (change.isReset) this.#doubtAll();
     });
-    this.leading = new WhileLeading(
+    this.leading = new LeaderLoop(
       { ...options, everyMs: LOOK_MS },
-      { begin: () => this.#begin(), look: async () => this.#look(), always: () => this.#awake.tick() },
+      { begin: () => this.#begin(), poll: async () => this.#look(), always: () => this.#awake.tick() },
     );
   }
 
@@ -157,7 +157,7 @@ export class MachineKeeper {
     if (this.leading.term === undefined) return { held: [], critical: [] };
     const { registry } = this.#options.fsm;
     return {
-      held: this.#silent.late(Infinity).map(([name]) => registry.node(name)?.name ?? name),
+      held: this.#silent.expired(Infinity).map(([name]) => registry.node(name)?.name ?? name),
       critical: this.#dead().map(({ node }) => node),
     };
   }
@@ -171,7 +171,7 @@ export class MachineKeeper {
       ),
     );
     const silent = new Map(this.#silent.entries());
-    const late = new Set(this.#silent.late(Infinity).map(([name]) => name));
+    const late = new Set(this.#silent.expired(Infinity).map(([name]) => name));
     const now = this.#time.now();
     return (given) => {
       const name = asciiLower(given);
@@ -236,7 +236,7 @@ export class MachineKeeper {
     if (this.#doubtful.size > 0) await this.#compare();
     if (now - this.#lookedForDeadAt >= FORGET_LOOK_MS) await this.#forgetDead();
     if (this.#areHeld(now)) return;
-    const late = this.#silent.late(RESULTS_MAX).map(([name]) => name);
+    const late = this.#silent.expired(RESULTS_MAX).map(([name]) => name);
     if (late.length === 0) return;
     const outcome = await this.#silent.end(late, async () => this.#report(late, "critical"));
     if (outcome.kind !== "done") return;
@@ -292,7 +292,7 @@ export class MachineKeeper {
       .map(({ node }) => node);
     await Promise.all(
       over.map(async (node) => {
-        await emptyLargeNode(fsm, node, write);
+        await drainLargeNode(fsm, node, write);
         return write({ kind: "registry-deregister", node });
       }),
     );

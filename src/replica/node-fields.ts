@@ -3,7 +3,7 @@ import { CONSUL_VERSION } from "../base/index.ts";
 import { pairsOf, type NodeInput } from "../fsm/index.ts";
 
 /** The fields that Consul's catalog has for each node with an agent. `address`: a host, with or without a port. */
-export function agentNode(
+export function agentNodeFields(
   address: string,
   meta: Readonly<Record<string, string>>,
 ): Pick<NodeInput, "address" | "taggedAddresses" | "meta"> {
@@ -15,7 +15,7 @@ export function agentNode(
 }
 
 /** Whether the row has all of these fields with the same values. */
-export function holds(row: object | undefined, fields: object): boolean {
+export function hasFields(row: object | undefined, fields: object): boolean {
   if (row === undefined) return false;
   const values = new Map<string, unknown>(Object.entries(row));
   return Object.entries(fields).every(([name, value]) => JSON.stringify(values.get(name)) === JSON.stringify(value));

@@ -1,15 +1,15 @@
 import { pause, type LogIndex } from "../base/index.ts";
 import type { StateScope } from "../fsm/index.ts";
 import { AwakeClock } from "./awake-clock.ts";
-import type { ReadFailure } from "./outcome.ts";
-import { ParkedReads } from "./parked-reads.ts";
-import type { ReplicaOptions } from "./replica-options.ts";
-import { spanWithin } from "./spans.ts";
+import { BlockingQueries } from "./blocking-queries.ts";
 import type { FreshnessTracker } from "./freshness.ts";
+import type { ReadFailure } from "./outcome.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+import { startChildSpan } from "./spans.ts";
 import { Watchers } from "./watchers.ts";
 
 /** The consistency that a read requests. By default it is a stale read, served at once from this node's state. */
-export interface ReadTerms {
+export interface ReadOptions {
   /** A linearizable read: it must reflect every write that was acknowledged before it. */
   readonly isConsistent: boolean;
   /** This node must have applied this index. */
@@ -28,7 +28,7 @@ export interface ReadTerms {
   readonly signal?: AbortSignal;
 }
 
-const PLAIN: ReadTerms = { isConsistent: false };
+const STALE_READ: ReadOptions = { isConsistent: false };
 /** A node discovers the leader within this time after startup, if there is one. */
 const HEARD_MS = 3000;
 const ASK_AGAIN_MS = 50;
@@ -40,7 +40,7 @@ export class Reads {
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   readonly #watchers = new Watchers();
-  readonly #parked: ParkedReads;
+  readonly #blocking: BlockingQueries;
   /** The time since startup during which this node could have discovered a leader. */
   readonly #awake: AwakeClock;
   #isStopping = false;
@@ -48,7 +48,7 @@ export class Reads {
   constructor(options: ReplicaOptions, freshness: FreshnessTracker) {
     this.#options = options;
     this.#freshness = freshness;
-    this.#parked = new ParkedReads(options.limits, options.clock);
+    this.#blocking = new BlockingQueries(options.limits, options.clock);
     this.#awake = new AwakeClock(options.clock);
     this.#listen();
     options.fsm.changes.onChange((change) => this.#watchers.onChange(change));
@@ -59,25 +59,25 @@ export class Reads {
   }
 
   get waitingCount(): number {
-    return this.#parked.count;
+    return this.#blocking.count;
   }
 
   /**
    * Undefined: the state may be read now, synchronously. A stale read gets this result without a promise, which keeps
    * it cheap.
    */
-  prepare(terms: ReadTerms): ReadFailure | undefined | Promise<ReadFailure | undefined> {
-    const failure = this.#cannotRead(terms);
+  prepare(options: ReadOptions): ReadFailure | undefined | Promise<ReadFailure | undefined> {
+    const failure = this.#cannotRead(options);
     if (failure !== undefined) return failure;
-    const isPlain = !terms.isConsistent && terms.blocking === undefined;
-    return isPlain && this.#hasApplied(terms.minIndex) && this.#freshness.hasCaughtUp()
+    const isPlain = !options.isConsistent && options.blocking === undefined;
+    return isPlain && this.#hasApplied(options.minIndex) && this.#freshness.hasCaughtUp()
       ? undefined
-      : this.#awaitRead(terms);
+      : this.#awaitRead(options);
   }
 
   /** Whether a stale read may be served now. */
   canReadAtOnce(): boolean {
-    return this.#cannotRead(PLAIN) === undefined && this.#hasApplied() && this.#freshness.hasCaughtUp();
+    return this.#cannotRead(STALE_READ) === undefined && this.#hasApplied() && this.#freshness.hasCaughtUp();
   }
 
   /**
@@ -92,9 +92,9 @@ export class Reads {
   /**
    * Sleeps like a blocking query: it counts towards the limit, and ends when the client disconnects or this node stops.
    */
-  async rest(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
+  async sleep(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
     const { clock } = this.#options;
-    return this.#parked.park({
+    return this.#blocking.wait({
       signal,
       arm: (end) => {
         const timer = clock.at(clock.now() + waitMs, () => end());
@@ -111,8 +111,8 @@ export class Reads {
 
   /** Ends all waiting reads if this node may no longer serve them. Call this whenever that may have changed. */
   endIfRefused(): void {
-    const failure = this.#cannotRead(PLAIN);
-    if (failure !== undefined) this.#parked.endAll(failure);
+    const failure = this.#cannotRead(STALE_READ);
+    if (failure !== undefined) this.#blocking.endAll(failure);
   }
 
   /** Ticks `#awake` until this node must have discovered the leader, if there is one. */
@@ -123,7 +123,7 @@ export class Reads {
     clock.at(clock.now() + ASK_AGAIN_MS, () => this.#listen());
   }
 
-  #cannotRead({ staleMsMax }: ReadTerms): ReadFailure | undefined {
+  #cannotRead({ staleMsMax }: ReadOptions): ReadFailure | undefined {
     const { condition } = this.#freshness;
     if (condition.kind === "untrusted" || condition.kind === "halted") {
       return { kind: "untrusted", reason: condition.reason };
@@ -141,13 +141,13 @@ export class Reads {
     return this.#options.fsm.stateIndex >= Math.max(1, minIndex);
   }
 
-  async #awaitRead(terms: ReadTerms): Promise<ReadFailure | undefined> {
-    const { minIndex, blocking, signal, isConsistent } = terms;
+  async #awaitRead(options: ReadOptions): Promise<ReadFailure | undefined> {
+    const { minIndex, blocking, signal, isConsistent } = options;
     const behind = this.#freshness.hasCaughtUp() ? undefined : await this.#catchUp();
     if (behind !== undefined) return behind;
     const late = this.#hasApplied(minIndex) ? undefined : await this.#waitApplied(minIndex, signal);
     if (late !== undefined) return late;
-    const unchanged = blocking === undefined ? undefined : await this.#waitForChange(blocking, terms);
+    const unchanged = blocking === undefined ? undefined : await this.#waitForChange(blocking, options);
     if (unchanged !== undefined) return unchanged;
     // The client has seen a newer state on another node. An older one may be served only if the leader confirms that it
     // is the latest.
@@ -155,7 +155,7 @@ export class Reads {
     const unconfirmed = isConsistent || isBehind ? await this.#readPoint() : undefined;
     if (unconfirmed !== undefined) return unconfirmed;
     // During the wait, this node may have lost its disk or begun to restore a snapshot.
-    return this.#cannotRead(terms) ?? (this.#hasApplied(minIndex) ? undefined : this.#waitApplied(minIndex, signal));
+    return this.#cannotRead(options) ?? (this.#hasApplied(minIndex) ? undefined : this.#waitApplied(minIndex, signal));
   }
 
   /**
@@ -174,7 +174,7 @@ export class Reads {
 
   async #readPoint(): Promise<ReadFailure | undefined> {
     const { node, clock, limits, tracing } = this.#options;
-    const span = spanWithin(tracing, "raft.read");
+    const span = startChildSpan(tracing, "raft.read");
     const isFull = node.status().isDiskFull;
     const waitMs = isFull ? Math.min(FULL_DISK_MS, limits.requestTimeoutMs) : limits.requestTimeoutMs;
     return new Promise((resolve) => {
@@ -192,7 +192,7 @@ export class Reads {
 
   async #waitApplied(minIndex = 1, signal?: AbortSignal): Promise<ReadFailure | undefined> {
     const { node, clock, limits, fsm } = this.#options;
-    return this.#parked.park({
+    return this.#blocking.wait({
       signal,
       arm: (end) => {
         const deadline = clock.now() + limits.requestTimeoutMs;
@@ -205,8 +205,8 @@ export class Reads {
   }
 
   async #waitForChange(
-    { scope, index, waitMs, onUnchanged }: NonNullable<ReadTerms["blocking"]>,
-    { signal, isConsistent }: ReadTerms,
+    { scope, index, waitMs, onUnchanged }: NonNullable<ReadOptions["blocking"]>,
+    { signal, isConsistent }: ReadOptions,
   ): Promise<ReadFailure | undefined> {
     const { clock, limits, fsm } = this.#options;
     if (!this.#hasApplied(index)) {
@@ -219,7 +219,7 @@ export class Reads {
     }
     // Index 0 requests the current state. If the scope has changed after `index`, there is nothing to wait for either.
     if (index === 0 || fsm.hasChangedSince(scope, index)) return undefined;
-    return this.#parked.park({
+    return this.#blocking.wait({
       signal,
       arm: (end) => {
         let isTimeUp = false;

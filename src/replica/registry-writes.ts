@@ -15,7 +15,10 @@ type Registry = Pick<KonsulFsm, "registry" | "services">;
  * they are applied, they skip a check that was registered again after its row was read, and an expiry skips every check
  * that has changed.
  */
-export function toReport({ registry, services }: Registry, changes: readonly CheckChange[]): readonly Command[] {
+export function checkUpdateCommands(
+  { registry, services }: Registry,
+  changes: readonly CheckChange[],
+): readonly Command[] {
   if (registry.isConverted) {
     const results = changes.map(({ row, status, output, isExpiry }) => ({
       node: row.node,
@@ -45,7 +48,7 @@ export function toReport({ registry, services }: Registry, changes: readonly Che
 }
 
 /** The command that deregisters an instance, provided that it has been critical without interruption. */
-export function toRemoval(
+export function deregisterCommand(
   { registry, services }: Registry,
   { instance }: PlacedInstance,
   check: CheckRow | undefined,

@@ -3,9 +3,9 @@ import type { Command, KonsulFsm, ResultOf } from "../fsm/index.ts";
 import type { ChangeOutcome, Member, MembershipChange, NodeStatus, SnapshotOutcome } from "../node/index.ts";
 import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
-import { Reads, type ReadTerms } from "./reads.ts";
+import { Reads, type ReadOptions } from "./reads.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
-import { retryChange } from "./retry-change.ts";
+import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
 import { Writes, type WriteOptions } from "./writes.ts";
 
@@ -106,16 +106,16 @@ export class Replica {
   }
 
   /** The rejection of a request that needs the leader. It names the leader, if one is known. */
-  whereToWrite(): WriteRefusal {
-    return this.#writes.whereToWrite();
+  notLeaderRefusal(): WriteRefusal {
+    return this.#writes.notLeaderRefusal();
   }
 
   /** Writes a command. A follower rejects it, or with `forwards` forwards it to the leader. */
-  write<C extends Command>(command: C, terms: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
+  write<C extends Command>(command: C, options: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
     const reason = this.refusal();
     if (reason !== undefined) return Promise.resolve({ kind: "refused", refusal: { kind: "untrusted", reason } });
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the state machine gives each command to its domain
-    return this.#writes.write(command, terms) as Promise<WriteOutcome<ResultOf<C>>>;
+    return this.#writes.write(command, options) as Promise<WriteOutcome<ResultOf<C>>>;
   }
 
   /** Sets the function that runs before each proposal. What it writes precedes that proposal in the log. */
@@ -124,13 +124,13 @@ export class Replica {
   }
 
   /** On the leader: proposes the writes that a follower has forwarded. */
-  takeOver(from: MemberKey, body: Uint8Array, answer: (body: Uint8Array) => void): void {
-    this.#writes.takeOver(from, body, answer);
+  proposeForwarded(from: MemberKey, body: Uint8Array, answer: (body: Uint8Array) => void): void {
+    this.#writes.proposeForwarded(from, body, answer);
   }
 
   /** Waits until the state may be read with the requested consistency. Undefined: it may be read now, synchronously. */
-  prepareRead(terms: ReadTerms): ReadFailure | undefined | Promise<ReadFailure | undefined> {
-    return this.#reads.prepare(terms);
+  prepareRead(options: ReadOptions): ReadFailure | undefined | Promise<ReadFailure | undefined> {
+    return this.#reads.prepare(options);
   }
 
   /** Whether a stale read could be served at once. */
@@ -144,8 +144,8 @@ export class Replica {
   }
 
   /** For a stream that has nothing to send. See `Reads.sleep`. */
-  async rest(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
-    return this.#reads.rest(waitMs, signal);
+  async sleep(waitMs: number, signal: AbortSignal): Promise<ReadFailure | undefined> {
+    return this.#reads.sleep(waitMs, signal);
   }
 
   async takeSnapshot(): Promise<SnapshotOutcome> {
@@ -155,13 +155,13 @@ export class Replica {
   /** Transfers leadership to this member; undefined: to the best candidate. */
   async transfer(to: MemberKey | undefined): Promise<MembershipOutcome> {
     const { node } = this.#options;
-    return this.#patiently((deadline, done) => node.transfer(to, deadline, done));
+    return this.#withRetry((deadline, done) => node.transfer(to, deadline, done));
   }
 
   /** Applies these membership changes atomically. */
   async change(changes: readonly MembershipChange[]): Promise<MembershipOutcome> {
     const { node } = this.#options;
-    return this.#patiently((deadline, done) => node.change({ changes }, deadline, done));
+    return this.#withRetry((deadline, done) => node.change({ changes }, deadline, done));
   }
 
   /** Ends every waiting read, and rejects new reads and writes. */
@@ -171,12 +171,12 @@ export class Replica {
     this.#reads.stop();
   }
 
-  async #patiently(
+  async #withRetry(
     attempt: (deadline: number, done: (outcome: ChangeOutcome) => void) => void,
   ): Promise<MembershipOutcome> {
     const { clock, limits } = this.#options;
     const isStopping = (): boolean => this.#isStopping;
-    const outcome = await retryChange({ clock, timeoutMs: limits.requestTimeoutMs, isStopping }, attempt);
+    const outcome = await retryMembershipChange({ clock, timeoutMs: limits.requestTimeoutMs, isStopping }, attempt);
     if (outcome.kind === "ok") return { kind: "done" };
     if (outcome.kind === "unknown") return outcome;
     const { refusal } = outcome;

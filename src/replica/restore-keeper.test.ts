@@ -21,7 +21,7 @@ test("the leader aborts an abandoned restore, which leaves nothing in the state"
   });
   const isThereAfter = async (minutes: number): Promise<boolean> => {
     now += minutes * MINUTE_MS;
-    await keeper.leading.look();
+    await keeper.leading.poll();
     return fsm.restoreProgress() !== undefined;
   };
   write({ kind: "restore-begin", id: "a" });

@@ -1,6 +1,6 @@
 import type { Clock, Term } from "../base/index.ts";
 import type { Command, KonsulFsm, RestoreProgress } from "../fsm/index.ts";
-import { WhileLeading } from "./while-leading.ts";
+import { LeaderLoop } from "./leader-loop.ts";
 
 export interface RestoreKeeperOptions {
   readonly fsm: Pick<KonsulFsm, "restoreProgress">;
@@ -18,7 +18,7 @@ const IDLE_MS = 5 * 60_000;
  * all servers, and no user could delete them.
  */
 export class RestoreKeeper {
-  readonly leading: WhileLeading;
+  readonly leading: LeaderLoop;
   readonly #options: RestoreKeeperOptions;
   #last: (RestoreProgress & { readonly since: number }) | undefined;
 
@@ -27,7 +27,7 @@ export class RestoreKeeper {
     const begin = (): void => {
       this.#last = undefined;
     };
-    this.leading = new WhileLeading({ ...options, everyMs: EVERY_MS }, { begin, look: async () => this.#sweep() });
+    this.leading = new LeaderLoop({ ...options, everyMs: EVERY_MS }, { begin, poll: async () => this.#sweep() });
   }
 
   async #sweep(): Promise<void> {

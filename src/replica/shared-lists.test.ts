@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { questionOf, SharedLists } from "./shared-lists.ts";
+import { cacheKeyOf, SharedLists } from "./shared-lists.ts";
 
 /** A state with one number, and lists that take several steps to write it. */
 function given() {
@@ -126,7 +126,7 @@ test("a short list does not wait for a long one, and a failed one fails only its
 });
 
 test("a cache key is the path and the parameters that affect the response", () => {
-  const questionAt = (target) => questionOf(new Request(`http://localhost:8500${target}`));
+  const questionAt = (target) => cacheKeyOf(new Request(`http://localhost:8500${target}`));
   expect(questionAt("/kv/?prefix=a?b&wait=5s&keys?=1&token=t&index=7")).toBe("/kv/?prefix=a?b&keys?=1");
   expect(questionAt("/kv/")).toBe("/kv/?");
 });

@@ -1,10 +1,10 @@
 import { utf8, type Clock, type LogIndex, type Texts } from "../base/index.ts";
 import type { KonsulFsm, StateScope } from "../fsm/index.ts";
-import { ListText, type ListNote } from "./list-text.ts";
+import { ListText, type ListMetadata } from "./list-text.ts";
 import { StepQueue } from "./step-queue.ts";
 
 /** The total size of the cached lists. */
-const KEPT_BYTES_MAX = 16 * 1024 * 1024;
+const CACHE_BYTES_MAX = 16 * 1024 * 1024;
 /** The memory of a cached list besides its text. */
 const OVERHEAD_BYTES = 1024;
 const PIECE_CHARACTERS = 64 * 1024;
@@ -12,11 +12,11 @@ const PIECE_CHARACTERS = 64 * 1024;
  * If its readers accept stale data, a long list is reused for this multiple of the time that it took to build. So it
  * costs at most a twentieth of a core.
  */
-const RESTS_TIMES = 20;
+const REUSE_FACTOR = 20;
 /** A list with fewer steps is never served stale, however busy the server is. */
 const LONG_STEPS = 1000;
 
-export interface ListOrder {
+export interface ListRequest {
   /**
    * The cache key: everything besides the state that the text depends on, such as the query and the client's
    * permissions.
@@ -28,7 +28,7 @@ export interface ListOrder {
    * Yields the text in chunks; undefined: a step without text. It takes its view of the state in the first step. Each
    * step must be short.
    */
-  readonly write: () => Texts<ListNote>;
+  readonly write: () => Texts<ListMetadata>;
   /** The text also depends on the time, so it is cached only for readers that accept stale data. */
   readonly isOfNow?: boolean;
   /** The maximum age that the reader accepts. Missing: the list must be current. */
@@ -45,7 +45,7 @@ export interface FoundList {
 const NOT_ASKED = /^(?:index|wait|min_index|stale|max_stale|max_age|consistent|cached|token)(?:=|$)/;
 
 /** The path and query of a request, without the parameters that do not affect the response. */
-export function questionOf({ url }: Request): string {
+export function cacheKeyOf({ url }: Request): string {
   // A value may have further question marks.
   const [path = "", ...query] = url.slice(url.indexOf("/", url.indexOf("://") + 3)).split("?");
   const asked = query
@@ -61,12 +61,12 @@ interface Running {
   readonly text: Promise<ListText>;
 }
 
-interface Kept {
+interface Cached {
   readonly text: ListText;
   readonly isOfNow: boolean;
   readonly begunAt: number;
   /** Until then it may be served stale. */
-  readonly restsUntil: number;
+  readonly reusableUntil: number;
 }
 
 /**
@@ -79,8 +79,8 @@ export class SharedLists {
   readonly #queue: StepQueue;
   readonly #running = new Map<string, Running>();
   /** In LRU order. */
-  readonly #kept = new Map<string, Kept>();
-  #keptBytes = 0;
+  readonly #cached = new Map<string, Cached>();
+  #cachedBytes = 0;
 
   constructor(fsm: Pick<KonsulFsm, "stateIndex" | "hasChangedSince">, clock: Pick<Clock, "now" | "defer">) {
     this.#fsm = fsm;
@@ -89,20 +89,20 @@ export class SharedLists {
   }
 
   /** The list as of this call or later, or a stale one within `ageMsMax`. Rejects with the exception of `write`. */
-  async get(order: ListOrder): Promise<FoundList> {
+  async get(request: ListRequest): Promise<FoundList> {
     for (;;) {
-      const running = this.#running.get(order.key);
+      const running = this.#running.get(request.key);
       if (running === undefined) break;
-      if (this.#isCurrent(order, running.stateIndex)) return this.#found(running.text);
+      if (this.#isCurrent(request, running.stateIndex)) return this.#found(running.text);
       // All readers that find it outdated share the next one.
       await running.text.catch(() => undefined);
     }
-    const kept = this.#kept.get(order.key);
-    if (kept === undefined) return this.#found(this.#make(order));
-    const { text } = kept;
-    const isCurrent = !kept.isOfNow && this.#isCurrent(order, text.stateIndex);
-    if (!isCurrent && !this.#isYoung(order, kept)) return this.#found(this.#make(order));
-    this.#keep(order.key, kept);
+    const cached = this.#cached.get(request.key);
+    if (cached === undefined) return this.#found(this.#make(request));
+    const { text } = cached;
+    const isCurrent = !cached.isOfNow && this.#isCurrent(request, text.stateIndex);
+    if (!isCurrent && !this.#isYoung(request, cached)) return this.#found(this.#make(request));
+    this.#cache(request.key, cached);
     return isCurrent ? this.#found(text) : { text, stateIndex: text.stateIndex };
   }
 
@@ -125,28 +125,28 @@ export class SharedLists {
     return { text, stateIndex: Math.max(stateIndex, text.stateIndex) };
   }
 
-  #isCurrent({ scopes }: ListOrder, index: LogIndex | undefined): boolean {
+  #isCurrent({ scopes }: ListRequest, index: LogIndex | undefined): boolean {
     return index === undefined || !scopes.some((scope) => this.#fsm.hasChangedSince(scope, index));
   }
 
-  #isYoung({ ageMsMax }: ListOrder, { begunAt, restsUntil }: Kept): boolean {
+  #isYoung({ ageMsMax }: ListRequest, { begunAt, reusableUntil }: Cached): boolean {
     const now = this.#clock.now();
-    return ageMsMax !== undefined && now < restsUntil && now - begunAt <= ageMsMax;
+    return ageMsMax !== undefined && now < reusableUntil && now - begunAt <= ageMsMax;
   }
 
-  async #make(order: ListOrder): Promise<ListText> {
+  async #make(request: ListRequest): Promise<ListText> {
     const { promise, resolve, reject } = Promise.withResolvers<ListText>();
     const running: Running = { stateIndex: undefined, text: promise };
-    this.#running.set(order.key, running);
-    this.#queue.run(this.#steps(order, running, resolve), (failure) => {
-      this.#running.delete(order.key);
+    this.#running.set(request.key, running);
+    this.#queue.run(this.#steps(request, running, resolve), (failure) => {
+      this.#running.delete(request.key);
       if (failure !== undefined) reject(failure);
     });
     return promise;
   }
 
   *#steps(
-    { key, write, isOfNow = false, ageMsMax }: ListOrder,
+    { key, write, isOfNow = false, ageMsMax }: ListRequest,
     running: Running,
     done: (text: ListText) => void,
   ): Generator<undefined, void> {
@@ -169,31 +169,31 @@ export class SharedLists {
     if (text !== "") pieces.push(utf8(text));
     const made = new ListText({ stateIndex, note: step.value }, pieces, this.#queue);
     const now = this.#clock.now();
-    const restsUntil = count < LONG_STEPS ? now : now + RESTS_TIMES * (now - begunAt);
-    if (!isOfNow || ageMsMax !== undefined) this.#keep(key, { text: made, isOfNow, begunAt, restsUntil });
+    const reusableUntil = count < LONG_STEPS ? now : now + REUSE_FACTOR * (now - begunAt);
+    if (!isOfNow || ageMsMax !== undefined) this.#cache(key, { text: made, isOfNow, begunAt, reusableUntil });
     done(made);
   }
 
-  #keep(key: string, kept: Kept): void {
-    this.#forget(key);
-    const size = sizeOf(key, kept);
-    if (size > KEPT_BYTES_MAX) return;
-    this.#kept.set(key, kept);
-    this.#keptBytes += size;
-    for (const oldest of this.#kept.keys()) {
-      if (this.#keptBytes <= KEPT_BYTES_MAX) break;
-      this.#forget(oldest);
+  #cache(key: string, cached: Cached): void {
+    this.#evict(key);
+    const size = sizeOf(key, cached);
+    if (size > CACHE_BYTES_MAX) return;
+    this.#cached.set(key, cached);
+    this.#cachedBytes += size;
+    for (const oldest of this.#cached.keys()) {
+      if (this.#cachedBytes <= CACHE_BYTES_MAX) break;
+      this.#evict(oldest);
     }
   }
 
-  #forget(key: string): void {
-    const kept = this.#kept.get(key);
-    if (kept === undefined) return;
-    this.#kept.delete(key);
-    this.#keptBytes -= sizeOf(key, kept);
+  #evict(key: string): void {
+    const cached = this.#cached.get(key);
+    if (cached === undefined) return;
+    this.#cached.delete(key);
+    this.#cachedBytes -= sizeOf(key, cached);
   }
 }
 
-function sizeOf(key: string, { text }: Kept): number {
+function sizeOf(key: string, { text }: Cached): number {
   return text.sizeBytes + key.length + OVERHEAD_BYTES;
 }

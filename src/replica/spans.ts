@@ -2,12 +2,12 @@ import type { ProposeOutcome } from "../node/index.ts";
 import type { Span, Tracing } from "../telemetry/index.ts";
 
 /** Starts a child of the active span; undefined: that one is not recorded. */
-export function spanWithin(tracing: Tracing | undefined, name: string): Span | undefined {
+export function startChildSpan(tracing: Tracing | undefined, name: string): Span | undefined {
   const parent = tracing?.active();
   return parent?.isRecorded === true ? tracing?.start(name, { parent: parent.traceparent }) : undefined;
 }
 
-export function endProposal(span: Span, outcome: ProposeOutcome, bytes: number): void {
+export function endProposalSpan(span: Span, outcome: ProposeOutcome, bytes: number): void {
   const fields = { "raft.bytes": bytes, "raft.outcome": outcome.kind };
   if (outcome.kind === "applied") span.end({ ...fields, "raft.index": outcome.index, "raft.term": outcome.term });
   else if (outcome.kind === "unknown") span.end(fields, outcome.reason);

@@ -34,7 +34,7 @@ test("the leader deletes a token a day after it expired, once the time is certai
   });
   const left = async (at: number): Promise<readonly string[]> => {
     hour = at;
-    await keeper.leading.look();
+    await keeper.leading.poll();
     return fsm.acl.tokens().map(([accessor]) => accessor);
   };
   create("3", 2 * HOUR_MS);

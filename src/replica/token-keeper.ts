@@ -1,6 +1,6 @@
 import { SteadyTime, type Clock, type Term } from "../base/index.ts";
 import type { Command, KonsulFsm } from "../fsm/index.ts";
-import { WhileLeading } from "./while-leading.ts";
+import { LeaderLoop } from "./leader-loop.ts";
 
 export interface TokenKeeperOptions {
   readonly fsm: Pick<KonsulFsm, "acl">;
@@ -21,13 +21,13 @@ const KEPT_MS = 24 * 3_600_000;
  * state. It deletes nothing while the time is in doubt.
  */
 export class TokenKeeper {
-  readonly leading: WhileLeading;
+  readonly leading: LeaderLoop;
   readonly #options: TokenKeeperOptions;
   readonly #time = new SteadyTime();
 
   constructor(options: TokenKeeperOptions) {
     this.#options = options;
-    this.leading = new WhileLeading({ ...options, everyMs: EVERY_MS }, { look: async () => this.#sweep() });
+    this.leading = new LeaderLoop({ ...options, everyMs: EVERY_MS }, { poll: async () => this.#sweep() });
   }
 
   async #sweep(): Promise<void> {

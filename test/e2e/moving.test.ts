@@ -1,9 +1,9 @@
-import { CLUSTER_VERSION_MAX, format } from "../../src/base/index.ts";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
-import { applicantFormat } from "../../src/cluster/wire.ts";
+import { CLUSTER_VERSION_MAX, format } from "../../src/base/index.ts";
+import { joinRequestFormat } from "../../src/cluster/join-wire.ts";
 import type { Member } from "../../src/raft/index.ts";
 import { createTcpTransport, mintPeerKey, type Introduction } from "../../src/transport/index.ts";
 import { until } from "../until.ts";
@@ -135,7 +135,7 @@ test("a join token and a member's name are not enough to pass for that member", 
   liar.setMembers([{ ...said, id, incarnation, address: leaderAddress }]);
   await until("the peer is rejected", () => turnedAway.some((message) => message.includes("does not have the key")));
   // An admission request is read, but has no effect.
-  const body = format.encode(applicantFormat, {
+  const body = format.encode(joinRequestFormat, {
     member: { ...said, id: own.nodeId, incarnation: own.incarnation },
     formerCluster: "",
   });

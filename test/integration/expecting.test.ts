@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { createPrng, format, type Prng } from "../../src/base/index.ts";
 import {
-  answerPeer,
-  admissionAnswerFormat,
-  form,
-  FoundNodes,
+  bootstrapOrJoin,
+  DiscoveredNodes,
+  handleClusterCall,
+  joinResponseFormat,
+  type BootstrapOutcome,
   type Formation,
-  type Formed,
   type FormationStore,
   type PeerCalls,
 } from "../../src/cluster/index.ts";
@@ -27,7 +27,7 @@ class World {
   readonly #clusters = new Map<string, string>();
   readonly #lives = new Map<string, number>();
   /** What each process has found; gone with it. */
-  readonly #found = new Map<string, FoundNodes>();
+  readonly #found = new Map<string, DiscoveredNodes>();
   /** The addresses that the settings of a node name. */
   joinsOf = (_address: string): readonly string[] => this.addresses;
   lossChance: number;
@@ -61,13 +61,13 @@ class World {
     this.#lives.set(address, life);
     if (this.#clusters.has(address)) return;
     const self = this.#member(address);
-    const found = new FoundNodes();
+    const found = new DiscoveredNodes();
     this.#found.set(address, found);
     const guard = (task: () => void) => (): void => {
       if (this.#lives.get(address) === life) task();
     };
     const { clock } = this;
-    void form({
+    void bootstrapOrJoin({
       clock: { ...clock, now: () => clock.now(), at: (at, task) => clock.at(at, guard(task)) },
       random: () => this.#prng.between(0, 1000) / 1000,
       calls: this.#calls(address, life),
@@ -82,7 +82,7 @@ class World {
     }).then((formed) => this.#onFormed(address, formed));
   }
 
-  #onFormed(address: string, formed: Formed): void {
+  #onFormed(address: string, formed: BootstrapOutcome): void {
     if (formed.kind === "stop") {
       this.stops.push(formed.reason);
       return;
@@ -136,9 +136,9 @@ class World {
     const self = this.#member(address);
     // A cluster is only a name here, so only this test can admit a node.
     if (method === "admit" && cluster !== undefined)
-      return format.encode(admissionAnswerFormat, { kind: "admitted", ...nameOf(cluster) });
+      return format.encode(joinResponseFormat, { kind: "admitted", ...nameOf(cluster) });
     let said: Uint8Array | undefined;
-    answerPeer(
+    handleClusterCall(
       {
         clock: this.clock,
         self,
@@ -146,7 +146,7 @@ class World {
         expect: this.#expect,
         formerCluster: "",
         formations: this.#store(address),
-        found: this.#found.get(address) ?? new FoundNodes(),
+        found: this.#found.get(address) ?? new DiscoveredNodes(),
         identity: () =>
           cluster === undefined ? undefined : { ...nameOf(cluster), nodeId: self.id, incarnation: self.incarnation },
         node: () => undefined,

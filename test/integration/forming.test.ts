@@ -1,25 +1,25 @@
 import { describe, expect, test } from "bun:test";
 import { format } from "../../src/base/index.ts";
 import {
-  admissionAnswerFormat,
-  standingFormat,
-  form,
-  FoundNodes,
-  type AdmissionAnswer,
-  type Formed,
+  bootstrapOrJoin,
+  DiscoveredNodes,
+  joinResponseFormat,
+  joinStateFormat,
+  type BootstrapOutcome,
+  type JoinResponse,
+  type JoinState,
   type PeerCalls,
-  type StandingAnswer,
 } from "../../src/cluster/index.ts";
 import { createManualClock, type ManualClock } from "../../src/node/testing/manual-clock.ts";
 import { memberOf } from "../../src/raft/testing/fixtures.ts";
 
 const self = memberOf("n1", { address: "h1:1", admitted: 0 });
 
-type Reply = Partial<StandingAnswer> | AdmissionAnswer | "silent";
+type Reply = Partial<JoinState> | JoinResponse | "silent";
 
 interface Given {
   readonly clock: ManualClock;
-  readonly formed: Formed[];
+  readonly formed: BootstrapOutcome[];
   readonly notes: string[];
   readonly asked: string[];
   /** The answer of each address from now on. */
@@ -33,7 +33,7 @@ function given(options: {
 }): Given {
   const clock = createManualClock();
   const answers = new Map<string, Reply>(Object.entries(options.answers ?? {}));
-  const [formed, notes, asked]: [Formed[], string[], string[]] = [[], [], []];
+  const [formed, notes, asked]: [BootstrapOutcome[], string[], string[]] = [[], [], []];
   const calls: PeerCalls = {
     call: () => undefined,
     ask: (address, { method }, done) => {
@@ -41,7 +41,7 @@ function given(options: {
       clock.at(clock.now() + 10, () => {
         const reply = answers.get(address) ?? "silent";
         if (reply === "silent") return done({ kind: "not-sent", reason: "no answer" }, undefined);
-        const standing: StandingAnswer = {
+        const standing: JoinState = {
           standing: "pristine",
           clusterId: "",
           key: "x~1",
@@ -53,13 +53,13 @@ function given(options: {
         };
         const body =
           "kind" in reply
-            ? format.encode(admissionAnswerFormat, reply)
-            : format.encode(standingFormat, { ...standing, ...reply });
+            ? format.encode(joinResponseFormat, reply)
+            : format.encode(joinStateFormat, { ...standing, ...reply });
         done({ kind: "answer", body }, { key: "x~1", address, clusterId: "", epoch: { counter: 0, random: "" } });
       });
     },
   };
-  void form({
+  void bootstrapOrJoin({
     clock,
     random: () => 0.5,
     calls,
@@ -68,14 +68,14 @@ function given(options: {
     expect: 0,
     formerCluster: "",
     formations: { read: () => undefined, write: () => undefined },
-    found: new FoundNodes(),
+    found: new DiscoveredNodes(),
     isBootstrap: options.isBootstrap,
     joinAddresses: () => options.joinAddresses,
   }).then((result) => formed.push(result));
   return { clock, formed, notes, asked, answers };
 }
 
-const admitted: AdmissionAnswer = {
+const admitted: JoinResponse = {
   kind: "admitted",
   clusterId: "0".repeat(32),
   epoch: { counter: 1, random: "00000000" },

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { HeartbeatReports } from "../../src/agent/server/client-agents/heartbeat-reports.ts";
 import type { Session } from "../../src/agent/server/client-agents/session.ts";
 import { createKonsulFsm, encodeCommand, SERF_HEALTH, type Command } from "../../src/fsm/index.ts";
-import { agentNode, type MachineReport } from "../../src/replica/index.ts";
+import { agentNodeFields, type MachineReport } from "../../src/replica/index.ts";
 import { countLookups } from "../../src/replica/testing/count-lookups.ts";
 
 /** A server with machines, and the clock in the test's hand. */
@@ -88,7 +88,7 @@ test("what others change on a machine's node is put right", async () => {
   apply({ kind: "registry-deregister", node: "m1" });
   apply({ kind: "registry-deregister", node: "m2", checkId: SERF_HEALTH });
   const node = fsm.registry.node("m3");
-  apply({ kind: "registry-machine", name: "M3", id: "id-3", ...agentNode("6.6.6.6", {}) });
+  apply({ kind: "registry-machine", name: "M3", id: "id-3", ...agentNodeFields("6.6.6.6", {}) });
   // This one has another address now.
   Object.assign(machines[4], { hello: { ...machines[4].hello, address: "10.0.0.4" } });
   await rollCall.list(machines[4]);

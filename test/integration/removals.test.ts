@@ -9,7 +9,7 @@ import {
 } from "../../src/fsm/index.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "../../src/fsm/registry/registry-input.ts";
 import { drain } from "../../src/fsm/testing/log.ts";
-import { Removals } from "../../src/replica/removals.ts";
+import { CriticalDeregistrations } from "../../src/replica/critical-deregistrations.ts";
 
 function apply(fsm: KonsulFsm, time: number, command: Command): void {
   fsm.apply({ index: fsm.appliedIndex + 1, kind: "command", time, data: encodeCommand(command) });
@@ -30,7 +30,7 @@ test("an instance that a backup brings in critical is removed no earlier than if
   for (const [number, batch] of batches.entries())
     apply(fsm, 10_000, { kind: "restore-rows", id: "r", number, ...batch });
   apply(fsm, 15_000, { kind: "restore-finish", id: "r", count: batches.length });
-  const removals = new Removals(fsm);
+  const removals = new CriticalDeregistrations(fsm);
   for (const row of fsm.registry.checksWith("critical")) removals.learn(row);
   expect(removals.due(15_999)).toEqual([]);
   expect(removals.due(16_000)).toHaveLength(1);

@@ -1,6 +1,12 @@
 import { expect, test } from "bun:test";
 import { memberKey } from "../../src/base/index.ts";
-import { answerPeer, form, FoundNodes, type Formed, type FormingOptions } from "../../src/cluster/index.ts";
+import {
+  bootstrapOrJoin,
+  DiscoveredNodes,
+  handleClusterCall,
+  type BootstrapOptions,
+  type BootstrapOutcome,
+} from "../../src/cluster/index.ts";
 import { IDENTITY, SELF } from "../../src/node/testing/cluster-of-one.ts";
 import { startNode } from "../../src/node/testing/started-node.ts";
 
@@ -10,7 +16,7 @@ test("a node that was let in and removed before it heard of it ends with a reaso
   const joiner = { ...SELF, id: "j", name: "j", incarnation: "00000000000000aa", address: "j:1", admitted: 0 };
   const key = memberKey(joiner.id, joiner.incarnation);
   const formations = { read: () => undefined, write: () => undefined };
-  const terms = { clock, formations, found: new FoundNodes(), formerCluster: "", expect: 0, isBootstrap: false };
+  const terms = { clock, formations, found: new DiscoveredNodes(), formerCluster: "", expect: 0, isBootstrap: false };
   const answering = {
     ...terms,
     self: SELF,
@@ -26,8 +32,8 @@ test("a node that was let in and removed before it heard of it ends with a reaso
     joinAddresses: () => ["n:1"],
     note: () => undefined,
     calls: {
-      ask: (...[, { method, body }, done]: Parameters<FormingOptions["calls"]["ask"]>) => {
-        answerPeer(
+      ask: (...[, { method, body }, done]: Parameters<BootstrapOptions["calls"]["ask"]>) => {
+        handleClusterCall(
           answering,
           { method, body, peer: { key, address: joiner.address, clusterId: "", epoch: { counter: 0, random: "" } } },
           (answer) => {
@@ -38,8 +44,8 @@ test("a node that was let in and removed before it heard of it ends with a reaso
       },
     },
   };
-  const formed: Formed[] = [];
-  void form(joining).then((outcome) => formed.push(outcome));
+  const formed: BootstrapOutcome[] = [];
+  void bootstrapOrJoin(joining).then((outcome) => formed.push(outcome));
   clock.advance(2000);
   expect(node.status().core.membership.members.has(key)).toBe(true);
 

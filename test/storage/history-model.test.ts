@@ -11,7 +11,7 @@ import { encodeCommand } from "../../src/fsm/commands.ts";
 import { createKonsulFsm, OutputGate } from "../../src/fsm/index.ts";
 import { restoreFrom } from "../../src/fsm/testing/log.ts";
 import { History } from "../../src/history/index.ts";
-import { indexOf } from "../../src/app/past/moments.ts";
+import { indexOf } from "../../src/app/past/point-in-time.ts";
 import { keyAt, keysAt } from "../../src/app/past/past-keys.ts";
 import { versionsOf } from "../../src/api/native/past/versions.ts";
 
@@ -148,7 +148,7 @@ class Server {
     const { gaps, until } = await this.history.state();
     for (const gap of gaps.filter((one) => one.until <= until)) {
       const { batches } = await other.history.batches({ ...gap, bytesMax: 1e9 });
-      await this.history.mend({ gap, batches, behind: gap.behind });
+      await this.history.backfill({ gap, batches, afterIndex: gap.afterIndex });
     }
   }
 }

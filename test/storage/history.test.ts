@@ -42,9 +42,9 @@ function present(fsm) {
 }
 
 /** The same at an index, as the history tells it. */
-async function past(fsm, history, behind) {
+async function past(fsm, history, afterIndex) {
   const all = present(fsm);
-  const query = { table: KV, prefix: EMPTY_BYTES, from: EMPTY_BYTES, limit: 1e6, behind, until: fsm.stateIndex };
+  const query = { table: KV, prefix: EMPTY_BYTES, from: EMPTY_BYTES, limit: 1e6, afterIndex, until: fsm.stateIndex };
   for (const { key, row } of (await history.rows(query)).rows) {
     if (row === undefined) all.delete(hex(key));
     else all.set(hex(key), textOf(readKvRow(row)));
@@ -81,11 +81,11 @@ describe("the history", () => {
     const { history } = await follow("full", fsm, { isShortOfSpace: () => isShort });
     const write = async () => {
       for (let at = 0; at < 50; at += 1) set(fsm, "a", hex(crypto.getRandomValues(new Uint8Array(32_768))));
-      await history.settle();
+      await history.sync();
       return history.state();
     };
     const before = await write();
-    await history.giveSpaceBack();
+    await history.shrink();
     const { sizeBytes, floor } = await history.state();
     expect(sizeBytes).toBeLessThanOrEqual(before.sizeBytes / 2);
     expect(floor).toBeGreaterThan(before.floor);
@@ -94,7 +94,7 @@ describe("the history", () => {
     isShort = false;
     await write();
     const { gaps, until } = await write();
-    expect([gaps[0]?.behind, until]).toEqual([before.until, fsm.appliedIndex]);
+    expect([gaps[0]?.afterIndex, until]).toEqual([before.until, fsm.appliedIndex]);
     await history.close();
   });
 
@@ -103,10 +103,10 @@ describe("the history", () => {
     const { history } = await follow("forgotten", fsm);
     set(fsm, "a", "old");
     for (let at = 0; at < 50; at += 1) set(fsm, "b", hex(crypto.getRandomValues(new Uint8Array(32_768))));
-    await history.settle();
+    await history.sync();
     set(fsm, "a", "new");
     const changes = async (query) => {
-      await history.giveSpaceBack();
+      await history.shrink();
       return history.changes(query);
     };
     const state = async () => history.state();
@@ -160,7 +160,7 @@ describe("the history", () => {
     const { history } = await follow("again", second);
     for (const entry of entries) second.apply(entry);
     expect(sorted(await past(second, history, 200))).toEqual(sorted(then));
-    const { changes } = await history.changes({ behind: 0, until: 300, table: KV, limit: 1e6 });
+    const { changes } = await history.changes({ afterIndex: 0, until: 300, table: KV, limit: 1e6 });
     expect(new Set(changes.map(({ index, sub }) => `${index}.${sub}`)).size).toBe(changes.length);
     await history.close();
   });
@@ -171,7 +171,7 @@ describe("the history", () => {
     for (let at = 0; at < 100; at += 1) set(fsm, "a", "v".repeat(512 * 1024));
     const found = [];
     for (let [until, hasMore] = [fsm.stateIndex, true]; hasMore; until = found.at(-1) - 1) {
-      const page = await history.changes({ behind: 0, until, table: KV, isNewestFirst: true, limit: 1000 });
+      const page = await history.changes({ afterIndex: 0, until, table: KV, isNewestFirst: true, limit: 1000 });
       expect(page.changes.length).toBeLessThan(70);
       found.push(...page.changes.map(({ index }) => index));
       hasMore = page.hasMore;
@@ -187,7 +187,7 @@ describe("the history", () => {
       set(fsm, "a", value);
       set(fsm, "ab", "x");
     }
-    const query = { behind: 0, until: fsm.stateIndex, table: KV, key: utf8("a"), isNewestFirst: true, limit: 2 };
+    const query = { afterIndex: 0, until: fsm.stateIndex, table: KV, key: utf8("a"), isNewestFirst: true, limit: 2 };
     const { changes: found, hasMore } = await history.changes(query);
     expect(found.map(({ index, before }) => [index, before && fromUtf8(readKvRow(before).value)])).toEqual([
       [5, "2"],
@@ -216,7 +216,7 @@ describe("the history", () => {
     for (const [key, value] of rows) set(source, key, value);
     restore(fsm, source, 1000);
     set(fsm, "later", "3");
-    const { changes } = await history.changes({ behind: before, until: fsm.stateIndex, table: KV, limit: 99 });
+    const { changes } = await history.changes({ afterIndex: before, until: fsm.stateIndex, table: KV, limit: 99 });
     expect(changes.map(({ index, key }) => [index, fromUtf8(key)])).toEqual([
       [1000, "gone"],
       [1000, "new"],
@@ -231,7 +231,7 @@ describe("the history", () => {
     const [source, fsm] = [createKonsulFsm(), createKonsulFsm()];
     const { history } = await follow("large restore", fsm);
     for (let at = 0; at < 60; at += 1) set(fsm, `a${at}`, "v".repeat(32_768));
-    await history.settle();
+    await history.sync();
     const [before, keys] = [fsm.stateIndex, present(fsm)];
     set(source, "new", "2");
     restore(fsm, source, 1000);
@@ -245,7 +245,7 @@ describe("the history", () => {
     set(fsm, "a", "1");
     applyNext(fsm, { kind: "settings-set", name: "time-of-day", text: "1000000" });
     set(fsm, "a", "2");
-    const { changes } = await history.changes({ table: KV, behind: 0, until: 3, limit: 9 });
+    const { changes } = await history.changes({ table: KV, afterIndex: 0, until: 3, limit: 9 });
     expect(changes.map(({ time }) => time)).toEqual([1_000_010, 1_000_030]);
     expect((await history.state()).begun).toBe(1_000_010);
     await history.close();
@@ -268,7 +268,7 @@ describe("the history", () => {
     const later = new Segments(`${path} later`);
     expect([
       later.until,
-      [...later.read({ behind: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes)]).length,
+      [...later.read({ afterIndex: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes)]).length,
     ]).toEqual([1, 1]);
     later.close();
     segments.close();
@@ -278,14 +278,14 @@ describe("the history", () => {
     const fsm = createKonsulFsm();
     const { history } = await follow("before a restore", fsm);
     for (const key of ["a", "b"]) set(fsm, key, "v".repeat(300_000));
-    await history.settle();
+    await history.sync();
     set(fsm, "c", "just before");
     restore(fsm, createKonsulFsm(), 1000);
     await history.state();
     const path = join(folder, "before a restore");
     for (const end of ["", "-wal"]) copyFileSync(`${path}${end}`, `${path} later${end}`);
     const later = new Segments(`${path} later`);
-    const keys = [...later.read({ behind: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes, { table: KV })]);
+    const keys = [...later.read({ afterIndex: 0, until: 9 })].flatMap((bytes) => [...readBatch(bytes, { table: KV })]);
     expect([later.until, keys.map(({ key }) => fromUtf8(key))]).toEqual([4, ["a", "b", "c"]]);
     later.close();
     await history.close();
@@ -303,13 +303,13 @@ describe("the history", () => {
       if (entry.index > 300) late.apply(entry);
       if (entry.index % 50 === 0) moments.set(entry.index, present(whole));
     }
-    await other.history.settle();
+    await other.history.sync();
     const { gaps } = await other.history.state();
-    expect(gaps).toEqual([{ behind: 100, until: 300 }]);
+    expect(gaps).toEqual([{ afterIndex: 100, until: 300 }]);
     const [gap] = gaps;
     const { batches } = await one.history.batches({ ...gap, bytesMax: 1e9 });
-    const part = { gap, batches, behind: gap.behind };
-    await other.history.mend(part);
+    const part = { gap, batches, afterIndex: gap.afterIndex };
+    await other.history.backfill(part);
     expect((await other.history.state()).gaps).toEqual([]);
     for (const [index, keys] of moments) expect(sorted(await past(late, other.history, index))).toEqual(sorted(keys));
     await one.history.close();

@@ -1,7 +1,7 @@
 // After a recovery from one folder, the new cluster knows what was before.
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
-import { recoverFolder } from "../../src/agent/index.ts";
+import { recoverDirectory } from "../../src/agent/index.ts";
 import { startAgent, stopAgents, temporaryFolder, untilRegistered } from "../api/agent.ts";
 
 afterEach(stopAgents);
@@ -14,7 +14,7 @@ test("old values come along into a recovered folder, also those that were in mem
   const read = async (node) => (await node.call("GET /kv/a?versions")).body.versions;
   const before = await read(agent);
   await agent.stop();
-  const done = await recoverFolder(from, to, { acceptLoss: false });
+  const done = await recoverDirectory(from, to, { acceptLoss: false });
   expect([done.error, done.value?.historyProblem]).toEqual([undefined, undefined]);
   const next = await startAgent({ data_dir: to });
   expect(await read(next)).toEqual(before);

@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { err, type LogIndex, type Result, messageOf } from "../../base/index.ts";
+import { err, messageOf, type LogIndex, type Result } from "../../base/index.ts";
 import type { Identity, LogStore, SnapshotStore, StoredState } from "../../node/index.ts";
 import type { Entry } from "../../raft/index.ts";
 import { lockFolder, openStores, storePaths, type StorePaths } from "../../storage/index.ts";
@@ -10,7 +10,7 @@ import { mintBootId } from "../identity.ts";
 import { randomHex } from "../random-hex.ts";
 import { unfinished } from "../unfinished.ts";
 
-export interface FolderTrust {
+export interface CopyOptions {
   /** Read a directory even if it fails its checks. Its newest writes may be missing. */
   readonly acceptLoss: boolean;
   /** The copy is made beside this path. Missing: beside the directory. */
@@ -18,7 +18,7 @@ export interface FolderTrust {
 }
 
 /** The contents of a data directory. Valid while `use` runs. */
-export interface FolderContents {
+export interface DirectoryContents {
   readonly identity: Identity;
   readonly stored: StoredState;
   readonly snapshots: SnapshotStore;
@@ -33,10 +33,10 @@ const READ_BYTES = 4 * 1024 * 1024;
  * Opens a copy of a stopped agent's data directory, so that the original does not change. The error is a message for
  * the operator.
  */
-export async function withFolderCopy<T>(
+export async function withDirectoryCopy<T>(
   folder: string,
-  trust: FolderTrust,
-  use: (contents: FolderContents) => Promise<Result<T, string>>,
+  trust: CopyOptions,
+  use: (contents: DirectoryContents) => Promise<Result<T, string>>,
 ): Promise<Result<T, string>> {
   const paths = storePaths({ dataDir: folder });
   if (!existsSync(paths.folder)) {
@@ -93,8 +93,8 @@ function isFull(cause: unknown): boolean {
 }
 
 async function read<T>(
-  { folder, copy, trust }: { readonly folder: string; readonly copy: string; readonly trust: FolderTrust },
-  use: (contents: FolderContents) => Promise<Result<T, string>>,
+  { folder, copy, trust }: { readonly folder: string; readonly copy: string; readonly trust: CopyOptions },
+  use: (contents: DirectoryContents) => Promise<Result<T, string>>,
 ): Promise<Result<T, string>> {
   const { acceptLoss } = trust;
   const stores = await openStores({ dataDir: copy, boot: mintBootId(), reserveBytes: 0, acceptLoss });

@@ -1,9 +1,9 @@
-import { err, fromUtf8, ok, parseMemberKey, type LogIndex, type Result, messageOf } from "../../base/index.ts";
+import { err, fromUtf8, messageOf, ok, parseMemberKey, type LogIndex, type Result } from "../../base/index.ts";
 import { decodeCommand } from "../../fsm/index.ts";
 import { decodeMembership, lastRecovered, type Entry } from "../../raft/index.ts";
-import { withFolderCopy, type FolderTrust } from "./directory-copy.ts";
+import { withDirectoryCopy, type CopyOptions } from "./directory-copy.ts";
 
-export interface LogDump extends FolderTrust {
+export interface LogDump extends CopyOptions {
   readonly from: LogIndex;
   readonly to: LogIndex;
   /** Whether values of keys are shown, and not only their sizes; secrets and their hashes never are. */
@@ -22,7 +22,7 @@ export async function dumpLog(
   dump: LogDump,
   write: (entry: Readonly<Record<string, unknown>>) => void,
 ): Promise<Result<number, string>> {
-  const read = await withFolderCopy(folder, dump, async ({ stored, eachEntry }) => {
+  const read = await withDirectoryCopy(folder, dump, async ({ stored, eachEntry }) => {
     const entries: Entry[] = [];
     const from = Math.max(dump.from, stored.base.index + 1);
     const problem = await eachEntry(from, Math.min(dump.to, lastRecovered(stored)), (entry) => entries.push(entry));

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { existsSync, readdirSync, renameSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, memberKey, ok, parseMemberKey, type LogIndex, type Result, messageOf } from "../../base/index.ts";
+import { err, memberKey, messageOf, ok, parseMemberKey, type LogIndex, type Result } from "../../base/index.ts";
 import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
 import { recover, type Identity, type Member, type SnapshotDraft, type SnapshotStore } from "../../node/index.ts";
 import {
@@ -14,19 +14,19 @@ import {
 } from "../../raft/index.ts";
 import { openStores, syncDirectory } from "../../storage/index.ts";
 import { mintPeerKey } from "../../transport/index.ts";
-import { withFolderCopy, type FolderContents, type FolderTrust } from "./directory-copy.ts";
 import { mintBootId, mintIncarnation } from "../identity.ts";
 import { randomHex } from "../random-hex.ts";
-import { RecoveredHistory } from "./recovered-history.ts";
 import { createSystemClock } from "../system-clock.ts";
 import { unfinished } from "../unfinished.ts";
+import { withDirectoryCopy, type CopyOptions, type DirectoryContents } from "./directory-copy.ts";
+import { RecoveredHistory } from "./recovered-history.ts";
 
 /** Skips the indexes that lost entries may have had, so that no `modify_index` or fencing token is reused. */
 const INDEX_GAP = 2 ** 20;
 const PART_BYTES = 256 * 1024;
 
 /** A summary of a data directory. */
-export interface FolderFindings {
+export interface DirectorySummary {
   readonly folder: string;
   readonly identity: Identity;
   readonly term: number;
@@ -40,7 +40,7 @@ export interface FolderFindings {
   readonly stateHash: string;
 }
 
-export interface Recovery extends FolderFindings {
+export interface Recovery extends DirectorySummary {
   readonly to: string;
   readonly epoch: Identity["epoch"];
   readonly newIndex: LogIndex;
@@ -49,13 +49,13 @@ export interface Recovery extends FolderFindings {
 }
 
 interface Opened {
-  readonly findings: FolderFindings;
+  readonly findings: DirectorySummary;
   readonly machine: KonsulFsm;
   readonly membership: Membership;
 }
 
 /** Reads a copy of a data directory, so that the original does not change. The error is a message for the operator. */
-export async function inspectFolder(folder: string, trust: FolderTrust): Promise<Result<FolderFindings, string>> {
+export async function inspectDirectory(folder: string, trust: CopyOptions): Promise<Result<DirectorySummary, string>> {
   const opened = await openCopy(folder, trust);
   return opened.ok ? ok(opened.value.findings) : opened;
 }
@@ -65,7 +65,11 @@ export async function inspectFolder(folder: string, trust: FolderTrust): Promise
  * as committed. The result is a new directory, in a new epoch. Nodes of the old epoch are rejected, and can join only
  * with empty directories.
  */
-export async function recoverFolder(folder: string, to: string, trust: FolderTrust): Promise<Result<Recovery, string>> {
+export async function recoverDirectory(
+  folder: string,
+  to: string,
+  trust: CopyOptions,
+): Promise<Result<Recovery, string>> {
   const past = new RecoveredHistory(folder, `${to}.history-${randomHex(8)}`);
   try {
     return await recoverWith(past, { folder, to, trust });
@@ -76,7 +80,7 @@ export async function recoverFolder(folder: string, to: string, trust: FolderTru
 
 async function recoverWith(
   past: RecoveredHistory,
-  { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: FolderTrust },
+  { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: CopyOptions },
 ): Promise<Result<Recovery, string>> {
   if (existsSync(to) && !isEmptyFolder(to)) return err(`${to} is not empty: name another folder with --to`);
   const opened = await openCopy(folder, { ...trust, beside: to }, past);
@@ -134,13 +138,13 @@ function giveName(part: string, to: string): Result<undefined, string> {
   }
 }
 
-async function openCopy(folder: string, trust: FolderTrust, past?: RecoveredHistory): Promise<Result<Opened, string>> {
-  return withFolderCopy(folder, trust, async (contents) => replay(folder, contents, past));
+async function openCopy(folder: string, trust: CopyOptions, past?: RecoveredHistory): Promise<Result<Opened, string>> {
+  return withDirectoryCopy(folder, trust, async (contents) => replay(folder, contents, past));
 }
 
 async function replay(
   folder: string,
-  { identity, stored, snapshots, eachEntry }: FolderContents,
+  { identity, stored, snapshots, eachEntry }: DirectoryContents,
   past: RecoveredHistory | undefined,
 ): Promise<Result<Opened, string>> {
   const machine = createKonsulFsm();

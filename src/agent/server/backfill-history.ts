@@ -1,11 +1,11 @@
 import { EMPTY_BYTES, format, repeat, type Clock, type MemberKey } from "../../base/index.ts";
 import type { PeerCalls } from "../../cluster/index.ts";
-import type { History, Stretch } from "../../history/index.ts";
+import type { History, IndexRange } from "../../history/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 
 const { bytes, list, u53 } = format;
 
-const LOOK_MS = 30_000;
+const POLL_MS = 30_000;
 const ANSWER_MS_MAX = 10_000;
 /** The size of one response, so that it delays neither side's heartbeats. */
 const BYTES_MAX = 1024 * 1024;
@@ -14,7 +14,7 @@ const BYTES_MAX = 1024 * 1024;
 const questionFormat = format.versioned(
   1,
   "a question about the history",
-  format.record({ behind: u53, until: u53, skip: u53 }),
+  format.record({ afterIndex: u53, until: u53, skip: u53 }),
 );
 
 /**
@@ -26,7 +26,7 @@ const partFormat = format.versioned(
   "a part of the history",
   format.record({
     /** The part has all changes after this index. */
-    behind: u53,
+    afterIndex: u53,
     /** The number and size of all its batches. */
     count: u53,
     size: u53,
@@ -49,7 +49,7 @@ interface Parts {
  */
 export function backfillHistory({ history, clock, node, calls }: Parts): () => void {
   let isBusy = false;
-  const ask = async (to: MemberKey, gap: Stretch, skip: number): Promise<Part | undefined> =>
+  const ask = async (to: MemberKey, gap: IndexRange, skip: number): Promise<Part | undefined> =>
     new Promise((resolve) => {
       const body = format.encode(questionFormat, { ...gap, skip });
       const request = { method: "history", body, timeoutMs: ANSWER_MS_MAX };
@@ -59,10 +59,10 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
         ),
       );
     });
-  const askWhole = async (to: MemberKey, gap: Stretch): Promise<Part | undefined> => {
+  const askWhole = async (to: MemberKey, gap: IndexRange): Promise<Part | undefined> => {
     const first = await ask(to, gap, 0);
     if (first === undefined) return undefined;
-    const { count, size, behind } = first;
+    const { count, size, afterIndex } = first;
     const batches = [...first.batches];
     while (batches.length < count) {
       const next = await ask(to, gap, batches.length);
@@ -70,9 +70,9 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
       if (next?.size !== size || next.count !== count || next.batches.length === 0) return undefined;
       batches.push(...next.batches);
     }
-    return { behind, count, size, batches };
+    return { afterIndex, count, size, batches };
   };
-  const mend = async (): Promise<void> => {
+  const backfill = async (): Promise<void> => {
     const { core, self } = node.status();
     for (const to of core.membership.members.keys()) {
       if (to === self) continue;
@@ -82,35 +82,40 @@ export function backfillHistory({ history, clock, node, calls }: Parts): () => v
         const gap = gaps.findLast((one) => one.until <= until);
         if (gap === undefined) return;
         const part = await askWhole(to, gap);
-        if (part === undefined || part.behind >= gap.until) break;
-        await history.mend({ gap, behind: part.behind, batches: part.batches });
+        if (part === undefined || part.afterIndex >= gap.until) break;
+        await history.backfill({ gap, afterIndex: part.afterIndex, batches: part.batches });
       }
     }
   };
-  return repeat(clock, LOOK_MS, () => {
+  return repeat(clock, POLL_MS, () => {
     if (isBusy) return;
     isBusy = true;
     // The next poll retries.
-    void mend()
+    void backfill()
       .catch(() => undefined)
       .finally(() => (isBusy = false));
   });
 }
 
 /** Serves another member's backfill request. Empty: this server has nothing of that range. */
-export async function partOfHistory(history: History | undefined, body: Uint8Array): Promise<Uint8Array> {
+export async function serveBackfill(history: History | undefined, body: Uint8Array): Promise<Uint8Array> {
   if (history === undefined) return EMPTY_BYTES;
-  const { behind, until, skip } = format.decode(questionFormat, body);
+  const { afterIndex, until, skip } = format.decode(questionFormat, body);
   const state = await history.state();
   // Only changes that reach the end of the range without a gap are useful.
   const known = Math.max(
-    behind,
+    afterIndex,
     state.floor,
-    ...state.gaps.filter((gap) => gap.behind < until).map((gap) => gap.until),
+    ...state.gaps.filter((gap) => gap.afterIndex < until).map((gap) => gap.until),
   );
   if (state.until < until || known >= until) return EMPTY_BYTES;
-  const { batches, count, size, first } = await history.batches({ behind: known, until, bytesMax: BYTES_MAX, skip });
+  const { batches, count, size, first } = await history.batches({
+    afterIndex: known,
+    until,
+    bytesMax: BYTES_MAX,
+    skip,
+  });
   // They expired meanwhile.
   if ((await history.state()).floor > known) return EMPTY_BYTES;
-  return format.encode(partFormat, { behind: size < BYTES_MAX ? known : first - 1, count, size, batches });
+  return format.encode(partFormat, { afterIndex: size < BYTES_MAX ? known : first - 1, count, size, batches });
 }

@@ -34,7 +34,7 @@ function isOfServer({ kind, data }: Entry): boolean {
  * Moves the log aside, which leaves the data directory of a new node, and returns its new path. No store may have it
  * open.
  */
-export function setAside(folders: DataFolders, boot: string): string {
+export function moveLogAside(folders: DataFolders, boot: string): string {
   const { folder, member } = storePaths(folders);
   const aside = `${folder}.unused-${boot}`;
   // After a crash in between, the next start finds the log and repeats this.

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { fullDisk, lostQuorum, unreached } from "./conditions.ts";
+import { fullDisk, lostQuorum, unreachableByLeader } from "./conditions.ts";
 import { logCondition } from "./log-condition.ts";
 
 /** Runs a condition. `pass` gives what was said within that many seconds. */
@@ -8,8 +8,8 @@ function watched(conditionOf) {
   let due = () => undefined;
   const clock = { now: () => now, wall: () => now, at: (_, task) => ((due = task), { cancel: () => undefined }) };
   const said = [];
-  const say = (message, fields) => void said.push({ message, ...fields });
-  logCondition(clock, conditionOf({ clock, logger: { info: say, warn: say, error: say } }));
+  const log = (message, fields) => void said.push({ message, ...fields });
+  logCondition(clock, conditionOf({ clock, logger: { info: log, warn: log, error: log } }));
   return (seconds) => {
     for (let at = 0; at < seconds; at += 1) {
       now += 1000;
@@ -34,7 +34,7 @@ test("a lost quorum is a warning at once and each minute, with the silent nodes;
 test("a node that no leader reaches says so after ten seconds, with its address", () => {
   const members = new Map();
   const status = () => ({ core: { membership: { members } } });
-  const pass = watched((around) => unreached({ ...around, status }, "h:7000"));
+  const pass = watched((around) => unreachableByLeader({ ...around, status }, "h:7000"));
   expect(pass(10)).toEqual([]);
   expect(pass(1)).toEqual([expect.objectContaining({ address: "h:7000" })]);
   members.set("a~1", {});

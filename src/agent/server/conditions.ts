@@ -29,14 +29,14 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
     return new Date(clock.wall() - now + (silentSince.get(key) ?? now)).toISOString();
   };
   return {
-    isThere: () => {
+    isActive: () => {
       const { leader, role, unconnected, membership } = status().core;
       for (const key of silentSince.keys()) if (!unconnected.includes(key)) silentSince.delete(key);
       for (const key of unconnected) if (!silentSince.has(key)) silentSince.set(key, clock.now());
       const { length } = membership.voters;
       return leader === undefined && role !== "removed" && length > 0 && length - silent().length <= length / 2;
     },
-    say: () =>
+    log: () =>
       logger.warn("Nothing can be written: the cluster has lost its quorum", {
         silent: silent()
           .map((key) => `${parseMemberKey(key).id} since ${sinceText(key)}`)
@@ -44,7 +44,7 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
         voters: status().core.membership.voters.length,
         advice: "start the silent nodes again; if they are gone for good: konsul recover",
       }),
-    sayEnd: () => logger.info("Enough voters answer again"),
+    logEnd: () => logger.info("Enough voters answer again"),
   };
 }
 
@@ -52,11 +52,11 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
  * This node was admitted, but the leader cannot reach it, so it would silently stay empty. `address` is where the
  * others dial it.
  */
-export function unreached({ logger, status }: Omit<Around, "clock">, address: string): Condition {
+export function unreachableByLeader({ logger, status }: Omit<Around, "clock">, address: string): Condition {
   return {
-    isThere: () => status().core.membership.members.size === 0,
-    patienceMs: UNREACHED_MS,
-    say: () =>
+    isActive: () => status().core.membership.members.size === 0,
+    delayMs: UNREACHED_MS,
+    log: () =>
       logger.warn("No leader reaches this node, so it stays empty", {
         address,
         advice: "the other nodes must be able to connect there: set raft.advertise_addr, or open the port",
@@ -68,11 +68,11 @@ export function unreached({ logger, status }: Omit<Around, "clock">, address: st
  * Writes are rejected for lack of space. Each poll also starts the next measurement of the disk. A write that arrives
  * before that is accepted, and waits for space.
  */
-export function fullDisk({ logger }: Pick<Around, "logger">, isThere: () => boolean, dataDir: string): Condition {
+export function fullDisk({ logger }: Pick<Around, "logger">, isActive: () => boolean, dataDir: string): Condition {
   const advice = "delete keys, or make room, and it goes on by itself; reads go on meanwhile";
   return {
-    isThere,
-    say: () => logger.error("The disk is full: this node takes no more data", { data_dir: dataDir, advice }),
+    isActive,
+    log: () => logger.error("The disk is full: this node takes no more data", { data_dir: dataDir, advice }),
   };
 }
 
@@ -83,8 +83,8 @@ export function exhaustedDisk(
   dataDir: string,
 ): Condition {
   return {
-    isThere: () => bytesToFree() > 0,
-    say: () =>
+    isActive: () => bytesToFree() > 0,
+    log: () =>
       logger.error("The disk is full: this node takes no more data, and no deletes", {
         data_dir: dataDir,
         advice: `free ${freeSpaceAdvice(bytesToFree())}; deletes then work again, and reads continue meanwhile`,
@@ -97,20 +97,20 @@ export function wrongClocks({ logger }: Pick<Around, "logger">, clocks: ServerCl
   const advice = "let a time service such as chrony set the clocks of all servers";
   return [
     {
-      isThere: () => clocks.aheadMs !== 0,
-      patienceMs: WRONG_CLOCK_MS,
-      say: () =>
+      isActive: () => clocks.aheadMs !== 0,
+      delayMs: WRONG_CLOCK_MS,
+      log: () =>
         logger.warn("The clock of this machine is wrong: the time of the other servers is used", {
           ahead_seconds: Math.round(clocks.aheadMs / 1000),
           advice,
         }),
-      sayEnd: () => logger.info("The clock of this machine is right again"),
+      logEnd: () => logger.info("The clock of this machine is right again"),
     },
     {
-      isThere: () => clocks.isDisputed,
-      patienceMs: WRONG_CLOCK_MS,
-      say: () => logger.warn("The servers disagree about the time: no expired token is deleted", { advice }),
-      sayEnd: () => logger.info("The servers agree about the time again"),
+      isActive: () => clocks.isDisputed,
+      delayMs: WRONG_CLOCK_MS,
+      log: () => logger.warn("The servers disagree about the time: no expired token is deleted", { advice }),
+      logEnd: () => logger.info("The servers agree about the time again"),
     },
   ];
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { noteStandstills } from "./event-loop-stall.ts";
+import { logEventLoopStalls } from "./event-loop-stall.ts";
 
 test("a process that stood still for longer than a leader may be silent says so, at most once a minute", () => {
   let now = 0;
@@ -12,7 +12,7 @@ test("a process that stood still for longer than a leader may be silent says so,
     },
   };
   const said: unknown[] = [];
-  noteStandstills({ clock, logger: { info: (_, fields) => void said.push(fields?.["ms"]) }, leaseMs: 500 });
+  logEventLoopStalls({ clock, logger: { info: (_, fields) => void said.push(fields?.["ms"]) }, leaseMs: 500 });
   const pass = (ms: number): void => {
     now += ms;
     due();

@@ -1,10 +1,10 @@
 import { repeat, type Clock } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const REPEAT_MS = 60_000;
 
-export interface StandstillOptions {
+export interface StallOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "info">;
   /** A leader that stalls for longer may be replaced. */
@@ -15,9 +15,9 @@ export interface StandstillOptions {
  * Logs, at most once a minute, that the event loop stalled for longer than the leader lease. Without this line, an
  * election on a busy host looks like the fault of another node. Returns a function that stops this.
  */
-export function noteStandstills({ clock, logger, leaseMs }: StandstillOptions): () => void {
+export function logEventLoopStalls({ clock, logger, leaseMs }: StallOptions): () => void {
   let saidAt = -Infinity;
-  return repeat(clock, LOOK_MS, (lateMs) => {
+  return repeat(clock, POLL_MS, (lateMs) => {
     if (lateMs <= leaseMs || clock.now() - saidAt < REPEAT_MS) return;
     saidAt = clock.now();
     logger.info("This process stood still, so another node may have been elected", {

@@ -3,7 +3,7 @@ import type { Member, NodeStatus } from "../../node/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { parseHostPort } from "../../transport/index.ts";
 
-export interface FollowerWritesOptions {
+export interface ForwardWritesOptions {
   readonly config: Pick<Config, "followerWrites" | "tls">;
   readonly logger: Pick<Logger, "info">;
   readonly status: () => NodeStatus;
@@ -13,7 +13,7 @@ export interface FollowerWritesOptions {
  * Whether this node, as a follower, forwards writes instead of redirecting the client: if `follower_writes` says so, or
  * if its clients cannot reach the leader's address.
  */
-export function followerWrites({ config, logger, status }: FollowerWritesOptions): () => boolean {
+export function shouldForwardWrites({ config, logger, status }: ForwardWritesOptions): () => boolean {
   // Clients of the plain port need not trust the certificate of another node.
   const hasBothSchemes = config.tls.isEnabled && config.tls.plainPort !== 0;
   if (config.followerWrites === "forward" || hasBothSchemes) return () => true;

@@ -1,10 +1,10 @@
 import { EMPTY_BYTES, format, utf8, type MemberKey } from "../../base/index.ts";
 import {
-  forwardedAnswerFormat,
   forwardedRequestFormat,
-  type ForwardedAnswer,
-  type ForwardOutcome,
+  forwardedResponseFormat,
   type ForwardedRequest,
+  type ForwardedResponse,
+  type ForwardOutcome,
 } from "../../cluster/index.ts";
 import type { TcpTransport } from "../../transport/index.ts";
 
@@ -13,10 +13,10 @@ const { decode, encode } = format;
 const FORWARD_GRACE_MS = 2000;
 
 /** A node that is not serving yet has executed nothing, so it responds like one that is not the leader. */
-const NOT_HERE = encode(forwardedAnswerFormat, { status: 307, headers: [], body: EMPTY_BYTES });
+const NOT_HERE = encode(forwardedResponseFormat, { status: 307, headers: [], body: EMPTY_BYTES });
 
 const ANSWER_BYTES_MAX = 7 * 1024 * 1024;
-const TOO_LARGE = encode(forwardedAnswerFormat, {
+const TOO_LARGE = encode(forwardedResponseFormat, {
   status: 504,
   headers: [["content-type", "application/json"]],
   body: utf8(
@@ -36,14 +36,14 @@ export interface ForwardingOptions {
 /** Forwards clients' HTTP requests between servers. */
 export class Forwarding {
   readonly #options: ForwardingOptions;
-  #serve: ((request: ForwardedRequest) => Promise<ForwardedAnswer>) | undefined;
+  #serve: ((request: ForwardedRequest) => Promise<ForwardedResponse>) | undefined;
 
   constructor(options: ForwardingOptions) {
     this.#options = options;
   }
 
   /** Sets the handler for requests that other servers forward to this one. */
-  serve(answer: (request: ForwardedRequest) => Promise<ForwardedAnswer>): void {
+  serve(answer: (request: ForwardedRequest) => Promise<ForwardedResponse>): void {
     this.#serve = answer;
   }
 
@@ -70,7 +70,7 @@ export class Forwarding {
   async onRequest(body: Uint8Array, answer: (body: Uint8Array) => void): Promise<void> {
     const request = tryDecode(body);
     if (this.#serve === undefined || request === undefined) return answer(NOT_HERE);
-    const answered = encode(forwardedAnswerFormat, await this.#serve(request));
+    const answered = encode(forwardedResponseFormat, await this.#serve(request));
     // A larger frame would close the connection, which Raft's messages share.
     answer(answered.length > ANSWER_BYTES_MAX ? TOO_LARGE : answered);
   }
@@ -88,7 +88,7 @@ function tryDecode(body: Uint8Array): ForwardedRequest | undefined {
 /** An unreadable response proves nothing about the write. */
 function readForwarded(body: Uint8Array): ForwardOutcome {
   try {
-    return { kind: "answer", answer: decode(forwardedAnswerFormat, body) };
+    return { kind: "answer", answer: decode(forwardedResponseFormat, body) };
   } catch (cause) {
     return {
       kind: "lost",

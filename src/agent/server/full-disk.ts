@@ -1,9 +1,10 @@
 import { EMPTY_BYTES, repeat, type Clock } from "../../base/index.ts";
 import { FullDisks } from "../../cluster/index.ts";
+import type { Config } from "../../config/index.ts";
 import type { History } from "../../history/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import type { Replica, ReplicaOptions } from "../../replica/index.ts";
-import type { DiskSpace } from "./disk-space.ts";
+import { bytesMissingIn, roomIn, type Room } from "../../storage/index.ts";
 import type { Peers } from "./peers.ts";
 
 /** A snapshot of a large state is slow, so the pause after one is this multiple of its duration. */
@@ -37,7 +38,7 @@ export function watchFullDisks(
 }
 
 /** What the replica checks before a write. */
-export function diskTerms(
+export function diskChecks(
   node: RaftNode,
   fullDisks: FullDisks,
   space: () => DiskSpace,
@@ -54,7 +55,7 @@ export function diskTerms(
  * While the disk is full, deletes the oldest history and takes snapshots: only then can the log be compacted and free
  * the space of deleted data. Returns a function that stops this.
  */
-export function giveSpaceBack(clock: Clock, replica: Replica, history: History | undefined): () => void {
+export function reclaimDiskSpace(clock: Clock, replica: Replica, history: History | undefined): () => void {
   let [pauseMs, done, isTaking] = [PAUSE_MS_MIN, -1, false];
   const take = async (index: number): Promise<void> => {
     const begun = clock.now();
@@ -70,10 +71,47 @@ export function giveSpaceBack(clock: Clock, replica: Replica, history: History |
     () => {
       const { appliedIndex } = replica.fsm;
       if (isTaking || !replica.isDiskFull()) return;
-      void history?.giveSpaceBack();
+      void history?.shrink();
       if (appliedIndex === done) return;
       isTaking = true;
       void take(appliedIndex);
     },
   );
+}
+
+const POLL_MS = 50;
+
+export interface DiskSpace {
+  readonly room: Room;
+  /** How much must be freed before deletes are accepted. */
+  readonly missingBytes: number;
+}
+
+export const ENOUGH_SPACE: DiskSpace = { room: "enough", missingBytes: 0 };
+
+/**
+ * Returns a function for the last measured space on the log's disk. Each call starts another measurement in the
+ * background, since a network disk that hangs must not block the caller.
+ */
+export function watchDiskSpace(
+  { limits, raft }: Pick<Config, "limits" | "raft">,
+  clock: Clock,
+  freeInLog: () => number,
+): () => DiskSpace {
+  let space = ENOUGH_SPACE;
+  let [isLooking, lookedAt] = [false, -Infinity];
+  const measure = async (): Promise<DiskSpace> => {
+    const room = await roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog());
+    return { room, missingBytes: room === "none" ? await bytesMissingIn(raft.dataDir, limits.diskReserveBytes) : 0 };
+  };
+  const poll = async (): Promise<void> => {
+    isLooking = true;
+    // If the directory is missing, the log itself reports that.
+    space = await measure().catch(() => ENOUGH_SPACE);
+    [isLooking, lookedAt] = [false, clock.now()];
+  };
+  return () => {
+    if (!isLooking && clock.now() - lookedAt >= POLL_MS) void poll();
+    return space;
+  };
 }

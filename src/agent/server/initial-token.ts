@@ -1,10 +1,10 @@
 import { hashSecret } from "../../app/index.ts";
 import type { Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
-import { WhileLeading, type Replica } from "../../replica/index.ts";
+import { LeaderLoop, type Replica } from "../../replica/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 export interface InitialTokenOptions {
   readonly clock: Clock;
@@ -13,9 +13,9 @@ export interface InitialTokenOptions {
 }
 
 /** Creates the bootstrap token from `acl.initial_management_token`, if the cluster has none. */
-export function keepInitialToken({ clock, config, logger }: InitialTokenOptions, replica: Replica): WhileLeading {
+export function keepInitialToken({ clock, config, logger }: InitialTokenOptions, replica: Replica): LeaderLoop {
   const { isEnabled, initialManagementToken: secret } = config.acl;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     if (!isEnabled || secret === "" || replica.fsm.acl.bootstrapIndex !== undefined) return;
     const accessor = crypto.randomUUID();
     const made = await replica.write({
@@ -27,5 +27,5 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
     if (made.kind === "done" && made.result.kind === "acl-changed")
       logger.info("The first token of access control has the secret of acl.initial_management_token", { accessor });
   };
-  return new WhileLeading({ clock, leadingTerm: replica.leadingTerm.bind(replica), everyMs: LOOK_MS }, { look });
+  return new LeaderLoop({ clock, leadingTerm: replica.leadingTerm.bind(replica), everyMs: POLL_MS }, { poll });
 }

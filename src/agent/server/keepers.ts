@@ -18,7 +18,7 @@ import {
 import type { Logger, Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
 import { keepInitialToken } from "./initial-token.ts";
-import { noteLeader } from "./note-leader.ts";
+import { recordLeader } from "./record-leader.ts";
 
 export interface KeeperOptions {
   readonly clock: Clock;
@@ -47,7 +47,7 @@ export interface Keepers {
   stop(): void;
 }
 
-export interface KeptParts {
+export interface KeeperParts {
   readonly node: RaftNode;
   readonly replica: Replica;
   readonly metrics: Metrics;
@@ -55,7 +55,7 @@ export interface KeptParts {
   readonly clocks: Pick<ServerClocks, "areAgreed">;
 }
 
-export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers {
+export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keepers {
   const { node, replica, metrics } = parts;
   const hasFullDisk = parts.fullDisks.has.bind(parts.fullDisks);
   const leading = {
@@ -76,7 +76,7 @@ export function startKeepers(options: KeeperOptions, parts: KeptParts): Keepers 
   const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
   const tokens = new TokenKeeper({ ...leading, isTimeAgreed });
   const initialToken = keepInitialToken(options, replica);
-  const leader = noteLeader(options.clock, replica);
+  const leader = recordLeader(options.clock, replica);
   const restores = new RestoreKeeper(leading);
   const time = new TimeKeeper({ replica, clock: options.clock, isTimeAgreed });
   node.observe({ onApplied: () => time.onApplied() });
@@ -140,7 +140,7 @@ export function keepLeases(
 
 function keepAutopilot(
   { clock, config, logger }: KeeperOptions,
-  { node, replica, hasFullDisk }: Pick<KeptParts, "node" | "replica"> & Pick<Keepers, "hasFullDisk">,
+  { node, replica, hasFullDisk }: Pick<KeeperParts, "node" | "replica"> & Pick<Keepers, "hasFullDisk">,
 ): { readonly autopilot: Autopilot; readonly settings: () => AutopilotSettings } {
   // Parsed only after a change, as it is needed every few seconds.
   let text = "";

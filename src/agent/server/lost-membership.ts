@@ -1,6 +1,6 @@
 import { closeSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { err, ok, pause, type Clock, type Result, messageOf } from "../../base/index.ts";
+import { err, messageOf, ok, pause, type Clock, type Result } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import {
   lastQuarantine,
@@ -34,7 +34,7 @@ function foldersOf({ dataDir, raft }: Config): DataFolders {
 }
 
 /** For a raft directory that is in use, or that this process found corrupt. Opening it again would not show that. */
-export function distrusted(dataDir: string, reason: string): StoresFailure {
+export function untrustedDataFailure(dataDir: string, reason: string): StoresFailure {
   return { message: `Cannot trust the data in ${dataDir}: ${reason}. ${UNTRUSTED_ADVICE}`, distrust: reason };
 }
 
@@ -42,7 +42,7 @@ export function distrusted(dataDir: string, reason: string): StoresFailure {
  * Determines whether this node has lost its data. Undefined: the directory is usable, or new. The error is a message
  * for the operator, who must decide if no other member has the data or their addresses are unknown.
  */
-export function findLost(
+export function findLostMembership(
   config: Config,
   opened: Result<Stores, StoresFailure>,
 ): Result<LostMembership | undefined, string> {
@@ -151,7 +151,7 @@ function tryDisk(folder: string): string | undefined {
  * Renames the old raft directory. Call this once the members have admitted a new incarnation, because until then they
  * count on the old one.
  */
-export function takeOutOfUse(config: Config, clock: Clock, logger: Logger): void {
+export function quarantineData(config: Config, clock: Clock, logger: Logger): void {
   const aside = quarantine(foldersOf(config), clock.wall());
   if (aside === undefined) return;
   logger.warn("The data that cannot be trusted was moved aside; remove it once this node is a voter again", { aside });

@@ -46,7 +46,7 @@ export function snapshotsAfterHistory(snapshots: SnapshotStore, history: History
       const writer = snapshots.create();
       return {
         write: (part, ready) => writer.write(part, ready),
-        complete: (draft, done) => void history.settle().then(() => writer.complete(draft, done)),
+        complete: (draft, done) => void history.sync().then(() => writer.complete(draft, done)),
         abort: () => writer.abort(),
       };
     },

@@ -10,24 +10,24 @@ import {
   type Result,
 } from "../../base/index.ts";
 import {
-  answerPeer,
-  applicantFormat,
-  askStanding,
+  askJoinState,
+  bootstrapOrJoin,
+  detectSplitBrain,
+  DiscoveredNodes,
   encodeTraces,
   findMovedMembers,
-  form,
-  FoundNodes,
+  handleClusterCall,
   invite,
-  RecordKeeper,
-  watchOtherClusters,
+  joinRequestFormat,
+  MemberRecordUpdater,
   watchOwnRemoval,
-  type AnsweringOptions,
+  type BootstrapOutcome,
+  type ClusterCallOptions,
   type FormationStore,
-  type Formed,
   type InviteOutcome,
-  type OtherClustersOptions,
   type PeerCalls,
   type PeerIdentity,
+  type SplitBrainOptions,
 } from "../../cluster/index.ts";
 import type { Identity, LogStore, RaftNode } from "../../node/index.ts";
 import type { TracedEntry } from "../../telemetry/index.ts";
@@ -66,9 +66,9 @@ export class Peers implements OwnCluster {
   /** Addresses of members that clients have asked this node to join. */
   readonly #named = new Set<string>();
   #node: RaftNode | undefined;
-  #onForeign: OtherClustersOptions["onForeign"] | undefined;
-  readonly #answering: AnsweringOptions;
-  readonly #found = new FoundNodes();
+  #onForeign: SplitBrainOptions["onForeign"] | undefined;
+  readonly #answering: ClusterCallOptions;
+  readonly #found = new DiscoveredNodes();
   /** The handler of each method. */
   readonly #memberCalls = new Map<string, MemberCall>();
   #startSeq = 0;
@@ -135,9 +135,9 @@ export class Peers implements OwnCluster {
     this.#node = node;
     const { clock, logger } = this.#options;
     const note = (message: string, fields: Readonly<Record<string, string>>): void => logger.warn(message, fields);
-    const records = new RecordKeeper({ node, clock, calls: this.#calls(), note });
+    const records = new MemberRecordUpdater({ node, clock, calls: this.#calls(), note });
     this.serve("record", ({ from, body }, answer) => {
-      const { member } = format.decode(applicantFormat, body);
+      const { member } = format.decode(joinRequestFormat, body);
       if (memberKey(member.id, member.incarnation) === from) records.take(member);
       answer(EMPTY_BYTES);
     });
@@ -156,16 +156,16 @@ export class Peers implements OwnCluster {
   /**
    * Detects a split brain, members with new addresses, and this node's own removal. Returns a function that stops this.
    */
-  watchOtherClusters(
+  detectSplitBrain(
     node: RaftNode,
     identity: Identity,
-    { onForeign, isEmpty }: Pick<OtherClustersOptions, "onForeign" | "isEmpty">,
+    { onForeign, isEmpty }: Pick<SplitBrainOptions, "onForeign" | "isEmpty">,
   ): () => void {
     const { clock, config, self, logger } = this.#options;
     this.#onForeign = onForeign;
     const { joinAddresses } = config.raft;
     const watched = { clock, node, identity, joinAddresses, calls: this.#calls() };
-    const endWatch = watchOtherClusters({ ...watched, self, onForeign, isEmpty });
+    const endWatch = detectSplitBrain({ ...watched, self, onForeign, isEmpty });
     const endSearch = findMovedMembers({
       ...watched,
       onFound: (member, address) => {
@@ -197,7 +197,7 @@ export class Peers implements OwnCluster {
 
   /** Whether a node at one of these addresses knows a leader. */
   async knowsLeader(addresses: readonly string[]): Promise<boolean> {
-    const asked = await Promise.all(addresses.map(async (address) => askStanding(this.#calls(), address)));
+    const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.#calls(), address)));
     return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
   }
 
@@ -206,7 +206,7 @@ export class Peers implements OwnCluster {
     return {
       ownAddress: this.#options.self.address,
       askAt: async (address) => {
-        const { outcome, standing } = await askStanding(this.#calls(), address);
+        const { outcome, standing } = await askJoinState(this.#calls(), address);
         if (standing === undefined) return outcome.kind === "not-sent" ? outcome.reason : "it is no node of a cluster";
         this.#named.add(address);
         return undefined;
@@ -215,12 +215,12 @@ export class Peers implements OwnCluster {
   }
 
   /** Bootstraps or joins a cluster. `known`: the last known addresses of members. */
-  async form(known: readonly string[] = []): Promise<Formed> {
+  async form(known: readonly string[] = []): Promise<BootstrapOutcome> {
     const { config, clock, logger, self, formations, formerCluster } = this.#options;
     const { isBootstrap, bootstrapExpect } = config.raft;
     const joinAddresses = [...new Set([...config.raft.joinAddresses, ...known])];
     const note = (message: string): void => logger.info(message);
-    return form({
+    return bootstrapOrJoin({
       clock,
       random: Math.random,
       calls: this.#calls(),
@@ -270,7 +270,7 @@ export class Peers implements OwnCluster {
     // Only a connection between members proves an identity. Other callers have only proved a join token.
     if (memberCall !== undefined && peer.purpose === "peer")
       memberCall({ from: caller.key, boot: peer.boot, body }, answer);
-    else if (!answerPeer(this.#answering, { method, body, peer: caller }, answer)) answer(EMPTY_BYTES);
+    else if (!handleClusterCall(this.#answering, { method, body, peer: caller }, answer)) answer(EMPTY_BYTES);
   }
 
   /**

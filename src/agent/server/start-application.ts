@@ -25,21 +25,21 @@ import { certificateEnds } from "../certificates.ts";
 import { startDns } from "../start-dns.ts";
 import type { NodeStart } from "../start-options.ts";
 import { agreeOnTime } from "./agreed-time.ts";
-import { backfillHistory, partOfHistory } from "./backfill-history.ts";
+import { backfillHistory, serveBackfill } from "./backfill-history.ts";
 import { holdMachines, type HeldMachines } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
-import { exhaustedDisk, fullDisk, lostQuorum, unreached, wrongClocks } from "./conditions.ts";
-import { noteStandstills } from "./event-loop-stall.ts";
-import { followerWrites } from "./follower-writes.ts";
-import { giveSpaceBack } from "./full-disk.ts";
+import { exhaustedDisk, fullDisk, lostQuorum, unreachableByLeader, wrongClocks } from "./conditions.ts";
+import { logEventLoopStalls } from "./event-loop-stall.ts";
+import { shouldForwardWrites } from "./follower-writes.ts";
+import { reclaimDiskSpace } from "./full-disk.ts";
 import { startKeepers, type Keepers } from "./keepers.ts";
 import { keepKnownPeers } from "./known-peers.ts";
 import { logCondition } from "./log-condition.ts";
 import { logNode } from "./log-node.ts";
 import type { Peers } from "./peers.ts";
 import { observeRaft } from "./raft-metrics.ts";
-import { rememberRemoval } from "./remember-removal.ts";
-import { ReturnMark } from "./return-mark.ts";
+import { recordRemoval } from "./record-removal.ts";
+import { RejoinMarker } from "./rejoin-marker.ts";
 import { startHistory } from "./start-history.ts";
 
 /** How long shutdown waits for the trace collector. */
@@ -90,7 +90,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const halt = new Announcement<string>();
   const untrusted = new Announcement<string>();
   const stopRequest = new Announcement<undefined>();
-  const returns = noteInFolder(parts);
+  const returns = recordInDataDirectory(parts);
   logNode(node, logger, { halted: halt.tell, untrusted: untrusted.tell, comesBack: () => returns.isThere });
   const machines = holdMachines(parts);
   const stops = [
@@ -99,9 +99,9 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     ...warnOfConditions(parts, clocks),
     startHistory(parts, clocks),
     shareHistory(parts),
-    watchOtherClusters(parts),
+    detectSplitBrain(parts),
     fullDisks.stop.bind(fullDisks),
-    giveSpaceBack(clock, replica, history),
+    reclaimDiskSpace(clock, replica, history),
   ];
   const keepers = startKeepers(options, { node, replica, metrics, fullDisks, clocks });
   const { hasFullDisk } = keepers;
@@ -148,9 +148,9 @@ export function startApplication(given: ApplicationParts): NodeAgent {
 }
 
 /** Returns a function that stops this. */
-function watchOtherClusters({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
+function detectSplitBrain({ options, replica, node, identity, peers }: ApplicationParts): (() => void) | undefined {
   const { fsm } = replica;
-  return peers?.watchOtherClusters(node, identity, {
+  return peers?.detectSplitBrain(node, identity, {
     isEmpty: () => fsm.keyCount() + fsm.services.count === 0,
     // The operator may have to choose between two data directories.
     onForeign: ({ reason, address }) =>
@@ -162,12 +162,12 @@ function watchOtherClusters({ options, replica, node, identity, peers }: Applica
 }
 
 /** Records in the data directory what this node needs if it returns late, or without its log. */
-function noteInFolder({ options, identity, node }: ApplicationParts): ReturnMark {
-  const returns = new ReturnMark(options);
+function recordInDataDirectory({ options, identity, node }: ApplicationParts): RejoinMarker {
+  const returns = new RejoinMarker(options);
   if (options.isDev) return returns;
   keepKnownPeers(options.config.dataDir, node);
   returns.endWithLeader(node);
-  rememberRemoval(options, { identity, node, returns });
+  recordRemoval(options, { identity, node, returns });
   return returns;
 }
 
@@ -175,7 +175,7 @@ function noteInFolder({ options, identity, node }: ApplicationParts): ReturnMark
 function shareHistory({ options: { clock }, node, history, peers }: ApplicationParts): (() => void) | undefined {
   peers?.serve(
     "history",
-    ({ body }, answer) => void partOfHistory(history, body).then(answer, () => answer(EMPTY_BYTES)),
+    ({ body }, answer) => void serveBackfill(history, body).then(answer, () => answer(EMPTY_BYTES)),
   );
   if (peers === undefined || history === undefined) return undefined;
   return backfillHistory({ history, clock, node, calls: peers.transport });
@@ -191,7 +191,7 @@ function warnOfConditions(
   const bytesToFree = (): number => fullDisks.bytesToFree(node.status().self);
   const conditions = [
     lostQuorum(around),
-    unreached(around, config.raft.advertiseAddress),
+    unreachableByLeader(around, config.raft.advertiseAddress),
     fullDisk(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
     exhaustedDisk(around, bytesToFree, config.dataDir),
     ...wrongClocks(around, clocks),
@@ -199,7 +199,7 @@ function warnOfConditions(
   return [
     ...conditions.map((condition) => logCondition(clock, condition)),
     clocks.stop.bind(clocks),
-    noteStandstills({ clock, logger, leaseMs: config.raft.leaderLeaseTimeoutMs }),
+    logEventLoopStalls({ clock, logger, leaseMs: config.raft.leaderLeaseTimeoutMs }),
   ];
 }
 
@@ -285,7 +285,7 @@ function forwarderOf({ forwarding }: Peers, { config, logger }: NodeStart, repli
   return {
     toLeader: forwarding.forward.bind(forwarding),
     toServer: forwarding.ask.bind(forwarding),
-    forwardsWrites: followerWrites({ config, logger, status: replica.status.bind(replica) }),
+    forwardsWrites: shouldForwardWrites({ config, logger, status: replica.status.bind(replica) }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { WAITING_FOR_CLUSTER } from "../../api/http/index.ts";
 import { CLUSTER_VERSION_MAX, err, memberKey, ok, pause, type Clock, type Result } from "../../base/index.ts";
-import { keepOwnRecord, type Formed, type FullDisks } from "../../cluster/index.ts";
+import { keepOwnRecord, type BootstrapOutcome, type FullDisks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
 import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
@@ -16,26 +16,25 @@ import { createNoTransport } from "../../transport/index.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor } from "../identity.ts";
 import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
-import { ENOUGH_SPACE, watchDiskSpace, type DiskSpace } from "./disk-space.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
-import { diskTerms, watchFullDisks } from "./full-disk.ts";
+import { diskChecks, ENOUGH_SPACE, watchDiskSpace, watchFullDisks, type DiskSpace } from "./full-disk.ts";
 import {
-  distrusted,
-  findLost,
-  takeOutOfUse,
+  findLostMembership,
+  quarantineData,
   untilDiskWorks,
   untilResyncIsDue,
+  untrustedDataFailure,
   type LostMembership,
 } from "./lost-membership.ts";
 import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
 import { Peers } from "./peers.ts";
-import { ReturnMark } from "./return-mark.ts";
+import { RejoinMarker } from "./rejoin-marker.ts";
 import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./start-tracing.ts";
 import { openStores, type Stores } from "./stores.ts";
 
 /** With a quorum, a new leader is elected much sooner. */
-const [LOOKS_MAX, LOOK_MS] = [6, 5_000];
+const [POLLS_MAX, POLL_MS] = [6, 5_000];
 
 /**
  * Starts the parts of a node in this order: stores, identity, state machine, Raft node, application. An untrusted
@@ -51,8 +50,9 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
     distrust?.(message);
   };
   const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
-  const found = options.distrust === undefined ? await open() : err(distrusted(config.dataDir, options.distrust));
-  const lost = findLost(config, found);
+  const found =
+    options.distrust === undefined ? await open() : err(untrustedDataFailure(config.dataDir, options.distrust));
+  const lost = findLostMembership(config, found);
   if (!lost.ok) return lost;
   const known = found.ok ? found.value.log.initial.identity : undefined;
   const peerKey = peerKeyFor(known);
@@ -66,12 +66,12 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
     ? Peers.open({ config, clock, logger, metrics, boot, self, peerKey, formerCluster, formations, tls: peer })
     : ok(undefined);
   if (!peers.ok) return peers;
-  const returned = lost.value === undefined ? undefined : await comeBack(options, lost.value, peers.value);
+  const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value);
   const stores = found.ok ? found : await openAnew(returned, open);
   if (!stores.ok) return err(stores.error.message);
   for (const note of stores.value.notes) logger.warn(note);
   const { log } = stores.value;
-  const formOrReturn = async (): Promise<Formed> => returned ?? wait(options, peers.value);
+  const formOrReturn = async (): Promise<BootstrapOutcome> => returned ?? wait(options, peers.value);
   const identified = await identify(config, { log, self, peerKey, form: formOrReturn });
   if (!identified.ok) return identified;
   const { identity, stored } = identified.value;
@@ -131,16 +131,16 @@ function createReplica(
 ): { readonly replica: Replica; readonly fullDisks: FullDisks } {
   const { node, clock } = given;
   const fullDisks = watchFullDisks(clock, { node, peers, space });
-  const options = { ...given, lineage: lineageOf(identity), disk: diskTerms(node, fullDisks, space) };
+  const options = { ...given, lineage: lineageOf(identity), disk: diskChecks(node, fullDisks, space) };
   if (peers === undefined) return { replica: new Replica(options), fullDisks };
   const { transport } = peers;
   const replica = new Replica({ ...options, callMember: transport.call.bind(transport) });
-  peers.serve("propose", ({ from, body }, answer) => replica.takeOver(from, body, answer));
+  peers.serve("propose", ({ from, body }, answer) => replica.proposeForwarded(from, body, answer));
   return { replica, fullDisks };
 }
 
 /** Waits without a timeout until the other members admit this node as an empty learner. */
-async function comeBack(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<Formed> {
+async function rejoin(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<BootstrapOutcome> {
   const { config, clock, logger, onWaiting } = options;
   const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
   onWaiting({ code: "untrusted_node", reason });
@@ -151,11 +151,11 @@ async function comeBack(options: NodeStart, lost: LostMembership, peers: Peers |
   });
   if (lost.hasFolder) await untilResyncIsDue(config, clock, logger);
   await untilDiskWorks(config, clock, logger);
-  if (lost.hasFolder) new ReturnMark(options).set();
+  if (lost.hasFolder) new RejoinMarker(options).set();
   const formed = await (peers !== undefined && options.mayBeWhole
-    ? Promise.race([form(peers, lost.addresses), whenNobodyLeads(peers, clock, lost.addresses)])
+    ? Promise.race([form(peers, lost.addresses), untilNoLeader(peers, clock, lost.addresses)])
     : form(peers, lost.addresses));
-  if (formed.kind === "joined" && lost.hasFolder) takeOutOfUse(config, clock, logger);
+  if (formed.kind === "joined" && lost.hasFolder) quarantineData(config, clock, logger);
   return formed;
 }
 
@@ -166,7 +166,7 @@ async function startAnew(options: NodeStart, damage: string): Promise<Result<Nod
 
 /** Opens the directory once the members have admitted this node. */
 async function openAnew(
-  returned: Formed | undefined,
+  returned: BootstrapOutcome | undefined,
   open: () => ReturnType<typeof openStores>,
 ): ReturnType<typeof openStores> {
   return returned?.kind === "stop" ? err({ message: returned.reason, distrust: undefined }) : open();
@@ -176,10 +176,10 @@ async function openAnew(
  * Ends the wait of a node whose disk has just failed, if there is no leader to admit it: the others may be waiting too,
  * as after a storage pool was full. Only a new process can open the directory again, and find out whether it is intact.
  */
-async function whenNobodyLeads(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<Formed> {
-  for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
-    await pause(clock, LOOK_MS);
-    if (await peers.knowsLeader(addresses)) looks = 0;
+async function untilNoLeader(peers: Peers, clock: Clock, addresses: readonly string[]): Promise<BootstrapOutcome> {
+  for (let polls = 0; polls < POLLS_MAX; polls += 1) {
+    await pause(clock, POLL_MS);
+    if (await peers.knowsLeader(addresses)) polls = 0;
   }
   const reason = "no member leads that could send the data anew: start this node again, so that it checks its own";
   return { kind: "stop", reason };
@@ -192,14 +192,14 @@ function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
   );
 }
 
-async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | undefined): Promise<Formed> {
+async function wait({ config, foreign, onWaiting }: NodeStart, peers: Peers | undefined): Promise<BootstrapOutcome> {
   // Without a cluster, this node can check no token.
   const isOpen = peers !== undefined && !config.acl.isEnabled;
   onWaiting(isOpen ? { ...WAITING_FOR_CLUSTER, joining: peers.joining } : WAITING_FOR_CLUSTER);
   return form(peers, foreign === undefined ? [] : [foreign.address]);
 }
 
-async function form(peers: Peers | undefined, addresses: readonly string[] = []): Promise<Formed> {
+async function form(peers: Peers | undefined, addresses: readonly string[] = []): Promise<BootstrapOutcome> {
   return peers === undefined ? { kind: "create" } : peers.form(addresses);
 }
 

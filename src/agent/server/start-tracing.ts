@@ -9,7 +9,7 @@ import { traceRaft } from "./trace-raft.ts";
 /** Shortest time between two log lines about a collector that is down. */
 const QUIET_MS = 60_000;
 
-export interface StartTracing {
+export interface StartTracingOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -19,7 +19,7 @@ export interface StartTracing {
 }
 
 /** Starts tracing of the node, and returns the tracer for the application. The result is empty while tracing is off. */
-export async function startTracing(options: StartTracing): Promise<{ readonly tracing?: Tracing }> {
+export async function startTracing(options: StartTracingOptions): Promise<{ readonly tracing?: Tracing }> {
   const { config, clock, logger, node, nodeId, peers } = options;
   const { isEnabled, endpoint, sampleRatio } = config.tracing;
   if (!isEnabled) return {};

@@ -1,8 +1,7 @@
 import { err, ok, type BootId, type Result } from "../../base/index.ts";
-import type { Foreign } from "../../cluster/index.ts";
+import type { ForeignCluster } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { LogStore, SnapshotStore, StorageFailure } from "../../node/index.ts";
-import { isBlankCluster, setAside } from "./blank-cluster.ts";
 import {
   createMemoryLogStore,
   createMemorySnapshotStore,
@@ -10,6 +9,7 @@ import {
   type MembershipRecord,
   type OpenFailure,
 } from "../../storage/index.ts";
+import { isBlankCluster, moveLogAside } from "./blank-cluster.ts";
 
 export interface Stores {
   readonly log: LogStore;
@@ -32,7 +32,7 @@ export interface StoresOptions {
   readonly isDev: boolean;
   readonly onUntrusted: (failure: StorageFailure) => void;
   /** The cluster to which this node belongs instead of the one in its data directory; undefined: none. */
-  readonly foreign: Foreign | undefined;
+  readonly foreign: ForeignCluster | undefined;
 }
 
 export interface StoresFailure {
@@ -78,7 +78,7 @@ async function withinCluster(options: StoresOptions, stores: Stores): Promise<Re
   await new Promise<void>((resolve) => stores.snapshots.close(resolve));
   await new Promise<void>((resolve) => stores.log.close(resolve));
   if (!isBlank) return err({ message: foreign?.reason ?? "", distrust: undefined });
-  const aside = setAside({ dataDir: config.dataDir, raftDir: config.raft.dataDir }, boot);
+  const aside = moveLogAside({ dataDir: config.dataDir, raftDir: config.raft.dataDir }, boot);
   const anew = await openStores({ ...options, foreign: undefined });
   const note = `This node was a cluster of one that never held anything. It joins the others now; its old log is in ${aside}`;
   return anew.ok ? ok({ ...anew.value, notes: [...anew.value.notes, note] }) : anew;

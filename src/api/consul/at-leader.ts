@@ -39,7 +39,7 @@ export async function atLeader(call: Call, answer: () => Promise<Answer>, body?:
 
 /** @throws ConsulError if the leader is of a release without Consul's API: its answers would mean something else */
 export function refuseOlderLeader({ context }: Call): void {
-  const refusal = context.replica.whereToWrite();
+  const refusal = context.replica.notLeaderRefusal();
   if (refusal.kind !== "not-leader" || refusal.leader.commandVersion >= API_SINCE) return;
   const { id, version } = refusal.leader;
   throw serverError(`The leader ${id} runs release ${version}, which does not have Consul's API: upgrade it first`);

@@ -1,7 +1,7 @@
 import type { ConsulPermission } from "../../acl/index.ts";
 import { indented, type LogIndex, type Texts } from "../../base/index.ts";
 import { registryScope, type OutputGate, type StateScope } from "../../fsm/index.ts";
-import { questionOf, type FoundList, type ListNote } from "../../replica/index.ts";
+import { cacheKeyOf, type FoundList, type ListMetadata } from "../../replica/index.ts";
 import type { Rights } from "./access.ts";
 import type { Answer } from "./answer.ts";
 import { consistencyOf, endOf, isForeign, isOver, knownIndexOf, nextChange, prepare } from "./reads.ts";
@@ -19,7 +19,7 @@ export interface ListLook {
    * Gives the answer as JSON. The first step fixes the moment, and no step reads more than a few rows. All callers with
    * the same question and rights share the text: it must depend on nothing else of the caller than `sees`.
    */
-  readonly text: (sees: Sees, gate: OutputGate) => Texts<ListNote>;
+  readonly text: (sees: Sees, gate: OutputGate) => Texts<ListMetadata>;
   /** The text also depends on the time, or on what this server knows besides the state. */
   readonly isOfNow?: boolean;
   /** The content type; missing: JSON. */
@@ -85,11 +85,11 @@ function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListLo
   const gate = call.caller.gateOfRules;
   const isPretty = call.query.has("pretty");
   return {
-    key: `${questionOf(call.request)} ${type} ${rights.name}`,
+    key: `${cacheKeyOf(call.request)} ${type} ${rights.name}`,
     isOfNow,
     // An answer about a part of the registry may also show nodes and checks, whose changes wake no reader of the part.
     scopes: "registry" in scope ? [registryScope.everything, registryScope.nodes] : [scope],
-    *write(): Texts<ListNote> {
+    *write(): Texts<ListMetadata> {
       let isFiltered = false;
       const sees = (right: ConsulPermission): boolean => {
         const isSeen = rights.allows(right);

@@ -1,5 +1,5 @@
 import { atLeader as forward } from "../../app/index.ts";
-import type { ForwardedAnswer } from "../../cluster/index.ts";
+import type { ForwardedResponse } from "../../cluster/index.ts";
 import { frame, GRPC, takeMessages } from "./body.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError, type Code } from "./errors.ts";
@@ -36,7 +36,7 @@ export async function atLeader<QV, QG, RV, RG>(
   });
 }
 
-function statusOf({ headers }: ForwardedAnswer): { readonly code: number; readonly text: string } {
+function statusOf({ headers }: ForwardedResponse): { readonly code: number; readonly text: string } {
   const valueOf = (wanted: string): string | undefined => headers.find(([name]) => name === wanted)?.[1];
   return {
     code: Number(valueOf("grpc-status") ?? CODE.unimplemented),

@@ -1,4 +1,4 @@
-import { afterOf, historyOf, rowOf, unerased, whileKnown, type ServerContext } from "../../app/index.ts";
+import { historyOf, rejectErased, rowAfter, rowOf, whileKnown, type ServerContext } from "../../app/index.ts";
 import type { LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type KvRow } from "../../fsm/index.ts";
 import { commonPrefix } from "./past.ts";
@@ -59,12 +59,12 @@ async function fromHistory(
   context: ServerContext,
   { bounds, from, until, wantsBefore }: PastEvents,
 ): Promise<EventPage> {
-  const [prefix, behind] = [commonPrefix(bounds.from, bounds.to), from - 1];
+  const [prefix, afterIndex] = [commonPrefix(bounds.from, bounds.to), from - 1];
   // A revision that is larger than the page is read again as a whole.
   for (let times = 1; ; times *= 10) {
     const limits = { limit: PAGE * times, bytesMax: PAGE_BYTES * times };
-    const query = { table: KEYS_TABLE, prefix, behind, until, ...limits };
-    const { changes, hasMore } = await whileKnown(context, behind, async () => historyOf(context).changes(query));
+    const query = { table: KEYS_TABLE, prefix, afterIndex, until, ...limits };
+    const { changes, hasMore } = await whileKnown(context, afterIndex, async () => historyOf(context).changes(query));
     const whole = hasMore ? withoutLastIndex(changes) : changes;
     const end = hasMore ? whole.at(-1)?.index : until;
     if (end === undefined) continue;
@@ -72,8 +72,8 @@ async function fromHistory(
       .filter(({ key }) => isWithin(key, bounds))
       .map(async (change): Promise<KeyEvent> => {
         const { index, key } = change;
-        const row = unerased(await afterOf(context, change));
-        const before = wantsBefore ? unerased(rowOf(change.before)) : undefined;
+        const row = rejectErased(await rowAfter(context, change));
+        const before = wantsBefore ? rejectErased(rowOf(change.before)) : undefined;
         return { index, key, ...(row === undefined ? {} : { row }), ...(before === undefined ? {} : { before }) };
       });
     return { events: await Promise.all(events), until: end };

@@ -72,7 +72,7 @@ export async function keepAlive(
     const outcome = await call.context.leases.renew(String(ID));
     if (outcome.kind === "failed") throw readFailure(outcome.failure);
     if (outcome.kind === "not-leading")
-      throw writeFailure({ kind: "refused", refusal: call.context.replica.whereToWrite() });
+      throw writeFailure({ kind: "refused", refusal: call.context.replica.notLeaderRefusal() });
     return { TTL: outcome.kind === "not-found" ? 0 : Math.ceil(outcome.ttlMs / 1000) };
   });
   return { header: call.header(), ID, TTL: seconds ?? 0 };

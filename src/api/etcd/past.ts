@@ -1,4 +1,4 @@
-import { historyOf, merged, rowOf, unerased, whileKnown, type ServerContext } from "../../app/index.ts";
+import { historyOf, rejectErased, rowOf, whileKnown, withOldRows, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type KeyRange, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type KeySource, type KvRow } from "../../fsm/index.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
@@ -13,7 +13,7 @@ const CHANGED_BYTES_MAX = 256 * 1024 * 1024;
 export async function keysAt(context: ServerContext, revision: LogIndex, range: KeyRange): Promise<KeySource> {
   const { fsm } = context.replica;
   const { from = new Uint8Array(), to } = range;
-  const query = { table: KEYS_TABLE, prefix: commonPrefix(from, to), from, limit: CHANGED_MAX, behind: revision };
+  const query = { table: KEYS_TABLE, prefix: commonPrefix(from, to), from, limit: CHANGED_MAX, afterIndex: revision };
   const { now, found } = await whileKnown(context, revision, async () => {
     // Both are of the same moment.
     const [moment, until] = [fsm.kv.moment(), fsm.stateIndex];
@@ -23,10 +23,10 @@ export async function keysAt(context: ServerContext, revision: LogIndex, range: 
     throw new EtcdError(CODE.outOfRange, COMPACTED);
   const old = found.rows
     .filter(({ key }) => to === undefined || compareBytes(key, to) < 0)
-    .map(({ key, row }): Old => [key, unerased(rowOf(row))]);
+    .map(({ key, row }): Old => [key, rejectErased(rowOf(row))]);
   const source: KeySource = {
     range: (asked) =>
-      merged(
+      withOldRows(
         now.range(asked),
         old.filter(([key]) => isIn(key, asked)),
       ),

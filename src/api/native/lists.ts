@@ -2,7 +2,7 @@ import type { Reach } from "../../acl/index.ts";
 import { badRequest, DURATION, type Context } from "../../app/index.ts";
 import { objectText, type Rows } from "../../base/index.ts";
 import { registryScope, type OutputGate, type StateScope } from "../../fsm/index.ts";
-import { questionOf, type FoundList } from "../../replica/index.ts";
+import { cacheKeyOf, type FoundList } from "../../replica/index.ts";
 import { parameter } from "../http/index.ts";
 import type { Query } from "./query.ts";
 import type { Call } from "./route.ts";
@@ -63,7 +63,7 @@ export async function answerList(
     found = await replica.lists.get({
       ...list,
       ...(ageMsMax === undefined ? {} : { ageMsMax }),
-      key: `${questionOf(request)} ${present?.rules ?? ""}`,
+      key: `${cacheKeyOf(request)} ${present?.rules ?? ""}`,
       write: () => objectText(fields(gate, present)),
     });
   }

@@ -1,11 +1,11 @@
 import { badRequest, durationOf, type RequestUrl } from "../../app/index.ts";
 import { utf8, type LogIndex } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
-import type { ReadTerms } from "../../replica/index.ts";
+import type { ReadOptions } from "../../replica/index.ts";
 
 const DEFAULT_WAIT_MS = 300_000;
 
-const AT_ONCE: ReadTerms = { isConsistent: false };
+const AT_ONCE: ReadOptions = { isConsistent: false };
 
 /** The query of a request: every parameter is known, checked and named when it is wrong. */
 export class Query {
@@ -70,7 +70,7 @@ export class Query {
   }
 
   /** The parameters that every read has. */
-  readTerms(scope: StateScope, request: { readonly signal: AbortSignal }): ReadTerms {
+  readTerms(scope: StateScope, request: { readonly signal: AbortSignal }): ReadOptions {
     if (this.#parameters === undefined) return AT_ONCE;
     const index = this.index("index");
     const waitMs = this.durationMs("wait") ?? DEFAULT_WAIT_MS;

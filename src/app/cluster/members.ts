@@ -1,5 +1,5 @@
 import { pause, type MemberKey } from "../../base/index.ts";
-import { CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
+import { NEW_LEADER_CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
 import { isWorking } from "../contact.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
@@ -91,7 +91,7 @@ export async function moveLead(context: Context, { requestId, caller }: By, to: 
  */
 export async function refuseIfNeeded(context: ServerContext, key: MemberKey): Promise<void> {
   const { replica, clock } = context;
-  for (const deadline = clock.now() + CONTACT_MS; ;) {
+  for (const deadline = clock.now() + NEW_LEADER_CONTACT_MS; ;) {
     const status = replica.status();
     const others = status.core.membership.voters.filter((voter) => voter !== key);
     const answering = others.filter((voter) => isWorking(context, status, voter));
@@ -117,7 +117,7 @@ export function findMember(context: Context, id: string): Found {
 
 /** The refusal of a request that only the leader can answer, as other nodes may not know the newest members. */
 export function notLeading({ replica }: Context): ApiError {
-  return refused({ kind: "refused", refusal: replica.whereToWrite() });
+  return refused({ kind: "refused", refusal: replica.notLeaderRefusal() });
 }
 
 /** Operators change members when something is wrong, so a missing leader is explained at length. */

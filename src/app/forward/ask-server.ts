@@ -1,5 +1,5 @@
 import type { MemberKey } from "../../base/index.ts";
-import type { ForwardedAnswer } from "../../cluster/index.ts";
+import type { ForwardedResponse } from "../../cluster/index.ts";
 import type { Context } from "../context.ts";
 import { toForwarded, type Forwardable } from "./messages.ts";
 
@@ -19,7 +19,7 @@ export async function askServer(
   context: Pick<Context, "forwarder" | "clock">,
   incoming: Forwardable,
   { server, path, timeoutMs }: ServerQuery,
-): Promise<ForwardedAnswer | undefined> {
+): Promise<ForwardedResponse | undefined> {
   const { forwarder, clock } = context;
   const request = toForwarded(incoming, { method: "GET", path });
   const sent = server === undefined ? forwarder?.toLeader(request) : forwarder?.toServer(server, request);

@@ -1,4 +1,4 @@
-import type { ForwardedAnswer } from "../../cluster/index.ts";
+import type { ForwardedResponse } from "../../cluster/index.ts";
 import type { Context } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
@@ -16,9 +16,9 @@ export interface LeaderWork<T> {
   /** Called before each forward. @throws Failure */
   readonly request: () => Outgoing;
   /** The API's own "not the leader" response: earlier releases have no other way to say it. */
-  readonly isNotLeader: (response: ForwardedAnswer) => boolean;
+  readonly isNotLeader: (response: ForwardedResponse) => boolean;
   /** @throws Failure */
-  readonly read: (response: ForwardedAnswer) => T;
+  readonly read: (response: ForwardedResponse) => T;
   /** Stop waiting for a leader at this time, if it is before the default limit. */
   readonly deadline?: number;
 }
@@ -58,7 +58,7 @@ export async function forwardToLeader(
   { forwarder, tracing }: Pick<Context, "forwarder" | "tracing">,
   incoming: Forwardable,
   outgoing: Outgoing,
-): Promise<ForwardedAnswer> {
+): Promise<ForwardedResponse> {
   refuseIfCancelled(incoming.request);
   const span = tracing?.start("konsul.forward", { parent: tracing.active()?.traceparent, kind: "client" });
   const headers = { ...outgoing.headers, ...(span === undefined ? {} : { traceparent: span.traceparent }) };

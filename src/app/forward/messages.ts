@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, isObject } from "../../base/index.ts";
-import type { ForwardedAnswer, ForwardedRequest } from "../../cluster/index.ts";
+import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
 import { AUDIT_HEADER, AuditTrail } from "../audit/trail.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
 import type { RequestContext } from "../request-context.ts";
@@ -55,7 +55,7 @@ export function isForwardable({ headers }: Request): boolean {
 }
 
 /** Another server's response, as this server returns it to its client. */
-export function toResponse({ status, headers, body }: ForwardedAnswer): Response {
+export function toResponse({ status, headers, body }: ForwardedResponse): Response {
   return new Response(status === 204 ? null : Buffer.from(body), {
     status,
     headers: headers.filter(([name]) => !DROPPED_HEADERS.has(name)).map(([name, value]) => [name, value]),
@@ -63,14 +63,14 @@ export function toResponse({ status, headers, body }: ForwardedAnswer): Response
 }
 
 /** The error that another server returned in the native API. */
-export function failureIn(response: ForwardedAnswer): ApiError {
+export function failureIn(response: ForwardedResponse): ApiError {
   const { error, message, request_id: _, ...fields } = fieldsIn(response) ?? {};
   const code = isErrorCode(error) ? error : "internal";
   return new ApiError(code, String(message), { status: response.status, fields });
 }
 
 /** Undefined: the body is not a JSON object. */
-export function fieldsIn({ body }: ForwardedAnswer): Readonly<Record<string, unknown>> | undefined {
+export function fieldsIn({ body }: ForwardedResponse): Readonly<Record<string, unknown>> | undefined {
   try {
     const found: unknown = JSON.parse(new TextDecoder().decode(body));
     return isObject(found) ? found : undefined;
@@ -83,7 +83,7 @@ export function fieldsIn({ body }: ForwardedAnswer): Readonly<Record<string, unk
 export async function handleForwarded(
   fetch: (request: Request) => Response | Promise<Response>,
   { method, path, headers, body }: ForwardedRequest,
-): Promise<ForwardedAnswer> {
+): Promise<ForwardedResponse> {
   const given: [string, string][] = headers.map(([name, value]) => [name, value]);
   const sent = body.length === 0 ? {} : { body: Buffer.from(body) };
   const response = await fetch(new Request(`http://forwarded${path}`, { method, headers: given, ...sent }));

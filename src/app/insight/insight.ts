@@ -4,7 +4,7 @@ import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { ContactTerms } from "../contact.ts";
-import { collect } from "../past/health-back.ts";
+import { addInSteps } from "../past/health-rewinder.ts";
 import type { EarlyChange } from "./early-change.ts";
 import { lastDay } from "./last-day.ts";
 import { Outages } from "./outages.ts";
@@ -131,7 +131,7 @@ export class Insight {
     if (index === this.#countedAt) return;
     this.#countedAt = index;
     const names = new Set<string>();
-    await lists.run(collect(fsm.registry.moment().failingServices(), names));
+    await lists.run(addInSteps(fsm.registry.moment().failingServices(), names));
     names.delete(SERVERS);
     this.failingServices = names.size;
   }

@@ -2,9 +2,14 @@ import type { Clock, LogIndex } from "../../base/index.ts";
 import type { PlacedInstance } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { goBack } from "../past/go-back.ts";
-import { conditionIn, HealthBack, type InstanceEvent, type PastService } from "../past/health-back.ts";
-import type { Stretch } from "../past/line.ts";
+import {
+  conditionIn,
+  HealthRewinder,
+  rewindHealth,
+  type InstanceEvent,
+  type PastService,
+} from "../past/health-rewinder.ts";
+import type { Period } from "../past/state-timeline.ts";
 import type { Condition } from "./condition.ts";
 import { SharedLook } from "./shared-look.ts";
 
@@ -23,7 +28,7 @@ interface LastDayOptions {
 export interface Day {
   /** Ms since 1970 and the index from which on it is known. */
   readonly from: number;
-  readonly behind: LogIndex;
+  readonly afterIndex: LogIndex;
   /** Up to this index. A day may be some seconds old. */
   readonly until: LogIndex;
   /** Those that changed. */
@@ -38,28 +43,28 @@ export function lastDay(options: LastDayOptions): SharedLook<Day> {
 async function see({ replica, clock, history }: LastDayOptions): Promise<{ found: Day; count: number }> {
   const { stateIndex: until } = replica.fsm;
   const now = clock.wall();
-  if (history === undefined) return { found: { from: now, behind: until, until, services: new Map() }, count: 0 };
-  const back = new HealthBack(replica);
+  if (history === undefined) return { found: { from: now, afterIndex: until, until, services: new Map() }, count: 0 };
+  const back = new HealthRewinder(replica);
   const [{ index: yesterday }, { floor, gaps, begun }] = await Promise.all([
     history.indexAt(now - DAY_MS),
     history.state(),
   ]);
-  let behind = Math.max(yesterday ?? floor, ...gaps.map((gap) => gap.until));
-  let from = behind === yesterday ? now - DAY_MS : (begun ?? now);
+  let afterIndex = Math.max(yesterday ?? floor, ...gaps.map((gap) => gap.until));
+  let from = afterIndex === yesterday ? now - DAY_MS : (begun ?? now);
   let count = 0;
-  for await (const { index, time } of goBack(history, back, { behind, until })) {
+  for await (const { index, time } of rewindHealth(history, back, { afterIndex, until })) {
     count += 1;
     if (count < ENTRIES_MAX) continue;
-    [behind, from] = [index, time];
+    [afterIndex, from] = [index, time];
     break;
   }
   // One silent server touches all services there.
-  return { found: { from, behind, until, services: back.services }, count: count + back.services.size };
+  return { found: { from, afterIndex, until, services: back.services }, count: count + back.services.size };
 }
 
 /** The line of a service. `critical`: it was down or hurt. */
-export function dayOfService({ from }: Day, { line }: PastService): readonly Stretch<Condition>[] {
-  const joined: Stretch<Condition>[] = [];
+export function dayOfService({ from }: Day, { line }: PastService): readonly Period<Condition>[] {
+  const joined: Period<Condition>[] = [];
   for (const [level, since, to] of line.stretches(from)) {
     const kind = level === "down" || level === "hurt" ? "critical" : level;
     const last = joined.at(-1);
@@ -70,7 +75,7 @@ export function dayOfService({ from }: Day, { line }: PastService): readonly Str
 }
 
 /** Since when a line is what it is now; undefined: since before the day began. */
-export function sinceIn({ from }: Day, line: readonly Stretch[]): number | undefined {
+export function sinceIn({ from }: Day, line: readonly Period[]): number | undefined {
   const [, since = from, to] = line.at(-1) ?? [];
   return to === null && since > from ? since : undefined;
 }

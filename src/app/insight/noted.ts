@@ -30,7 +30,7 @@ export async function backups(context: ServerContext): Promise<readonly Backup[]
   // While the history is read, their notes may arrive.
   const [unnoted, last] = [[...context.insight.unnoted], lastBackup(context)];
   const { stateIndex: until } = context.replica.fsm;
-  const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), behind: 0, until };
+  const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), afterIndex: 0, until };
   const found = await context.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
   const earlier = (found?.changes ?? []).flatMap(
     ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],

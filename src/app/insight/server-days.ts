@@ -2,7 +2,7 @@ import { isObject, parseMemberKey, utf8, type MemberKey } from "../../base/index
 import { commandSince, LEADER, readRecorded, RECORDED_TABLES, SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import type { ServerContext } from "../context.ts";
-import { Line, type Stretch } from "../past/line.ts";
+import { StateTimeline, type Period } from "../past/state-timeline.ts";
 import type { Election } from "./insight.ts";
 
 /** Who leads, since when in ms since 1970. */
@@ -53,7 +53,7 @@ const CHANGES_MAX = 2000;
 export async function elections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
   if (!isNoted(replica)) return insight.elections;
   const { fsm } = replica;
-  const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), behind: 0, until: fsm.stateIndex };
+  const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), afterIndex: 0, until: fsm.stateIndex };
   const found = await history?.changes({ ...query, isNewestFirst: true, limit: ELECTIONS_MAX });
   return (found?.changes ?? []).flatMap(({ index, before, after }) => {
     const [was, now] = [before, after].map((row) =>
@@ -79,24 +79,26 @@ type Kind = "leads" | "follows" | "behind";
 export async function serverDays(
   context: ServerContext,
   servers: readonly ServerNow[],
-): Promise<ReadonlyMap<string, readonly Stretch[]>> {
+): Promise<ReadonlyMap<string, readonly Period[]>> {
   const { history, replica, insight, clock } = context;
   const { registry, stateIndex: until } = replica.fsm;
-  const { behind, from } = await insight.day.get();
-  const query = { services: [SERVERS], nodes: servers.map(({ node }) => node), behind, until, limit: CHANGES_MAX };
-  const elected = (await elections(context)).filter(({ index }) => index > behind);
+  const { afterIndex, from } = await insight.day.get();
+  const query = { services: [SERVERS], nodes: servers.map(({ node }) => node), afterIndex, until, limit: CHANGES_MAX };
+  const elected = (await elections(context)).filter(({ index }) => index > afterIndex);
   const { changes = [] } = (await history?.health(query)) ?? {};
   const { leader: key } = replica.status().core;
   let leader = key === undefined ? undefined : parseMemberKey(key).id;
   const days = servers.map((server) => {
     const isAlive = registry.checkOn(server.node, SERF_HEALTH)?.status !== "critical";
-    return { ...server, isAlive, isMember: true, line: new Line<Kind>(undefined) };
+    return { ...server, isAlive, isMember: true, line: new StateTimeline<Kind>(undefined) };
   });
   const kindOf = ({ id, isAlive, isMember }: (typeof days)[number]): Kind | undefined =>
     !isAlive || !isMember ? undefined : id === leader ? "leads" : "follows";
   for (const day of days) {
     const { isHeard, behindSince } = day;
-    day.line = new Line(isHeard ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined);
+    day.line = new StateTimeline(
+      isHeard ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined,
+    );
     day.line.back(kindOf(day), behindSince ?? clock.wall());
   }
   for (const event of [...changes, ...elected].toSorted((a, b) => b.index - a.index)) {

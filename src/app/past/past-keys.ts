@@ -2,8 +2,8 @@ import { compareBytes, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, prefixEnd, type KvRow } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
 import type { ServerContext } from "../context.ts";
-import { checkKnown, checkReached, historyOf, whileKnown } from "./moments.ts";
 import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
+import { checkKnown, checkReached, historyOf, whileKnown } from "./point-in-time.ts";
 
 /** With large values, a page has fewer keys. */
 export const PAGE_BYTES_MAX = 4 * 1024 * 1024;
@@ -27,7 +27,7 @@ export async function keyAt(context: ServerContext, key: Uint8Array, at: LogInde
   checkReached(context, at);
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
   const before = await history.state();
-  const [next] = (await history.changes({ table: KEYS_TABLE, key, behind: at, until, limit: 1 })).changes;
+  const [next] = (await history.changes({ table: KEYS_TABLE, key, afterIndex: at, until, limit: 1 })).changes;
   const row = next === undefined ? now : rowOf(next.before);
   // A row that was last modified by then is right, even before the oldest retained change.
   if (typeof row === "object" && row.modifyIndex <= at) return row;
@@ -46,14 +46,14 @@ export async function keysAt(
   const from = after === undefined || compareBytes(after, prefix) < 0 ? prefix : Uint8Array.of(...after, 0);
   const { moment, old } = await whileKnown(context, at, async () => {
     const [now, until] = [fsm.kv.moment(), fsm.stateIndex];
-    const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, behind: at, until };
+    const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, afterIndex: at, until };
     return { moment: now, old: await historyOf(context).rows(query) };
   });
   const to = old.next ?? prefixEnd(prefix);
   const rows = old.rows.map(({ key, row }) => [key, rowOf(row)] as const);
   const pairs: PastPair[] = [];
   let size = 0;
-  for (const [key, row] of merged(moment.range(to === undefined ? { from } : { from, to }), rows)) {
+  for (const [key, row] of withOldRows(moment.range(to === undefined ? { from } : { from, to }), rows)) {
     if (pairs.length === limit || size >= PAGE_BYTES_MAX) return { pairs, next: pairs.at(-1)?.key };
     pairs.push({ key, row });
     size += sizeOf(row);
@@ -62,7 +62,7 @@ export async function keysAt(
 }
 
 /** The current rows, with old versions in place of those that have changed since; undefined: the key did not exist. */
-export function* merged<Row>(
+export function* withOldRows<Row>(
   present: Iterable<readonly [Uint8Array, KvRow]>,
   old: readonly (readonly [key: Uint8Array, row: Row | undefined])[],
 ): Generator<readonly [Uint8Array, KvRow | Row]> {
@@ -81,7 +81,7 @@ export function* merged<Row>(
 }
 
 /** The version of a key that a change wrote. A large value is not stored with its own change. */
-export async function afterOf(
+export async function rowAfter(
   context: ServerContext,
   { key, index, after }: Pick<RowChange, "key" | "index" | "after">,
 ): Promise<PastRow> {

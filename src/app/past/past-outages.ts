@@ -4,10 +4,9 @@ import type { HealthChange } from "../../history/index.ts";
 import type { ServerContext } from "../context.ts";
 import { groupByCause, type Cause } from "../insight/common-cause.ts";
 import { firstLine } from "../insight/condition.ts";
-import { goBack } from "./go-back.ts";
-import { HealthBack, type PastService } from "./health-back.ts";
-import { historyOf, knownSince, whileKnown } from "./moments.ts";
-import { settled } from "./settled.ts";
+import { HealthRewinder, rewindHealth, type PastService } from "./health-rewinder.ts";
+import { mergeShortPeriods } from "./merge-short-periods.ts";
+import { historyOf, knownSince, whileKnown } from "./point-in-time.ts";
 
 /** A period in which a service was down or degraded. */
 interface PastOutage {
@@ -43,21 +42,21 @@ export async function pastOutages(
   isWanted: (service: string) => boolean,
 ): Promise<{ readonly outages: readonly PastOutage[]; readonly isWhole: boolean }> {
   const { stateIndex: now } = context.replica.fsm;
-  const back = new HealthBack(context.replica);
-  await back.readFailing();
+  const rewinder = new HealthRewinder(context.replica);
+  await rewinder.readFailing();
   return whileKnown(context, since, async () => {
     // The times of the first changes after the two indexes.
     const first = { since: Infinity, until: Infinity };
     let count = 0;
-    for await (const { index, time } of goBack(historyOf(context), back, { behind: since, until: now })) {
+    for await (const { index, time } of rewindHealth(historyOf(context), rewinder, { afterIndex: since, until: now })) {
       first.since = time;
       if (index > until) first.until = time;
       count += 1;
       if (count > ENTRIES_MAX) break;
     }
     const isWhole = count <= ENTRIES_MAX;
-    const services = [...back.services.values()].filter(({ name }) => isWanted(name));
-    if (isWhole) await findBeginnings(context, back, { until: since, services });
+    const services = [...rewinder.services.values()].filter(({ name }) => isWanted(name));
+    if (isWhole) await findBeginnings(context, rewinder, { until: since, services });
     const found = services
       .flatMap(outagesOf)
       .filter(({ from, to }) => from < first.until && (to === null || to >= first.since));
@@ -68,21 +67,21 @@ export async function pastOutages(
 /** Rewinds further for the services that were already failing at the start of the range. */
 async function findBeginnings(
   context: ServerContext,
-  back: HealthBack,
+  rewinder: HealthRewinder,
   { until, services }: { readonly until: LogIndex; readonly services: readonly PastService[] },
 ): Promise<void> {
   let open = services.filter(isFailing);
   if (open.length === 0) return;
   const history = historyOf(context);
   const nodes = new Set(open.flatMap(({ instances }) => Array.from(instances.values(), ({ node }) => node.name)));
-  const way = {
-    behind: knownSince(await history.state()),
+  const range = {
+    afterIndex: knownSince(await history.state()),
     until,
     services: open.map(({ name }) => name),
     nodes: [...nodes],
   };
   let count = 0;
-  for await (const _ of goBack(history, back, way)) {
+  for await (const _ of rewindHealth(history, rewinder, range)) {
     open = open.filter(isFailing);
     count += 1;
     if (open.length === 0 || count > ENTRIES_MAX) return;
@@ -97,7 +96,7 @@ type Found = Omit<PastOutage, "cause" | "output"> & { readonly failures: readonl
 type Failure = ReturnType<typeof failureOf>;
 
 function outagesOf({ name, line, failures }: PastService): readonly Found[] {
-  return settled(line.stretches(0)).flatMap(([state, from, to]) => {
+  return mergeShortPeriods(line.stretches(0)).flatMap(([state, from, to]) => {
     if (state !== "down" && state !== "hurt") return [];
     const own = failures.filter(({ time }) => time >= from && (to === null || time < to));
     return [{ service: name, state, from, to, failures: own.slice(-FAILURES_MAX).toReversed().map(failureOf) }];

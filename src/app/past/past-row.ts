@@ -10,7 +10,7 @@ export function rowOf(row: RowChange["before"]): PastRow {
 }
 
 /** For readers that need the value. @throws ApiError */
-export function unerased(row: PastRow): KvRow | undefined {
+export function rejectErased(row: PastRow): KvRow | undefined {
   if (row === "erased") throw new ApiError("forgotten", "That version of the key was erased from the history");
   return row;
 }

@@ -1,8 +1,8 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
-import { historyOf } from "./moments.ts";
 import type { PastRow } from "./past-row.ts";
+import { historyOf } from "./point-in-time.ts";
 
 /** Why a revert skips a key. */
 export type SkipReason = "locked" | "leased" | "changed" | "erased";
@@ -41,7 +41,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
 }
 
 /** Why a bulk revert must skip this key: it belongs to a client that is still running. */
-export function presentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
+export function currentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
   if (holderOf(current) !== "") return "locked";
   const lease = current?.lease;
   if (lease === undefined || (typeof old === "object" && old.lease === lease)) return undefined;
@@ -55,7 +55,7 @@ function holderOf(row: KvRow | undefined): string {
 /** The TTL of one old version whose lease has ended. Undefined also where 0.3.0 wrote the history: it recorded no leases. */
 export async function ttlOf(context: ServerContext, old: PastRow, at: LogIndex): Promise<number | undefined> {
   if (typeof old !== "object" || old.lease === undefined) return undefined;
-  const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), behind: at, limit: 1 };
+  const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), afterIndex: at, limit: 1 };
   const [ended] = (await historyOf(context).changes({ ...query, until: context.replica.fsm.stateIndex })).changes;
   const lease = ended?.before instanceof Uint8Array ? readRecorded.leases(ended.before) : undefined;
   return lease?.isOfKey === true ? lease.ttlMs : undefined;

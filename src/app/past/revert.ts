@@ -3,8 +3,8 @@ import type { KvOperation } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { unexpected, write, type WriteCall } from "../write.ts";
-import { differences } from "./differences.ts";
-import { planRevert, presentHolder, type SkipReason } from "./revert-plan.ts";
+import { diffKeys } from "./key-diff.ts";
+import { currentHolder, planRevert, type SkipReason } from "./revert-plan.ts";
 import { writeStep, type KeyStep } from "./revert-write.ts";
 
 export interface RevertQuery {
@@ -94,11 +94,11 @@ async function planPage(
   report: RevertReport,
   { to, until = Infinity, prefix, from, limit }: RevertQuery,
 ): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
-  const { found, next } = await differences(context, { since: to, prefix, from, limit, wantsTtls: true });
+  const { found, next } = await diffKeys(context, { since: to, prefix, from, limit, wantsTtls: true });
   const steps: CheckedStep[] = [];
   for (const { key, before, after, index, ttlMs } of found) {
     const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
-    const step = presentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
+    const step = currentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
     if (typeof step === "string") report.skipped.push({ key, reason: step });
     else steps.push({ key, step, cas: one.current?.modifyIndex ?? 0 });
   }

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { inspectFolder, recoverFolder, type FolderFindings } from "../../agent/index.ts";
+import { inspectDirectory, recoverDirectory, type DirectorySummary } from "../../agent/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
 import { CommandFailed, UsageError } from "../failures.ts";
@@ -8,7 +8,7 @@ import { say } from "../terminal/messages.ts";
 import { answer, counted, table } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 
-function fieldsOf(found: FolderFindings): Readonly<Record<string, unknown>> {
+function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {
   const { folder, identity, term, lastTerm, lastIndex, commitHint, snapshotIndex, voters, keys, stateHash } = found;
   return {
     folder,
@@ -35,15 +35,15 @@ function trustOf(call: Call): { readonly acceptLoss: boolean } {
  * A later epoch comes first. Terms are compared within an epoch only: before a recovery there may have been more
  * elections.
  */
-function byProgress(a: FolderFindings, b: FolderFindings): number {
+function byProgress(a: DirectorySummary, b: DirectorySummary): number {
   return b.identity.epoch.counter - a.identity.epoch.counter || b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
 }
 
 /** Shows the content of each folder, and recommends the one with the longest log. */
 export async function inspect(call: Call): Promise<number> {
-  const [good, bad]: [FolderFindings[], string[]] = [[], []];
+  const [good, bad]: [DirectorySummary[], string[]] = [[], []];
   for (const folder of call.positions) {
-    const found = await inspectFolder(resolve(folder), trustOf(call));
+    const found = await inspectDirectory(resolve(folder), trustOf(call));
     if (found.ok) good.push(found.value);
     else bad.push(found.error);
   }
@@ -77,7 +77,7 @@ export async function recover(call: Call): Promise<number> {
   const peers = peersFile === undefined ? [] : readPeers(peersFile);
   const done = await withProgress(
     () => `Recovering ${from}`,
-    async () => recoverFolder(resolve(from), to, trustOf(call)),
+    async () => recoverDirectory(resolve(from), to, trustOf(call)),
   );
   if (!done.ok) throw new CommandFailed(done.error);
   const { identity, epoch, lastIndex, commitHint, newIndex, keys, historyProblem } = done.value;

@@ -8,7 +8,7 @@ const DEAD_MS = 60_000;
 /** A leader of three voters and a read replica, which it heard at `heardAt`; and what it changes. */
 function lead(clock: { now: number }): {
   readonly changes: string[];
-  readonly look: () => void;
+  readonly poll: () => void;
   heardAt: number;
   readonly stop: () => void;
 } {
@@ -18,7 +18,7 @@ function lead(clock: { now: number }): {
     keys.map((key) => [key, { id: key.charAt(0), zone: "", version: "1", nonVoter: key === "d~0" }]),
   );
   const membership = { voters: keys.slice(0, 3), outgoing: [], members };
-  const world = { heardAt: 0, changes: new Array<string>(), look: (): void => next() };
+  const world = { heardAt: 0, changes: new Array<string>(), poll: (): void => next() };
   const settings = {
     cleanupDeadServers: true,
     lastContactThresholdMs: 500,
@@ -62,21 +62,21 @@ function lead(clock: { now: number }): {
 test("a leader that was paused does not count the pause against the other servers", async () => {
   const clock = { now: 0 };
   const world = lead(clock);
-  const looks = async (ms: number, isHeard: boolean): Promise<void> => {
+  const polls = async (ms: number, isHeard: boolean): Promise<void> => {
     for (const end = clock.now + ms; clock.now < end;) {
       clock.now += 500;
       if (isHeard) world.heardAt = clock.now;
-      world.look();
+      world.poll();
       await Promise.resolve();
     }
   };
-  await looks(2 * DEAD_MS, true);
+  await polls(2 * DEAD_MS, true);
 
   clock.now += 10 * DEAD_MS;
-  await looks(DEAD_MS / 2, false);
+  await polls(DEAD_MS / 2, false);
   expect(world.changes).toEqual([]);
 
-  await looks(DEAD_MS, false);
+  await polls(DEAD_MS, false);
   expect(world.changes).toContain("remove");
   world.stop();
 });

@@ -1,10 +1,10 @@
 import { unreachable, type Clock, type MemberKey, type Term } from "../../base/index.ts";
 import type { MembershipChange, NodeStatus } from "../../node/index.ts";
-import { WhileLeading, type MembershipOutcome } from "../../replica/index.ts";
-import { isDescriptorFree, OwnCondition } from "./own-condition.ts";
+import { LeaderLoop, type MembershipOutcome } from "../../replica/index.ts";
+import { HealthTracker } from "./health-tracker.ts";
+import { isDescriptorFree, LeaderHealth } from "./leader-health.ts";
 import type { Action, Plan, PlannedServer } from "./plan-types.ts";
 import { plan } from "./plan.ts";
-import { ServerWatch } from "./server-watch.ts";
 import type { ClusterHealth } from "./server-health.ts";
 import type { AutopilotSettings } from "./settings.ts";
 
@@ -33,16 +33,16 @@ export interface AutopilotView {
   readonly lastAction: string;
 }
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** Long enough for a delayed poll. When autopilot stops, the core resumes promoting learners. */
 const HOLD_MS = 10_000;
 /** A young cluster does not wait for stability. */
 const FORMING_MS = 60_000;
 const FORMING_VOTERS = 3;
 /** The minimum time between two leadership transfers for this node's own health. */
-const GIVE_AWAY_EVERY_MS = 300_000;
+const TRANSFER_EVERY_MS = 300_000;
 /** The wait after a failed leadership transfer, because writes are blocked during an attempt. */
-const GIVE_AWAY_AGAIN_MS = 10_000;
+const TRANSFER_RETRY_MS = 10_000;
 /**
  * If a poll is late by this share of `dead_server_after`, this process was paused and could not hear the other servers.
  */
@@ -52,33 +52,33 @@ const LED_MS_MIN = 10_000;
 
 /** On the leader: checks the servers twice a second, plans the next action and executes it. */
 export class Autopilot {
-  readonly condition = new OwnCondition();
+  readonly condition = new LeaderHealth();
   readonly #options: AutopilotOptions;
-  readonly #watch: ServerWatch;
+  readonly #tracker: HealthTracker;
   #leadingSince: number | undefined;
   /** The start of this term, or the end of the last pause. No server counts as unreachable for longer. */
   #listeningSince = 0;
   #plan: Plan = { action: undefined, waiting: [] };
   #lastAction = "";
-  #mayGiveAwayFrom = -Infinity;
+  #mayTransferFrom = -Infinity;
   #isChanging = false;
-  readonly #leading: WhileLeading;
+  readonly #leading: LeaderLoop;
 
   constructor(options: AutopilotOptions) {
     this.#options = options;
-    this.#watch = new ServerWatch(options);
+    this.#tracker = new HealthTracker(options);
     options.hold(options.clock.now() + HOLD_MS);
     const leadingTerm = (): Term | undefined => {
       const { core } = options.status();
       return core.role === "leader" ? core.term : undefined;
     };
-    this.#leading = new WhileLeading(
-      { clock: options.clock, leadingTerm, everyMs: LOOK_MS },
+    this.#leading = new LeaderLoop(
+      { clock: options.clock, leadingTerm, everyMs: POLL_MS },
       {
-        always: (lateMs) => this.#lookAtItself(lateMs),
+        always: (lateMs) => this.#checkOwnHealth(lateMs),
         begin: () => this.#listen(),
         end: () => this.#forget(),
-        look: () => this.#look(),
+        poll: () => this.#poll(),
       },
     );
   }
@@ -86,7 +86,7 @@ export class Autopilot {
   /** The current health. Only the leader knows about the other servers. */
   health(): ClusterHealth {
     const { clock } = this.#options;
-    const health = this.#watch.look();
+    const health = this.#tracker.poll();
     const offset = clock.wall() - clock.now();
     const servers = [...health.servers].map(
       ([id, server]) => [id, { ...server, stableSince: server.stableSince + offset }] as const,
@@ -99,7 +99,7 @@ export class Autopilot {
     const isLeading = this.#leadingSince !== undefined;
     return {
       health,
-      servers: this.#watch.planned(),
+      servers: this.#tracker.planned(),
       waiting: isLeading ? this.#plan.waiting : [],
       lastAction: isLeading ? this.#lastAction : "",
     };
@@ -109,7 +109,7 @@ export class Autopilot {
     this.#leading.stop();
   }
 
-  #lookAtItself(lateMs: number): void {
+  #checkOwnHealth(lateMs: number): void {
     const { clock, settings, hold } = this.#options;
     const now = clock.now();
     this.condition.onDelay(now, lateMs);
@@ -127,29 +127,29 @@ export class Autopilot {
   #forget(): void {
     this.#leadingSince = undefined;
     this.#lastAction = "";
-    this.#watch.forget();
+    this.#tracker.forget();
   }
 
-  #look(): undefined {
+  #poll(): undefined {
     const { clock, status, settings } = this.#options;
     const { core } = status();
     const now = clock.now();
-    this.#watch.look();
+    this.#tracker.poll();
     const ledMs = now - (this.#leadingSince ?? now);
     const voters = core.membership.voters.length;
     this.#plan = plan({
-      servers: this.#watch.planned(),
+      servers: this.#tracker.planned(),
       settings: settings(),
       ledMs: now - this.#listeningSince,
       isForming: voters < FORMING_VOTERS || this.#options.clusterAgeMs() < FORMING_MS,
-      ownTrouble: this.#mayGiveAway(now, ledMs) ? this.condition.trouble(now) : undefined,
+      leaderProblem: this.#mayTransfer(now, ledMs) ? this.condition.trouble(now) : undefined,
     });
     const { action } = this.#plan;
     if (action !== undefined && !this.#isChanging && !core.isTransferring) void this.#do(action);
   }
 
-  #mayGiveAway(now: number, ledMs: number): boolean {
-    return ledMs >= LED_MS_MIN && now >= this.#mayGiveAwayFrom;
+  #mayTransfer(now: number, ledMs: number): boolean {
+    return ledMs >= LED_MS_MIN && now >= this.#mayTransferFrom;
   }
 
   async #do(action: Action): Promise<void> {
@@ -171,7 +171,7 @@ export class Autopilot {
   /** Undefined: the membership has changed since the plan was made. */
   async #carryOut(action: Action): Promise<MembershipOutcome | undefined> {
     const { change, transfer, clock } = this.#options;
-    const keys = (ids: readonly string[]): readonly MemberKey[] => ids.flatMap((id) => this.#watch.keyOf(id) ?? []);
+    const keys = (ids: readonly string[]): readonly MemberKey[] => ids.flatMap((id) => this.#tracker.keyOf(id) ?? []);
     switch (action.kind) {
       case "remove": {
         const [key] = keys([action.id]);
@@ -187,8 +187,8 @@ export class Autopilot {
         const [key] = keys([action.to]);
         if (key === undefined) return undefined;
         const outcome = await transfer(key);
-        const pauseMs = outcome.kind === "done" ? GIVE_AWAY_EVERY_MS : GIVE_AWAY_AGAIN_MS;
-        this.#mayGiveAwayFrom = clock.now() + pauseMs;
+        const pauseMs = outcome.kind === "done" ? TRANSFER_EVERY_MS : TRANSFER_RETRY_MS;
+        this.#mayTransferFrom = clock.now() + pauseMs;
         return outcome;
       }
       default:

@@ -26,7 +26,7 @@ export interface PlanInput {
   /** The cluster is young, so no change waits for stability. */
   readonly isForming: boolean;
   /** Why the leader should transfer leadership; undefined: it is healthy. */
-  readonly ownTrouble: string | undefined;
+  readonly leaderProblem: string | undefined;
 }
 
 export type Action =
@@ -48,7 +48,7 @@ export interface Plan {
 }
 
 /** Predicates on single servers. */
-export interface Judgement {
+export interface ServerPredicates {
   /** May become a voter now. */
   readonly isReady: (server: PlannedServer) => boolean;
   /** A voter that a standby should replace. */

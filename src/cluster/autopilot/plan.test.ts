@@ -39,7 +39,7 @@ const dead = (id: string, more: Partial<PlannedServer> = {}): PlannedServer =>
   server(id, { isHealthy: false, silentMs: 100_000, ...more });
 
 function planOf(servers: readonly PlannedServer[], more: Partial<PlanInput> = {}): ReturnType<typeof plan> {
-  return plan({ servers, settings: SETTINGS, ledMs: 1_000_000, isForming: false, ownTrouble: undefined, ...more });
+  return plan({ servers, settings: SETTINGS, ledMs: 1_000_000, isForming: false, leaderProblem: undefined, ...more });
 }
 
 function zoned(more: Partial<AutopilotSettings> = {}): Partial<PlanInput> {
@@ -243,10 +243,10 @@ describe("plan(): a newer release", () => {
 
 describe("plan(): an unhealthy leader", () => {
   test("transfers leadership to the voter that has been healthy for longest, if there is one", () => {
-    const ownTrouble = "its disk takes 400 ms for a write";
+    const leaderProblem = "its disk takes 400 ms for a write";
     const servers = [leader("a"), server("b", { stableMs: 20_000 }), server("c", { stableMs: 30_000 }), learner("d")];
-    expect(planOf(servers, { ownTrouble }).action).toEqual({ kind: "transfer", to: "c", reason: ownTrouble });
-    expect(planOf([leader("a"), dead("b")], { ownTrouble, ledMs: 0 }).action).toBeUndefined();
+    expect(planOf(servers, { leaderProblem }).action).toEqual({ kind: "transfer", to: "c", reason: leaderProblem });
+    expect(planOf([leader("a"), dead("b")], { leaderProblem, ledMs: 0 }).action).toBeUndefined();
   });
 });
 

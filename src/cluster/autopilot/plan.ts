@@ -5,16 +5,16 @@ import { planVoters } from "./voters.ts";
 /** Autopilot's next action: promote, demote, remove or transfer leadership. A pure function. */
 export function plan(input: PlanInput): Plan {
   const { action, waiting } = planVoters(input);
-  return { action: handOver(input) ?? action ?? cleanUp(input), waiting };
+  return { action: transferLeadership(input) ?? action ?? cleanUp(input), waiting };
 }
 
 /** An unhealthy leader transfers leadership to the voter that has been healthy for the longest. */
-function handOver({ ownTrouble, servers }: PlanInput): Action | undefined {
-  if (ownTrouble === undefined) return undefined;
+function transferLeadership({ leaderProblem, servers }: PlanInput): Action | undefined {
+  if (leaderProblem === undefined) return undefined;
   const [target] = servers
     .filter(({ isVoter, isLeader, isHealthy }) => isVoter && !isLeader && isHealthy)
     .toSorted((a, b) => b.stableMs - a.stableMs || (a.id < b.id ? -1 : 1));
-  return target === undefined ? undefined : { kind: "transfer", to: target.id, reason: ownTrouble };
+  return target === undefined ? undefined : { kind: "transfer", to: target.id, reason: leaderProblem };
 }
 
 function cleanUp({ servers, settings, ledMs }: PlanInput): Action | undefined {

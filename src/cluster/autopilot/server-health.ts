@@ -42,14 +42,14 @@ export interface ClusterHealth {
   readonly voters: readonly string[];
 }
 
-export interface HealthTerms {
+export interface HealthThresholds {
   readonly lastContactThresholdMs: number;
   readonly trailingLogsMax: number;
 }
 
 export interface HealthInput {
   readonly now: number;
-  readonly terms: HealthTerms;
+  readonly terms: HealthThresholds;
   /** Empty: no leader is known. */
   readonly leader: string;
   /** The last log entry of the leader; undefined: as its stats say. */
@@ -93,7 +93,7 @@ function problemsOf(
   { isAlive, isDiskFull = false }: ServerFacts,
   { lastContactMs, lastTerm, lastIndex }: ServerStats,
   last: { readonly term: number; readonly index: number },
-  terms: HealthTerms,
+  terms: HealthThresholds,
   leader: string,
 ): readonly string[] {
   if (leader === "" || last.index === 0 || last.term === 0) return ["no node leads"];

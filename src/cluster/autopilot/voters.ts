@@ -1,6 +1,6 @@
-import { planMigration } from "./migration.ts";
-import type { Action, Judgement, Plan, PlanInput, PlannedServer } from "./plan-types.ts";
-import { votersByZone } from "./zones.ts";
+import type { Action, Plan, PlanInput, PlannedServer, ServerPredicates } from "./plan-types.ts";
+import { votersByZone } from "./redundancy-zones.ts";
+import { planMigration } from "./upgrade-migration.ts";
 
 /** With two voters, both are needed for a quorum. So the second one waits this long for a third. */
 const LONE_MS = 3_000;
@@ -11,13 +11,13 @@ const FAILED_MS_MIN = 2_000;
 export function planVoters(input: PlanInput): Plan {
   const { servers, settings, isForming } = input;
   const neededMs = isForming ? 0 : settings.stabilizationMs;
-  const judgement: Judgement = {
+  const predicates: ServerPredicates = {
     isReady: (server) => isCandidate(server) && server.isHealthy && server.isCaughtUp && server.stableMs >= neededMs,
     isFailed: ({ isVoter, isHealthy, stableMs }) =>
       isVoter && !isHealthy && stableMs >= Math.max(FAILED_MS_MIN, settings.stabilizationMs),
   };
-  const migration = planMigration(servers, settings, judgement);
-  const free = migration.held.length === 0 ? judgement : exceptFor(judgement, migration.held);
+  const migration = planMigration(servers, settings, predicates);
+  const free = migration.held.length === 0 ? predicates : exceptFor(predicates, migration.held);
   const wanted = migration.wanted ?? wantedVoters(servers, settings.hasRedundancyZones, free);
   const waiting = [...migration.held, ...unready(servers, migration.held, wanted, neededMs)];
   return { action: changeTo(wanted, servers, migration.reason ?? reasonOf(settings.hasRedundancyZones)), waiting };
@@ -27,7 +27,7 @@ function isCandidate({ isVoter, isNonVoter }: PlannedServer): boolean {
   return !isVoter && !isNonVoter;
 }
 
-function exceptFor({ isReady, isFailed }: Judgement, held: Plan["waiting"]): Judgement {
+function exceptFor({ isReady, isFailed }: ServerPredicates, held: Plan["waiting"]): ServerPredicates {
   const ids = new Set(held.map(({ id }) => id));
   return { isReady: (server) => !ids.has(server.id) && isReady(server), isFailed };
 }
@@ -35,10 +35,10 @@ function exceptFor({ isReady, isFailed }: Judgement, held: Plan["waiting"]): Jud
 function wantedVoters(
   servers: readonly PlannedServer[],
   hasZones: boolean,
-  judgement: Judgement,
+  predicates: ServerPredicates,
 ): readonly PlannedServer[] {
-  if (hasZones) return votersByZone(servers, judgement);
-  return servers.filter((server) => server.isVoter || judgement.isReady(server));
+  if (hasZones) return votersByZone(servers, predicates);
+  return servers.filter((server) => server.isVoter || predicates.isReady(server));
 }
 
 function reasonOf(hasZones: boolean): string {

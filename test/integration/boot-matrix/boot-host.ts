@@ -1,12 +1,12 @@
-import { CLUSTER_VERSION_MAX, memberKey, type BootId, type Clock, type Prng } from "../../../src/base/index.ts";
 import { createCluster, joinCluster } from "../../../src/agent/identity.ts";
+import { CLUSTER_VERSION_MAX, memberKey, type BootId, type Clock, type Prng } from "../../../src/base/index.ts";
 import {
-  answerPeer,
-  form,
-  FoundNodes,
-  watchOtherClusters,
-  type AnsweringOptions,
-  type Formed,
+  bootstrapOrJoin,
+  detectSplitBrain,
+  DiscoveredNodes,
+  handleClusterCall,
+  type BootstrapOutcome,
+  type ClusterCallOptions,
 } from "../../../src/cluster/index.ts";
 import {
   DEFAULT_NODE_LIMITS,
@@ -91,7 +91,7 @@ export class BootProcess implements Neighbour {
   readonly machine = new TinyMachine();
   readonly boot: BootId;
   readonly self: Member;
-  readonly answering: AnsweringOptions;
+  readonly answering: ClusterCallOptions;
   readonly clock: Clock;
   readonly #world: BootStage;
   readonly #host: BootHost;
@@ -138,7 +138,7 @@ export class BootProcess implements Neighbour {
           host.folder = { ...host.folder, formation };
         },
       },
-      found: new FoundNodes(),
+      found: new DiscoveredNodes(),
       identity: () => this.identity,
       node: () => this.node,
       onInvited: () => undefined,
@@ -156,8 +156,8 @@ export class BootProcess implements Neighbour {
   }
 
   /** Answers a question of another node. */
-  answer(call: Parameters<typeof answerPeer>[1], answer: (body: Uint8Array) => void): void {
-    answerPeer(this.answering, call, answer);
+  answer(call: Parameters<typeof handleClusterCall>[1], answer: (body: Uint8Array) => void): void {
+    handleClusterCall(this.answering, call, answer);
   }
 
   begin(): void {
@@ -167,7 +167,7 @@ export class BootProcess implements Neighbour {
       (address) => address !== this.self.address,
     );
     if (this.#formerCluster !== "" && others.length === 0) return this.#host.end("its data is gone", true);
-    void form({
+    void bootstrapOrJoin({
       clock: this.clock,
       random: () => this.#random.float(),
       calls: createCalls(this.#world, this),
@@ -182,7 +182,7 @@ export class BootProcess implements Neighbour {
     }).then((formed) => this.#onFormed(formed));
   }
 
-  #onFormed(formed: Formed): void {
+  #onFormed(formed: BootstrapOutcome): void {
     if (formed.kind === "stop") return this.#host.end(formed.reason, false);
     if (formed.kind === "create") this.#world.onCreate(this.#host.number);
     const { identity, first } =
@@ -263,7 +263,7 @@ export class BootProcess implements Neighbour {
         this.#host.folder = { ...this.#host.folder, knownPeers: addresses };
       },
     });
-    watchOtherClusters({
+    detectSplitBrain({
       clock: this.clock,
       calls: createCalls(this.#world, this),
       identity,

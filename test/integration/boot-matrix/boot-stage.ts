@@ -1,5 +1,5 @@
 import type { MemberKey, Prng } from "../../../src/base/index.ts";
-import type { answerPeer, Formation } from "../../../src/cluster/index.ts";
+import type { Formation, handleClusterCall } from "../../../src/cluster/index.ts";
 import type { Identity, Member } from "../../../src/node/index.ts";
 import type { LogImage } from "../../sim/disk/log-image.ts";
 import type { Gate } from "../../sim/gate.ts";
@@ -31,7 +31,7 @@ export interface Neighbour extends Gate {
   readonly key: MemberKey;
   readonly self: Member;
   readonly identity: Identity | undefined;
-  answer(call: Parameters<typeof answerPeer>[1], answer: (body: Uint8Array) => void): void;
+  answer(call: Parameters<typeof handleClusterCall>[1], answer: (body: Uint8Array) => void): void;
 }
 
 /** The world, as machines and processes use it. */

@@ -8,7 +8,7 @@ import {
   machineReportFormat,
   type MachineAnswer,
   type MachineReport,
-  type MemberAnswer,
+  type MemberCallOutcome,
   type Replica,
 } from "../../../src/replica/index.ts";
 
@@ -21,7 +21,7 @@ const REPORT_MS_MAX = 1000;
 export type CallAny = (
   to: MemberKey,
   request: { readonly method: "propose" | "machines"; readonly body: Uint8Array; readonly timeoutMs: number },
-  done: (answer: MemberAnswer) => void,
+  done: (answer: MemberCallOutcome) => void,
 ) => void;
 
 /** What a server does for its machines. */

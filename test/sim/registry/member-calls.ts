@@ -1,9 +1,9 @@
 import type { ClusterId, Epoch, MemberKey, Prng } from "../../../src/base/index.ts";
 import type { PeerCalls } from "../../../src/cluster/index.ts";
-import { answerMembership } from "../../../src/cluster/own-removal.ts";
+import { handleMembershipQuery } from "../../../src/cluster/own-removal.ts";
 import type { RaftNode } from "../../../src/node/index.ts";
 import type { Member as RaftMember } from "../../../src/raft/index.ts";
-import type { MemberAnswer } from "../../../src/replica/index.ts";
+import type { MemberCallOutcome } from "../../../src/replica/index.ts";
 import type { Gate } from "../gate.ts";
 import type { Marks } from "../marks.ts";
 import type { Scheduler } from "../scheduler.ts";
@@ -41,7 +41,7 @@ export function createMemberCalls(world: Members, from: Member, random: Prng): C
   const memberOf = (key: MemberKey): Member | undefined => hosts.find((host) => host.process?.key === key)?.process;
   return (to, { method, body, timeoutMs }, done) => {
     let isOver = false;
-    const finish = (answer: MemberAnswer): void => {
+    const finish = (answer: MemberCallOutcome): void => {
       if (isOver) return;
       isOver = true;
       timer.cancel();
@@ -57,7 +57,7 @@ export function createMemberCalls(world: Members, from: Member, random: Prng): C
           return;
         }
         marks.hit("writes handed to the leader");
-        member.full?.replica.takeOver(from.key, body, (answer) =>
+        member.full?.replica.proposeForwarded(from.key, body, (answer) =>
           arrive(() => finish({ kind: "answer", body: answer })),
         );
       });
@@ -77,7 +77,7 @@ export function askMembers(world: Members, from: Member, random: Prng): Pick<Pee
       );
       arrive(() =>
         asked?.enter(() => {
-          const answer = answerMembership(asked.node, body);
+          const answer = handleMembershipQuery(asked.node, body);
           arrive(() => {
             timer.cancel();
             from.enter(() => done({ kind: "answer", body: answer }, { key: asked.key, address, clusterId, epoch }));

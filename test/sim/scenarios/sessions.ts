@@ -120,9 +120,9 @@ function leadsAgain(scene: Scene): void {
   scene.lead(0);
   const id = openSession(scene, 0);
   const { leading } = fullOf(scene, 0).sessions;
-  const look = leading.look.bind(leading);
+  const look = leading.poll.bind(leading);
   let looks = 0;
-  leading.look = (lateMs) => {
+  leading.poll = (lateMs) => {
     looks += 1;
     return look(lateMs);
   };

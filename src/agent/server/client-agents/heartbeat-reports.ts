@@ -1,9 +1,9 @@
 import { messageOf, repeat, type Clock, type Term } from "../../../base/index.ts";
 import { asciiLower, changedNodes, commandSince, SERF_HEALTH, type Command, type NodeRow } from "../../../fsm/index.ts";
 import {
-  agentNode,
-  emptyLargeNode,
-  holds,
+  agentNodeFields,
+  drainLargeNode,
+  hasFields,
   StepQueue,
   type MachineAnswer,
   type MachineReport,
@@ -93,11 +93,11 @@ export class HeartbeatReports {
     const { name, id, hello } = session;
     if (hello === undefined || this.#isSettled(session)) return;
     const meta = { ...Object.fromEntries(hello.meta), konsul_version: hello.version };
-    const node = { name, id, ...agentNode(hello.address, meta) };
+    const node = { name, id, ...agentNodeFields(hello.address, meta) };
     const { registry } = replica.fsm;
     const known = registry.node(name);
     if (isNodeOf(known, session) && this.#told.get(asciiLower(name)) !== session) return;
-    if (holds(known, node) && registry.checkOn(name, SERF_HEALTH) !== undefined) {
+    if (hasFields(known, node) && registry.checkOn(name, SERF_HEALTH) !== undefined) {
       if (known?.kind === "machine") this.#settled.set(asciiLower(name), hello);
       return this.#onListed(name, session);
     }
@@ -130,7 +130,7 @@ export class HeartbeatReports {
     const { name } = session;
     if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isTwin(session)) return;
     const write = async (command: Command): Promise<unknown> => replica.write(command, { forwards: true });
-    await emptyLargeNode(replica.fsm, name, write);
+    await drainLargeNode(replica.fsm, name, write);
     await write({ kind: "registry-deregister", node: name });
   }
 

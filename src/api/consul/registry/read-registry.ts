@@ -1,6 +1,6 @@
 import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
-import { registryScope, type RegistryMoment, type RegistryScope, type OutputGate } from "../../../fsm/index.ts";
-import type { ListNote } from "../../../replica/index.ts";
+import { registryScope, type OutputGate, type RegistryMoment, type RegistryScope } from "../../../fsm/index.ts";
+import type { ListMetadata } from "../../../replica/index.ts";
 import type { Answer } from "../answer.ts";
 import { filterOf } from "../filter/filter-rows.ts";
 import type { Shape } from "../filter/shape.ts";
@@ -25,7 +25,7 @@ export async function readRegistry<Row>(
   scope: RegistryScope,
   list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
 ): Promise<Answer> {
-  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+  const text = (sees: Sees, gate: OutputGate): Texts<ListMetadata> =>
     atMoment(call, (moment) => listText(registryRows(call, moment, list(sees, gate))));
   return readList(call, { scope, text });
 }
@@ -36,7 +36,7 @@ export async function localRegistry<Row>(
   list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
   id: string,
 ): Promise<Answer> {
-  const text = (sees: Sees, gate: OutputGate): Texts<ListNote> =>
+  const text = (sees: Sees, gate: OutputGate): Texts<ListMetadata> =>
     atMoment(call, (moment) => objectText(by(id, registryRows(call, moment, list(sees, gate)))));
   return localList(call, { scope: registryScope.everything, text });
 }
@@ -60,6 +60,9 @@ export function* registryRows<Row>(
 }
 
 /** The moment is that of the first step. */
-export function* atMoment({ context }: Call, text: (moment: RegistryMoment) => Texts<ListNote>): Texts<ListNote> {
+export function* atMoment(
+  { context }: Call,
+  text: (moment: RegistryMoment) => Texts<ListMetadata>,
+): Texts<ListMetadata> {
   return yield* text(context.replica.fsm.registry.moment());
 }

@@ -1,13 +1,13 @@
 import { localNode } from "../../../app/index.ts";
 import { listText, type Texts } from "../../../base/index.ts";
-import { serviceRight } from "../registry/visible.ts";
-import { registryScope, type PlacedInstance, type RegistryMoment, type OutputGate } from "../../../fsm/index.ts";
-import type { ListNote } from "../../../replica/index.ts";
+import { registryScope, type OutputGate, type PlacedInstance, type RegistryMoment } from "../../../fsm/index.ts";
+import type { ListMetadata } from "../../../replica/index.ts";
 import { json, type Answer } from "../answer.ts";
 import { localList } from "../lists.ts";
 import { ownInstance } from "../registry/find.ts";
 import { atMoment } from "../registry/read-registry.ts";
 import { agentServiceFields, checkFields } from "../registry/rows.ts";
+import { serviceRight } from "../registry/visible.ts";
 import { PLAIN_TEXT } from "../respond.ts";
 import type { Call, Route } from "../route.ts";
 
@@ -53,7 +53,7 @@ function healthOfOne(call: Call): Answer {
 async function healthOfAll(call: Call): Promise<Answer> {
   call.access.demand({ resource: "service", level: "read", name: call.name });
   const isText = wantsText(call);
-  const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListNote> {
+  const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListMetadata> {
     const found = new Set<Health>();
     const rows = moment.instancesOn(localNode(call.context, call)).map((located) => {
       const { service, origin } = located.instance;

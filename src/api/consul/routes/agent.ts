@@ -1,7 +1,7 @@
 import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:os";
 import { admitMember, isServer, leaveCluster, localNode, removeMember } from "../../../app/index.ts";
 import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
-import { emptyLargeNode } from "../../../replica/index.ts";
+import { drainLargeNode } from "../../../replica/index.ts";
 import { EMPTY, json, type Answer } from "../answer.ts";
 import { atLeader, operate } from "../at-leader.ts";
 import { readFields } from "../body.ts";
@@ -224,7 +224,7 @@ async function forceLeave(call: ServerCall): Promise<Answer> {
   if (found.isAlive) return EMPTY;
   if (found.server !== undefined) await removeMember(call.context, call, found.server.id);
   else {
-    await emptyLargeNode(call.context.replica.fsm, found.name, async (command) => write(call, command));
+    await drainLargeNode(call.context.replica.fsm, found.name, async (command) => write(call, command));
     await write(call, { kind: "registry-deregister", node: found.name });
   }
   return EMPTY;

@@ -1,7 +1,7 @@
 import { unexpected } from "../../../app/index.ts";
 import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
-import { emptyLargeNode } from "../../../replica/index.ts";
+import { drainLargeNode } from "../../../replica/index.ts";
 import { json, type Answer } from "../answer.ts";
 import { readFields } from "../body.ts";
 import { serverError } from "../consul-error.ts";
@@ -128,7 +128,7 @@ async function deregister(call: Call): Promise<Answer> {
   const owner = serviceId === "" ? registry.checkOn(node, checkId) : registry.instanceOn(node, serviceId)?.instance;
   call.access.demand(checkRight({ node, service: owner?.service ?? "" }, "write"));
   const part = serviceId !== "" ? { serviceId } : checkId !== "" ? { checkId } : {};
-  if (serviceId + checkId === "") await emptyLargeNode(call.context.replica.fsm, node, async (one) => write(call, one));
+  if (serviceId + checkId === "") await drainLargeNode(call.context.replica.fsm, node, async (one) => write(call, one));
   await write(call, { kind: "registry-deregister", node, ...part });
   return json(true);
 }

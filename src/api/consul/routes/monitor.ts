@@ -110,7 +110,7 @@ async function* linesOf(
       }
       waiting = new AbortController();
       const signal = AbortSignal.any([request.signal, waiting.signal]);
-      if ((await context.replica.rest(SILENCE_MS_MAX, signal)) !== undefined) return;
+      if ((await context.replica.sleep(SILENCE_MS_MAX, signal)) !== undefined) return;
       if (lines.length === 0) say("Nothing was logged for a minute");
     }
   } finally {

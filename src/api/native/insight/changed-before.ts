@@ -1,4 +1,4 @@
-import { afterOf, changeText, rowOf, type EarlyChange, type ServerContext } from "../../../app/index.ts";
+import { diffValues, rowAfter, rowOf, type EarlyChange, type ServerContext } from "../../../app/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
 import { KEYS_TABLE } from "../../../fsm/index.ts";
 import type { RowChange } from "../../../history/index.ts";
@@ -22,16 +22,16 @@ export async function changedBefore(
   if (history === undefined) return undefined;
   const [{ index: until }, { floor }] = await Promise.all([history.indexAt(at), history.state()]);
   if (until === undefined) return undefined;
-  const behind = Math.max(floor, (await history.indexAt(at - BEFORE_MS)).index ?? 0);
-  const query = { table: KEYS_TABLE, behind, until, isNewestFirst: true, limit: LOOKED_AT_MAX };
+  const afterIndex = Math.max(floor, (await history.indexAt(at - BEFORE_MS)).index ?? 0);
+  const query = { table: KEYS_TABLE, afterIndex, until, isNewestFirst: true, limit: LOOKED_AT_MAX };
   const [own, all] = await Promise.all([history.changes({ ...query, holds: services }), history.changes(query)]);
   const found = new Map<string, EarlyChange>();
   for (const change of [...lastOfEach(own.changes), ...lastOfEach(all.changes)]) {
     const key = fromUtf8(change.key);
     if (found.has(key) || change.dating !== "exact") continue;
     const service = services.find((name) => isPart(key, name)) ?? "";
-    const [before, after] = [rowOf(change.before), await afterOf(context, change)];
-    const text = changeText(before, after);
+    const [before, after] = [rowOf(change.before), await rowAfter(context, change)];
+    const text = diffValues(before, after);
     if (text.lines === 0 || text.erased === true || !["set", "delete"].includes(kindOf(before, after))) continue;
     const { index, time, by } = change;
     found.set(key, { key, service, index, time, by, ...text });

@@ -1,11 +1,11 @@
 import {
-  afterOf,
-  entriesBack,
+  entriesNewestFirst,
   eventsIn,
-  goBack,
-  HealthBack,
+  HealthRewinder,
   historyOf,
   knownSince,
+  rewindHealth,
+  rowAfter,
   rowOf,
   shortText,
   type Day,
@@ -64,12 +64,12 @@ async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate,
   const { index, sub } = after ?? { index: 0, sub: 0 };
   const changes: FoundChange[] = [];
   let count = 0;
-  const way = { table: KEYS_TABLE, behind: Math.max(0, index - 1), until: context.replica.fsm.stateIndex };
-  for await (const entry of entriesBack(history, way)) {
+  const way = { table: KEYS_TABLE, afterIndex: Math.max(0, index - 1), until: context.replica.fsm.stateIndex };
+  for await (const entry of entriesNewestFirst(history, way)) {
     for (const change of entry) {
       const name = fromUtf8(change.key);
       if (!isAfter(change, { index, sub }) || !isWanted(name) || !mayRead("kv", name)) continue;
-      const row = await afterOf(context, change);
+      const row = await rowAfter(context, change);
       const [kind, text] = [kindOf(rowOf(change.before), row), typeof row === "object" ? shortText(row.value) : null];
       changes.push({
         index: change.index,
@@ -92,14 +92,14 @@ async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate,
 /** What came after the day is read in addition. */
 async function lastOfServices(context: ServerContext, query: ChangeQuery, day: Day): Found {
   const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
-  const newer = new HealthBack(context.replica);
-  const way = { behind: day.until, until: context.replica.fsm.stateIndex };
-  await Array.fromAsync(goBack(historyOf(context), newer, way));
+  const newer = new HealthRewinder(context.replica);
+  const way = { afterIndex: day.until, until: context.replica.fsm.stateIndex };
+  await Array.fromAsync(rewindHealth(historyOf(context), newer, way));
   const changes = [...eventsIn(newer), ...eventsIn(day)]
     .filter(({ service }) => mayRead("service", service))
     .map((event) => changeOf(event, gate))
     .filter((change) => isAfter(change, after) && isWanted(change.name));
-  return { changes, isComplete: after.index >= day.behind };
+  return { changes, isComplete: after.index >= day.afterIndex };
 }
 
 function changeOf(event: InstanceEvent & { readonly service: string }, gate: OutputGate): FoundChange {

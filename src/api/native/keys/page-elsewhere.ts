@@ -1,5 +1,5 @@
 import { askServer, canForward, type Context } from "../../../app/index.ts";
-import type { ForwardedAnswer } from "../../../cluster/index.ts";
+import type { ForwardedResponse } from "../../../cluster/index.ts";
 import type { Call } from "../route.ts";
 
 /** The answer is larger than one server hands to another. */
@@ -21,7 +21,7 @@ export async function pageElsewhere(context: Context, call: Call): Promise<Uint8
 }
 
 /** The first answer of a server that knows the moment. */
-async function askOthers(context: Context, call: Call, path: string): Promise<ForwardedAnswer | undefined> {
+async function askOthers(context: Context, call: Call, path: string): Promise<ForwardedResponse | undefined> {
   const { core, self } = context.replica.status();
   const others = [...core.membership.members.keys()].filter((one) => one !== self);
   const answers = others.map(async (server) => {

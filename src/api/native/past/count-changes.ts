@@ -23,7 +23,7 @@ export async function countFields(context: ServerContext, caller: Caller, since:
     caller.may({ resource, capability: "read", scope: { prefix: "" } }),
   );
   const counts = new Map<string, number>();
-  for (const { at, table, count } of mayCount ? await historyOf(context).tallies(since) : []) {
+  for (const { at, table, count } of mayCount ? await historyOf(context).changeCounts(since) : []) {
     const key = `${at} ${KIND_OF.get(table) ?? ""}`;
     counts.set(key, (counts.get(key) ?? 0) + count);
   }

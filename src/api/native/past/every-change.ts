@@ -1,11 +1,11 @@
 import {
-  afterOf,
-  changeText,
-  entriesBack,
+  describeChange,
+  diffValues,
+  entriesNewestFirst,
   historyOf,
-  needOf,
+  permissionToSee,
+  rowAfter,
   rowOf,
-  tell,
   type Caller,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -26,7 +26,7 @@ export const KINDS: ReadonlyMap<string, readonly number[] | undefined> = new Map
 ]);
 
 export interface EveryChangeQuery extends ChangeFilter {
-  readonly behind: LogIndex;
+  readonly afterIndex: LogIndex;
   readonly until: LogIndex;
   /** One of `KINDS`. */
   readonly kind: string;
@@ -51,7 +51,7 @@ export async function everyChange(
   const changes: KeyFields[] = [];
   let count = 0;
   const way = { ...filter, ...(tables === undefined ? {} : { tables }), until };
-  for await (const entry of entriesBack(historyOf(context), way)) {
+  for await (const entry of entriesNewestFirst(historyOf(context), way)) {
     for (const change of entry) {
       const told = await tellAny(context, caller, change);
       if (told !== undefined && (kind === "all" || told["of"] === kind) && holds(told, text)) changes.push(told);
@@ -78,11 +78,11 @@ async function tellAny(context: ServerContext, caller: Caller, change: RowChange
   if (change.table === KEYS_TABLE) {
     const name = fromUtf8(change.key);
     if (!caller.may({ resource: "kv", capability: "read", scope: { exact: name } })) return undefined;
-    const [before, after] = [rowOf(change.before), await afterOf(context, change)];
-    return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...changeText(before, after), ...about };
+    const [before, after] = [rowOf(change.before), await rowAfter(context, change)];
+    return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...diffValues(before, after), ...about };
   }
-  const told = tell(change);
-  if (told === undefined || !caller.may(needOf(told))) return undefined;
+  const told = describeChange(change);
+  if (told === undefined || !caller.may(permissionToSee(told))) return undefined;
   if (told.of === "services") gate.service(told.name);
   return { ...told, ...about };
 }

@@ -1,17 +1,17 @@
 import {
   badRequest,
-  changeText,
   checkKnown,
   checkPrefix,
-  differences,
+  diffKeys,
+  diffServices,
+  diffValues,
   historyOf,
   knownSince,
-  needOf,
-  otherDifferences,
   pastOutages,
-  type Between,
+  permissionToSee,
   type Caller,
   type Context,
+  type DiffQuery,
   type ServerContext,
 } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
@@ -64,7 +64,7 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   const isKnown = since !== undefined && (await listStart(context, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
   const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
-  const found = await everyChange(context, caller, { ...filter, behind: since ?? 0, until, kind, text, limit });
+  const found = await everyChange(context, caller, { ...filter, afterIndex: since ?? 0, until, kind, text, limit });
   return { ...found, is_complete: found.next === undefined && isKnown };
 }
 
@@ -89,16 +89,16 @@ async function demandKeys(caller: Caller, prefix: Uint8Array): Promise<void> {
 
 async function differenceFields(
   context: ServerContext,
-  between: Between,
+  between: DiffQuery,
   isBrief: boolean,
   gate: OutputGate,
 ): Promise<KeyFields> {
-  const { found, next } = await differences(context, between);
+  const { found, next } = await diffKeys(context, between);
   const shown = found.map(({ key, before, after, ...change }) =>
     isBrief
       ? {
           key: gate.key(fromUtf8(key)),
-          ...changeText(before, after),
+          ...diffValues(before, after),
           index: change.index,
           ...authorOf(context, change),
         }
@@ -127,7 +127,7 @@ async function outageFields(
   { since, until, text, limit }: OutageQuery,
 ): Promise<KeyFields> {
   const mayHear = (name: string): boolean =>
-    name.toLowerCase().includes(text) && caller.may(needOf({ of: "services", name, kind: "" }));
+    name.toLowerCase().includes(text) && caller.may(permissionToSee({ of: "services", name, kind: "" }));
   const { outages, isWhole } = await pastOutages(context, { since, until }, mayHear);
   const { gate } = caller;
   return {
@@ -148,9 +148,9 @@ async function otherFields(
   span: { readonly since: LogIndex; readonly until: LogIndex },
 ): Promise<KeyFields> {
   await caller.demand([]);
-  const found = await otherDifferences(context, span);
+  const found = await diffServices(context, span);
   const { gate } = caller;
-  const shown = found.filter((one) => caller.may(needOf({ ...one, kind: "" })));
+  const shown = found.filter((one) => caller.may(permissionToSee({ ...one, kind: "" })));
   for (const { of, name } of shown) if (of === "services") gate.service(name);
   return { differences: shown, ...span };
 }

@@ -1,5 +1,5 @@
 import {
-  changeText,
+  diffValues,
   historyOf,
   knownSince,
   rowOf,
@@ -42,26 +42,26 @@ export async function versionsOf(
   const name = fromUtf8(gate.key(key));
   const [now, until] = [fsm.kv.get(key), fsm.stateIndex];
   const state = await history.state();
-  const behind = knownSince(state);
-  const found = await history.changes({ table: KEYS_TABLE, key, behind, until, isNewestFirst: true, limit });
+  const afterIndex = knownSince(state);
+  const found = await history.changes({ table: KEYS_TABLE, key, afterIndex, until, isNewestFirst: true, limit });
   const versions: KeyFields[] = [];
   let after: PastRow = now;
   for (const change of found.changes) {
     const before = rowOf(change.before);
-    const value = isBrief ? changeText(before, after) : pastFields(name, after, gate);
+    const value = isBrief ? diffValues(before, after) : pastFields(name, after, gate);
     versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(context, change) });
     after = before;
   }
   const oldest = found.hasMore || after === "erased" ? undefined : after;
   const more = found.hasMore || (oldest !== undefined && versions.length === limit);
   if (oldest !== undefined && !more) {
-    const value = isBrief ? changeText(undefined, oldest) : pastFields(name, oldest, gate);
+    const value = isBrief ? diffValues(undefined, oldest) : pastFields(name, oldest, gate);
     const next = found.changes.at(-1);
     const latest = state.gaps.length === 0 ? state.begun : next?.dating === "after" ? undefined : next?.time;
     const before = latest === undefined ? null : new Date(latest).toISOString();
     versions.push({ modify_index: oldest.modifyIndex, ...value, kind: "set", time: null, before, by: null });
   }
-  return { versions, more, complete: behind === 0 && (await history.state()).floor === 0 };
+  return { versions, more, complete: afterIndex === 0 && (await history.state()).floor === 0 };
 }
 
 /** When and by whom something was changed. */

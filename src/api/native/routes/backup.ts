@@ -59,7 +59,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
   const { replica } = context;
   const forwards = forwardsWrites(context, call) && replica.clusterVersion() >= commandSince("restore-stage");
   if (replica.status().core.role !== "leader" && !forwards) {
-    throw writeFailure({ kind: "refused", refusal: replica.whereToWrite() });
+    throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
   }
   const { modifyIndex, keys, services, leftOut } = await restore(context, call, request.body);
   const { acl } = replica.fsm;

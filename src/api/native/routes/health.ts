@@ -1,7 +1,7 @@
 import { freeSpaceAdvice, isUnreachable, notReady, type Context, type ServerContext } from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
 import { overallStatus } from "../../../fsm/index.ts";
-import { REMOVED } from "../../../replica/index.ts";
+import { REMOVED_MESSAGE } from "../../../replica/index.ts";
 import { PROBES } from "../../http/index.ts";
 import { clockItems } from "../insight/clock-problems.ts";
 import { lookOnce } from "../lists.ts";
@@ -87,7 +87,7 @@ function clocksCheck(context: ServerContext): Check {
 }
 
 function leaderCheck({ core }: ReturnType<Context["replica"]["status"]>): Check {
-  if (core.role === "removed") return { status: "fail", message: REMOVED };
+  if (core.role === "removed") return { status: "fail", message: REMOVED_MESSAGE };
   return core.leader === undefined
     ? { status: "fail", message: "no node leads" }
     : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} leads` };

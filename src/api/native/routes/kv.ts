@@ -6,8 +6,8 @@ import {
   checkWrittenKey,
   keyAt,
   putWithTtl,
+  rejectErased,
   resultOf,
-  unerased,
   write,
   writeOptionsOf,
   type Context,
@@ -267,7 +267,7 @@ function answerKey(context: ServerContext, call: KvCall, query: Query): Response
 async function answerPast(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (!query.flag("versions")) {
     const at = (await momentOf(context, query, "at")) ?? 0;
-    return answerRow(context, call, unerased(await keyAt(context, call.key, at)), query);
+    return answerRow(context, call, rejectErased(await keyAt(context, call.key, at)), query);
   }
   const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
   const found = await versionsOf(context, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });

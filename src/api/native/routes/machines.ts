@@ -2,7 +2,7 @@ import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, withoutIdempotency, write, type Context, type ServerContext } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
-import { emptyLargeNode } from "../../../replica/index.ts";
+import { drainLargeNode } from "../../../replica/index.ts";
 import { runsOn } from "../insight/runs-on.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { asLeaderSees } from "../leader-view.ts";
@@ -112,7 +112,7 @@ async function remove(context: Context, call: Call): Promise<Response> {
   const name = decodeName(call.rawName);
   if (context.replica.fsm.registry.node(name)?.kind !== "machine")
     throw new ApiError("not_found", `There is no machine ${name}`);
-  await emptyLargeNode(context.replica.fsm, name, async (command) =>
+  await drainLargeNode(context.replica.fsm, name, async (command) =>
     write(context, call, command, withoutIdempotency(context, call)),
   );
   await write(context, call, { kind: "registry-deregister", node: name });

@@ -103,7 +103,8 @@ export async function renewSession(context: ServerContext, call: Call): Promise<
   const outcome = await context.sessions.renew(id);
   if (outcome.kind === "failed") throw readFailure(outcome.failure);
   if (outcome.kind === "not-found") throw noSession(id);
-  if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: context.replica.whereToWrite() });
+  if (outcome.kind === "not-leading")
+    throw writeFailure({ kind: "refused", refusal: context.replica.notLeaderRefusal() });
   const row = context.replica.fsm.sessions.get(id);
   if (row === undefined) throw noSession(id);
   return respond.json(oneSession(context, call, { id, row }));

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
-import { SharedLists, type ReadTerms } from "../../../replica/index.ts";
+import { SharedLists, type ReadOptions } from "../../../replica/index.ts";
 import { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import { getToken, listTokens } from "./tokens.ts";
@@ -10,7 +10,7 @@ const respond = { json: (body: unknown) => Response.json(body), bytes: (body) =>
 test("a consistent read of tokens waits for what the leader has: who changes a token by it would bring old rights back", async () => {
   const fsm = createKonsulFsm();
   const token = { accessor: "a", secretHash: "0".repeat(64), description: "", policies: [], expiresAt: 0 };
-  const prepareRead = async ({ isConsistent }: ReadTerms): Promise<undefined> => {
+  const prepareRead = async ({ isConsistent }: ReadOptions): Promise<undefined> => {
     const data = encodeCommand({ kind: "acl-token-create", ...token });
     if (isConsistent) fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data });
     return Promise.resolve(undefined);

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { ApiError } from "../../../app/index.ts";
 import { utf8 } from "../../../base/index.ts";
 import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
-import type { ReadTerms } from "../../../replica/index.ts";
+import type { ReadOptions } from "../../../replica/index.ts";
 import { Query } from "../query.ts";
 import { watch } from "./watch.ts";
 
@@ -35,7 +35,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   let [woken, asked] = [0, 0];
   let freshness = { hasLeader: true, lastContactMs: 0, lineage: "c1.1" };
   let endWait = (): void => undefined;
-  const prepareRead = async ({ blocking, signal }: ReadTerms): Promise<undefined> => {
+  const prepareRead = async ({ blocking, signal }: ReadOptions): Promise<undefined> => {
     if (blocking === undefined || signal?.aborted === true) return undefined;
     return new Promise((resolve) => {
       signal?.addEventListener("abort", () => {

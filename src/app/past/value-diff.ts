@@ -1,0 +1,45 @@
+import { oneLine, textOf } from "../keys/value-text.ts";
+import type { PastRow } from "./past-row.ts";
+
+/** A one-line diff of a value: the first removed line and the first added one. */
+export interface ValueDiff {
+  /** Null: the key did not exist. */
+  readonly was: string | null;
+  /** Null: the key was deleted. */
+  readonly now: string | null;
+  /** How many lines differ. 0: the text is the same. */
+  readonly lines: number;
+  /** One of the values is not text. */
+  readonly binary?: true;
+  /** One of the values was erased, and counts as empty. */
+  readonly erased?: true;
+}
+
+export function diffValues(before: PastRow, after: PastRow): ValueDiff {
+  const [old, young] = [textIn(before), textIn(after)];
+  const binary = old === undefined || young === undefined;
+  const [gone, come] = binary ? [[], []] : [without(old, young), without(young, old)];
+  return {
+    was: before === undefined ? null : oneLine(gone[0] ?? ""),
+    now: after === undefined ? null : oneLine(come[0] ?? ""),
+    lines: binary ? 1 : Math.max(gone.length, come.length, Number(old !== young)),
+    ...(binary ? { binary } : {}),
+    ...(before === "erased" || after === "erased" ? { erased: true } : {}),
+  };
+}
+
+/** Undefined: it is not text. */
+function textIn(row: PastRow): string | undefined {
+  return typeof row === "object" ? textOf(row.value) : "";
+}
+
+/** The lines of a text that the other one lacks. */
+function without(text: string, other: string): readonly string[] {
+  const left = new Map<string, number>();
+  for (const line of other.split("\n")) left.set(line, (left.get(line) ?? 0) + 1);
+  return text.split("\n").flatMap((line) => {
+    const rest = left.get(line) ?? 0;
+    left.set(line, rest - 1);
+    return rest > 0 ? [] : [line.trim()];
+  });
+}

@@ -1,0 +1,28 @@
+import type { CheckRow, RegistryQueries, SessionQueries } from "../fsm/index.ts";
+import type { ProbeResult } from "./probe-result.ts";
+
+/** The result of an alias check: the worst status among the checks of another service or of a node. */
+export function aliasResult(registry: Pick<RegistryQueries, "instanceOn" | "checksOn">, row: CheckRow): ProbeResult {
+  const { target, aliasNode } = row.definition;
+  const node = aliasNode === "" ? row.node : aliasNode;
+  const checks =
+    target === ""
+      ? registry.checksOn(node).filter(({ service }) => service === "")
+      : registry.instanceOn(node, target)?.checks;
+  if (checks === undefined)
+    return { status: "critical", output: `Service ${target} could not be found on node ${node}` };
+  // An alias of its own service or node must not count itself, or it would stay critical forever.
+  const others = checks.filter(({ id, definition }) => id !== row.id && definition.kind !== "alias");
+  const worst = others.find(({ status }) => status === "critical") ?? others.find(({ status }) => status === "warning");
+  if (worst === undefined) return { status: "passing", output: "All checks passing." };
+  return { status: worst.status, output: `Aliased check "${worst.name}" failing: ${worst.output}` };
+}
+
+/** The result of a check that follows a session: it passes while its node has a session of that name. */
+export function sessionResult(sessions: Pick<SessionQueries, "on">, { node, definition }: CheckRow): ProbeResult {
+  const { target } = definition;
+  const found = sessions.on(node).find(({ row }) => row.name === target);
+  return found === undefined
+    ? { status: "critical", output: `There is no session '${target}' on node ${node}` }
+    : { status: "passing", output: `Session '${found.id}' in force` };
+}

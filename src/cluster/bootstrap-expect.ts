@@ -1,0 +1,138 @@
+import { format, pause } from "../base/index.ts";
+import type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
+import { discoveredNodesFormat } from "./discovered-nodes.ts";
+import { formationRequestFormat, type Formation } from "./formation.ts";
+import type { JoinState } from "./join-wire.ts";
+import { ask, askJoinState, tryDecode, type CallResult } from "./peer-calls.ts";
+
+const ROUND_MS = 1_000;
+const SILENCE_NOTE_EVERY_MS = 10_000;
+
+interface Pristine {
+  readonly address: string;
+  readonly answer: JoinState;
+}
+
+interface Survey {
+  readonly pristine: readonly Pristine[];
+  readonly silent: readonly string[];
+  /** The addresses of nodes that lost the data of a cluster. That cluster may still exist, so none is bootstrapped. */
+  readonly former: readonly string[];
+  /** The cluster of the first member that responded, and that member's address. */
+  readonly cluster: { readonly clusterId: string; readonly address: string } | undefined;
+}
+
+/**
+ * Bootstraps a cluster with `bootstrap_expect`. The node with the smallest key proposes it, and creates it only when
+ * `expect` nodes, itself included, have promised on disk to join no other. Undefined: there is a cluster to join.
+ */
+export async function bootstrapExpected(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
+  const { clock, random, formations, note } = options;
+  let notedAt = -Infinity;
+  for (;;) {
+    const before = formations.read();
+    const seen = await survey(options);
+    if (seen.cluster !== undefined) {
+      // While this node joins that cluster, it must not help to bootstrap another one.
+      const { clusterId, address } = seen.cluster;
+      formations.write({ id: clusterId, isOwn: false, proposer: address });
+      options.found.add([address]);
+      return undefined;
+    }
+    const rival = seen.pristine.find(({ answer }) => answer.isBootstrapping);
+    if (rival !== undefined) return { kind: "stop", reason: bothToldTo(options, rival) };
+    if (isForsaken(before, formations.read(), seen)) formations.write(undefined);
+    const others = proposedTo(options, seen);
+    if (others !== undefined && (await propose(options, others))) return { kind: "create" };
+    if (others === undefined && clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
+      notedAt = clock.now();
+      note(waitingFor(options, seen));
+    }
+    await pause(clock, ROUND_MS * (1 + random()));
+  }
+}
+
+function bothToldTo({ self }: BootstrapOptions, { answer, address }: Pristine): string {
+  return (
+    `${answer.key} (${address}) was told to bootstrap, and this node ${self.id} to expect others: use bootstrap_expect ` +
+    "on all, or bootstrap on one and join addresses on the others"
+  );
+}
+
+function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: Survey): string {
+  if (former.length > 0) {
+    return `Waiting: ${former.join(", ")} lost the data of a cluster that may live on or be recovered, so no new one is started`;
+  }
+  const missing = silent.length === 0 ? "" : `; silent: ${silent.join(", ")}`;
+  const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
+  const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
+  return `Waiting for ${expect} empty nodes to start a cluster: ${pristine.length + 1} are here${missing}${different}`;
+}
+
+/** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
+function isForsaken(
+  before: Formation | undefined,
+  now: Formation | undefined,
+  { pristine, silent, former }: Survey,
+): boolean {
+  if (now === undefined || now.isOwn || before?.id !== now.id || silent.length + former.length > 0) return false;
+  return !pristine.some(({ answer }) => answer.isProposer && answer.formation === now.id);
+}
+
+/** The nodes to which this node proposes a cluster; undefined: it is not its turn to propose. */
+function proposedTo(options: BootstrapOptions, { pristine, former }: Survey): readonly Pristine[] | undefined {
+  const { self, expect, formations } = options;
+  if (former.length > 0) return undefined;
+  const key = `${self.id}~${self.incarnation}`;
+  const fitting = pristine.filter(({ answer }) => answer.expect === expect);
+  if (fitting.length + 1 < expect) return undefined;
+  const known = formations.read();
+  const isFirst = fitting.every(({ answer }) => key < answer.key);
+  if (known === undefined ? !isFirst : !known.isOwn) return undefined;
+  return fitting.toSorted((a, b) => (a.answer.key < b.answer.key ? -1 : 1)).slice(0, expect - 1);
+}
+
+function isAccepted({ outcome }: CallResult): boolean {
+  return outcome.kind === "answer" && outcome.body[0] === 1;
+}
+
+/** Asks the others for their promise. True: all have promised, so this node creates the cluster. */
+async function propose(options: BootstrapOptions, others: readonly Pristine[]): Promise<boolean> {
+  const { calls, formations, expect, random } = options;
+  const id =
+    formations.read()?.id ??
+    Math.floor(random() * 2 ** 52)
+      .toString(16)
+      .padStart(13, "0") + options.self.incarnation;
+  formations.write({ id, isOwn: true });
+  const body = format.encode(formationRequestFormat, { id, expect });
+  const tell = async (method: string): Promise<readonly CallResult[]> =>
+    Promise.all(others.map(async ({ address }) => ask(calls, address, { method, body })));
+  if ((await tell("form")).every(isAccepted)) return true;
+  formations.write(undefined);
+  void tell("form-abort");
+  return false;
+}
+
+async function survey({ calls, self, joinAddresses, found, formations }: BootstrapOptions): Promise<Survey> {
+  const pristine = new Map<string, Pristine>();
+  const [silent, former]: [string[], string[]] = [[], []];
+  let cluster: Survey["cluster"];
+  const known = new Set([...joinAddresses(), formations.read()?.proposer ?? self.address]);
+  const addresses = [...known].filter((address) => address !== self.address);
+  const asked = addresses.map(async (address) => ({ address, answer: (await askJoinState(calls, address)).standing }));
+  for (const { address, answer } of await Promise.all(asked)) {
+    if (answer === undefined) silent.push(address);
+    else if (answer.standing === "member") cluster ??= { clusterId: answer.clusterId, address };
+    else if (answer.standing === "former") former.push(address);
+    else if (answer.key !== `${self.id}~${self.incarnation}`) pristine.set(answer.key, { address, answer });
+  }
+  await Promise.all([...pristine.values()].map(async ({ address }) => found.add(await askFound(calls, address))));
+  return { pristine: [...pristine.values()], silent, former, cluster };
+}
+
+/** The empty nodes that a peer has discovered. An older release reports none. */
+async function askFound(calls: BootstrapOptions["calls"], address: string): Promise<readonly string[]> {
+  const { outcome } = await ask(calls, address, { method: "found-nodes" });
+  return (outcome.kind === "answer" ? tryDecode(discoveredNodesFormat, outcome.body) : undefined) ?? [];
+}

@@ -1,0 +1,30 @@
+import type { Clock, ClusterId, Epoch } from "../base/index.ts";
+import type { Member } from "../node/index.ts";
+import type { DiscoveredNodes } from "./discovered-nodes.ts";
+import type { FormationStore } from "./formation.ts";
+import type { PeerCalls } from "./peer-calls.ts";
+
+/** How a node without data becomes part of a cluster. */
+export type BootstrapOutcome =
+  /** There is no cluster yet: this node creates it. */
+  | { readonly kind: "create" }
+  | { readonly kind: "joined"; readonly clusterId: ClusterId; readonly epoch: Epoch }
+  /** Continuing would risk a split brain. */
+  | { readonly kind: "stop"; readonly reason: string };
+
+export interface BootstrapOptions {
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly calls: PeerCalls;
+  readonly self: Member;
+  readonly isBootstrap: boolean;
+  /** The cluster that this node belonged to before it lost its data. It may join no other one. Empty: none. */
+  readonly formerCluster: string;
+  /** An invitation adds one. */
+  readonly joinAddresses: () => readonly string[];
+  /** `bootstrap_expect`; 0: off. */
+  readonly expect: number;
+  readonly formations: FormationStore;
+  readonly found: DiscoveredNodes;
+  readonly note: (message: string) => void;
+}

@@ -1,0 +1,131 @@
+import { format, pause } from "../base/index.ts";
+import { bootstrapExpected } from "./bootstrap-expect.ts";
+import type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
+import { joinRequestFormat, joinResponseFormat, WAS_REMOVED, type JoinResponse } from "./join-wire.ts";
+import { ask, askJoinState, tryDecode } from "./peer-calls.ts";
+
+const ADMIT_MS_MAX = 6_000;
+const BACKOFF_MS_MIN = 1_000;
+const BACKOFF_MS_MAX = 30_000;
+const SILENCE_NOTE_EVERY_MS = 10_000;
+const INVITATION_POLL_MS = 500;
+/** Number of attempts between two equal log lines. */
+const NOTE_EVERY = 20;
+const FAILURE_NOTE_EVERY = 5;
+/** Attempts to join, before a node with `bootstrap_expect` looks again whether a cluster must be formed. */
+const ATTEMPTS_MAX = 5;
+
+/** Bootstraps or joins a cluster, for a node with an empty data directory. A former member never bootstraps. */
+export async function bootstrapOrJoin(options: BootstrapOptions): Promise<BootstrapOutcome> {
+  const isExpecting = options.expect > 0 && !options.isBootstrap && options.formerCluster === "";
+  for (;;) {
+    // A cluster that does not admit this node may have died with its only server. Then check again whether to
+    // bootstrap.
+    const formed = (await start(options)) ?? (await join(options, isExpecting ? ATTEMPTS_MAX : Infinity));
+    if (formed !== undefined) return formed;
+  }
+}
+
+/** Undefined: there is a cluster to join. */
+async function start(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
+  if (options.formerCluster !== "") return undefined;
+  if (options.isBootstrap) return bootstrap(options);
+  return options.expect > 0 ? bootstrapExpected(options) : undefined;
+}
+
+/**
+ * Creates a cluster only after every join address has reported that it belongs to none. An unreachable node may belong
+ * to one.
+ */
+async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
+  const { calls, clock, note, self } = options;
+  const silent = new Set(othersOf(options));
+  if (silent.size === 0)
+    note(
+      "Starting a new cluster, as raft.bootstrap says. If this node was a member before, its data is gone: stop it, and start it with raft.join_addresses instead",
+    );
+  let notedAt = -Infinity;
+  for (;;) {
+    const asked = [...silent].map(async (address) => ({ address, ...(await askJoinState(calls, address)) }));
+    for (const { address, standing } of await Promise.all(asked)) {
+      if (standing === undefined) continue;
+      if (standing.standing !== "pristine") return undefined;
+      if (standing.isBootstrapping || standing.expect > 0) {
+        const names = `${self.id} (${self.address}) and ${standing.key} (${address})`;
+        const reason = `both ${names} were told to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
+        return { kind: "stop", reason };
+      }
+      silent.delete(address);
+    }
+    if (silent.size === 0) return { kind: "create" };
+    if (clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
+      notedAt = clock.now();
+      note(
+        `Waiting to start a cluster: ${[...silent].join(", ")} did not answer yet. If one of them is gone for good, start this node without join addresses`,
+      );
+    }
+    await pause(clock, BACKOFF_MS_MIN);
+  }
+}
+
+/** Undefined: no cluster has admitted this node within this number of attempts. */
+async function join(options: BootstrapOptions, attemptsMax: number): Promise<BootstrapOutcome | undefined> {
+  const { clock, random, note, self } = options;
+  let before = "";
+  for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
+    const addresses = othersOf(options);
+    if (addresses.length === 0) {
+      if (attempt % NOTE_EVERY === 0) {
+        note(`Waiting for an invitation: on a member, run konsul cluster join --address ${self.address}`);
+      }
+      await pause(clock, INVITATION_POLL_MS);
+      continue;
+    }
+    const { answer, failures } = await askForAdmission(options, addresses);
+    if (answer?.kind === "admitted") return { kind: "joined", clusterId: answer.clusterId, epoch: answer.epoch };
+    if (answer?.code === WAS_REMOVED) {
+      const reason = "the cluster had let this node in, and removed it before it heard of that: start it again";
+      return { kind: "stop", reason };
+    }
+    const why =
+      answer === undefined ? ["no leader answered", ...failures].join("; ") : `${answer.code}: ${answer.reason}`;
+    if (attempt % FAILURE_NOTE_EVERY === 0 || why !== before)
+      note(`Cannot join the cluster yet (${why}); trying again`);
+    before = why;
+    await pause(clock, Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(attempt, 5)) * (0.5 + random() / 2));
+  }
+  return undefined;
+}
+
+interface AdmissionAttempt {
+  /** Undefined: no leader has decided. */
+  readonly answer: Exclude<JoinResponse, { kind: "ask-leader" }> | undefined;
+  /** Why the unreachable addresses failed. */
+  readonly failures: readonly string[];
+}
+
+/** Asks one address after the other, following at most one hint to the leader from each. */
+async function askForAdmission(options: BootstrapOptions, addresses: readonly string[]): Promise<AdmissionAttempt> {
+  const [left, asked, failures]: [string[], Set<string>, string[]] = [[...addresses], new Set(), []];
+  const body = format.encode(joinRequestFormat, { member: options.self, formerCluster: options.formerCluster });
+  let answer: AdmissionAttempt["answer"];
+  for (let address = left.shift(); address !== undefined; address = left.shift()) {
+    if (asked.has(address)) continue;
+    asked.add(address);
+    const { outcome } = await ask(options.calls, address, { method: "admit", body, timeoutMs: ADMIT_MS_MAX });
+    if (outcome.kind !== "answer") {
+      failures.push(`${address}: ${outcome.reason}`);
+      continue;
+    }
+    const said = tryDecode(joinResponseFormat, outcome.body);
+    if (said?.kind === "admitted") return { answer: said, failures };
+    // Keep asking, as another address may know a newer leader.
+    if (said?.kind === "refused") answer = said;
+    if (said?.kind === "ask-leader" && said.address !== "") left.unshift(said.address);
+  }
+  return { answer, failures };
+}
+
+function othersOf({ joinAddresses, self }: BootstrapOptions): readonly string[] {
+  return joinAddresses().filter((address) => address !== self.address);
+}

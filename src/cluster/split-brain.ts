@@ -1,0 +1,136 @@
+import { format, nodeIdFormat, pause, type Clock, type MemberKey } from "../base/index.ts";
+import type { Identity, Member, NodeStatus, RaftNode } from "../node/index.ts";
+import { ask, askJoinState, type PeerCalls, type PeerIdentity } from "./peer-calls.ts";
+
+/** The ID of the member that is expected at the dialed address. */
+export const claimFormat = format.versioned(1, "a claim", nodeIdFormat);
+const ASK_AGAIN_MS = 5_000;
+const CLAIM_EVERY_MS = 5_000;
+/**
+ * A member without a leader, or a cluster of one, stops after this many responses from another cluster. Until then the
+ * other cluster may stop instead.
+ */
+const ANSWERS_MAX = 3;
+/** A member that is unreachable for this long may have restarted with an empty data directory. */
+const SILENT_MS = 3_000;
+
+/** Another cluster, to which this node should belong. */
+export interface ForeignCluster {
+  /** A message for the operator. */
+  readonly reason: string;
+  /** Peer address of a member. */
+  readonly address: string;
+}
+
+export interface SplitBrainOptions {
+  readonly clock: Clock;
+  readonly calls: PeerCalls;
+  readonly identity: Identity;
+  readonly node: RaftNode;
+  readonly self: Member;
+  readonly joinAddresses: readonly string[];
+  /** Whether this node's cluster has no data. Then it can be abandoned at once. */
+  readonly isEmpty: () => boolean;
+  /** Called when this node must not continue in its cluster. */
+  readonly onForeign: (foreign: ForeignCluster) => void;
+}
+
+/**
+ * Detects a split brain: a second cluster where there should be one. Returns a function that stops this. A node with
+ * data:
+ *
+ * - compares its cluster with that of each join address, until it has responded once. Another cluster means that this
+ *   node has the wrong data directory or the wrong addresses.
+ * - calls the addresses of unreachable members. If a node of another cluster responds, it is told where it belongs: it
+ *   may have lost its disk and bootstrapped by itself.
+ * - stops if a response comes from a later epoch. The cluster was then recovered without this node, and the nodes of
+ *   the old epoch may still be a majority and serve old data.
+ */
+export function detectSplitBrain(options: SplitBrainOptions): () => void {
+  const watch: Watch = { isOver: false };
+  for (const address of options.joinAddresses) {
+    if (address !== options.self.address) void compare(options, address, watch);
+  }
+  void claimAgain(options, watch);
+  return () => {
+    watch.isOver = true;
+  };
+}
+
+interface Watch {
+  isOver: boolean;
+}
+
+async function compare(options: SplitBrainOptions, address: string, watch: Watch): Promise<void> {
+  const { calls, clock, identity, node, isEmpty, onForeign } = options;
+  for (let answers = 0; !watch.isOver; await pause(clock, ASK_AGAIN_MS)) {
+    const { peer, standing } = await askJoinState(calls, address);
+    if (watch.isOver) return;
+    const leftOut = whyLeftOut(identity, peer);
+    if (leftOut !== undefined) return onForeign({ reason: leftOut, address });
+    if (standing === undefined) continue;
+    if (standing.standing !== "member" || standing.clusterId === identity.clusterId) return;
+    const { leader, membership } = node.status().core;
+    const isAlone = membership.members.size === 1;
+    // If this node's own cluster has a leader, the other cluster must stop. `claimAgain` tells it so.
+    answers = isAlone || leader === undefined ? answers + 1 : 0;
+    if (answers < ANSWERS_MAX && !(isAlone && isEmpty())) continue;
+    const reason =
+      `This node's data belongs to cluster ${identity.clusterId}, but ${address}, which it is told to join, belongs to ` +
+      `cluster ${standing.clusterId}: give it the join addresses of its own cluster, or an empty data folder to join the other`;
+    return onForeign({ reason, address });
+  }
+}
+
+async function claimAgain({ calls, clock, identity, node, onForeign }: SplitBrainOptions, watch: Watch): Promise<void> {
+  const claim = async ({ id, address }: Member): Promise<void> => {
+    const { peer } = await ask(calls, address, { method: "claim", body: format.encode(claimFormat, id) });
+    const leftOut = whyLeftOut(identity, peer);
+    if (leftOut !== undefined && !watch.isOver) onForeign({ reason: leftOut, address });
+  };
+  for (;;) {
+    await pause(clock, CLAIM_EVERY_MS);
+    if (watch.isOver) return;
+    const { core, self } = node.status();
+    for (const key of silentMembers(node.status())) {
+      const member = core.membership.members.get(key);
+      if (member !== undefined && member.address !== "" && key !== self) void claim(member);
+    }
+  }
+}
+
+/** Undefined: the peer is not in a later epoch of this cluster. Only `konsul recover` begins one. */
+function whyLeftOut({ clusterId, epoch }: Identity, peer: PeerIdentity | undefined): string | undefined {
+  if (peer?.clusterId !== clusterId || peer.epoch.counter <= epoch.counter) return undefined;
+  return (
+    `The cluster was recovered without this node: it is in epoch ${epoch.counter}, and ${peer.address} in epoch ` +
+    `${peer.epoch.counter}. Move its data folder away, and start it with an empty one to have it join; or, where nothing had ` +
+    "to be recovered, stop the node there and start this one again as it is"
+  );
+}
+
+/** The members that the leader cannot reach. Without a leader, that may be all of them. */
+function silentMembers({ core, now }: NodeStatus): readonly MemberKey[] {
+  if (core.leader === undefined) return [...core.membership.members.keys()];
+  return core.peers.filter(({ lastContact }) => now - lastContact >= SILENT_MS).map(({ key }) => key);
+}
+
+/**
+ * Why this node must stop; undefined: it need not. Only a cluster of one stops, and only if its node has the ID of a
+ * member of the other cluster: then it was restarted with an empty data directory. @throws MalformedBytes
+ */
+export function handleClaim(
+  own: { readonly identity: () => Identity | undefined; readonly node: () => RaftNode | undefined },
+  { body, peer }: { readonly body: Uint8Array; readonly peer: PeerIdentity },
+): string | undefined {
+  const claimed = format.decode(claimFormat, body);
+  const [identity, node] = [own.identity(), own.node()];
+  if (identity === undefined || node === undefined || peer.clusterId === "") return undefined;
+  if (peer.clusterId === identity.clusterId || claimed !== identity.nodeId) return undefined;
+  if (node.status().core.membership.members.size > 1) return undefined;
+  return (
+    `This node made cluster ${identity.clusterId} by itself, but ${claimed} is a member of cluster ${peer.clusterId}, ` +
+    `as ${peer.address} says: was its data lost? Move its data folder away and start it with ${peer.address} as a join ` +
+    `address; or, where it shall be a cluster of its own, let it leave the other one there`
+  );
+}

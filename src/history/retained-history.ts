@@ -1,0 +1,182 @@
+import { EMPTY_BYTES, fromUtf8, utf8, type LogIndex } from "../base/index.ts";
+import { readErasure, readRecorded, RECORDED_TABLES, TIME_OF_DAY, type Erasure } from "../fsm/index.ts";
+import { eachChange, readBatch, withoutErased, type Batch, type IndexRange } from "./batch.ts";
+import type { FoundHealth, HealthQuery } from "./health-table.ts";
+import { indexAt, type IndexAt } from "./index-at.ts";
+import { RowPages } from "./row-pages.ts";
+import { findChanges, type ChangeQuery, type FoundChanges, type OldRows, type OldRowsQuery } from "./scan.ts";
+import { hashOfKey } from "./segment-summary.ts";
+import type { Segments } from "./segments.ts";
+import type { ClockReading } from "./timeline.ts";
+import type { IndexTime } from "./times-table.ts";
+import type { HistoryLimits, HistoryState, WorkerCalls } from "./worker-protocol.ts";
+
+/**
+ * The stored changes as readers may see them: with corrected times, without erased values, and without those that are
+ * older than `history.keep`. Those are hidden at once, and deleted only when the clock can be trusted.
+ */
+export class RetainedHistory {
+  readonly segments: Segments;
+  readonly #limits: HistoryLimits;
+  readonly #pages: RowPages;
+  /** Erasures that were carried out since startup, and are not yet recorded in the file. */
+  readonly #erased = new Set<LogIndex>();
+  /** The newest expired change, and the cutoff time for which it was found. */
+  #expired: (IndexAt & { readonly cutoff: number }) | undefined;
+
+  constructor(segments: Segments, limits: HistoryLimits) {
+    this.segments = segments;
+    this.#limits = limits;
+    this.#pages = new RowPages(segments);
+    // 0.3.0 wrote clock readings only among the changes.
+    const unnoted = { afterIndex: Number(segments.file.fact("noted_until") ?? 0), until: segments.until };
+    for (const bytes of segments.read(unnoted, false, hashOfKey(utf8(TIME_OF_DAY))))
+      this.#note(readingsAndErasuresIn(bytes).readings);
+    segments.file.setFact("noted_until", segments.until);
+  }
+
+  /** Call this before each read, with the time of day. */
+  expire(now: number): void {
+    // Rounded to seconds, so that a busy server does not search for each read.
+    const cutoff = Math.ceil((now - this.#limits.keptMs) / 1000) * 1000;
+    if (cutoff === this.#expired?.cutoff) return;
+    const isAnyOlder = (this.#begun() ?? Infinity) <= cutoff;
+    this.#expired = { cutoff, ...(isAnyOlder ? indexAt(this.segments, cutoff, now) : NOTHING_EXPIRED) };
+  }
+
+  get state(): HistoryState {
+    const { until, gaps, file } = this.segments;
+    const floor = this.#floor;
+    const begun = floor > this.segments.floor ? this.#expired?.time : this.#begun();
+    return { floor, until, gaps: gaps.filter((gap) => gap.until > floor), sizeBytes: file.sizeBytes, begun };
+  }
+
+  /** The time of the newest change, if it is exact and in the last batch; otherwise 0. */
+  get latestTime(): number {
+    let latest = 0;
+    const [bytes] = this.segments.read({ afterIndex: 0, until: this.segments.until }, true);
+    if (bytes !== undefined)
+      eachChange(bytes, ({ time, dating }) => void (latest = dating === "before" ? latest : time));
+    return latest;
+  }
+
+  append({ batch, until, time }: WorkerCalls["append"]["request"]): void {
+    const { readings, erasures } = readingsAndErasuresIn(batch?.bytes ?? EMPTY_BYTES);
+    try {
+      // This must precede the append: if the process crashes in between, the entries are replayed from the log.
+      this.#note(readings);
+      this.#erase(erasures);
+    } finally {
+      this.segments.append(batch && clean(batch, erasures), until, time);
+    }
+  }
+
+  /** `erasures`: the other server may not have applied them yet. */
+  backfill({ gap, batches, afterIndex, erasures }: WorkerCalls["backfill"]["request"]): void {
+    this.#note(batches.flatMap(({ bytes }) => readingsAndErasuresIn(bytes).readings));
+    const cleaned = batches.map((batch) => clean(batch, erasures));
+    this.segments.backfill(gap, cleaned, afterIndex);
+    this.#changed();
+  }
+
+  /** Carries out those erasures of the state that were missed or have failed. `erasures`: oldest first. */
+  catchUp(erasures: readonly Erasure[]): void {
+    const done = Number(this.segments.file.fact("erased_until") ?? 0);
+    const open = erasures.filter(({ index }) => index > done && !this.#erased.has(index));
+    this.#erase(open);
+    // Changes that the file lacks may come again after a restart, and their erasure must then be repeated.
+    const newest = erasures.findLast(({ index }) => index <= this.segments.until)?.index ?? 0;
+    for (const index of this.#erased) if (index <= newest) this.#erased.delete(index);
+    if (newest > done) this.segments.file.setFact("erased_until", newest);
+  }
+
+  /** Deletes what exceeds the size limit and, if `isClockSure`, what has expired. */
+  trim(isClockSure: boolean): void {
+    this.#pages.dropIdle();
+    const { index, time } = this.#expired ?? NOTHING_EXPIRED;
+    if (isClockSure && index !== undefined) this.segments.deleteUntil(index, time);
+    this.segments.trim(this.#limits.bytesMax);
+  }
+
+  indexAt(time: number, now: number): IndexAt {
+    const found = indexAt(this.segments, time, now);
+    return (found.index ?? 0) >= this.#floor ? found : { ...NOTHING_EXPIRED, isCertain: false };
+  }
+
+  *changes(query: ChangeQuery): Generator<undefined, FoundChanges> {
+    const { changes, hasMore } = yield* findChanges(this.segments, this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { changes: changes.map((change) => timeline.correct(change)), hasMore };
+  }
+
+  *rows(query: OldRowsQuery): Generator<undefined, OldRows> {
+    const { rows, next } = yield* this.#pages.find(this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { rows: rows.map((row) => ({ ...row, last: timeline.correct(row.last) })), next };
+  }
+
+  health(query: HealthQuery): FoundHealth {
+    const { changes, next } = this.segments.health(this.#visible(query));
+    const { timeline } = this.segments.clock;
+    return { changes: changes.map((one) => ({ ...one, time: timeline.timeOf(one.index, one.time) })), next };
+  }
+
+  times(after: LogIndex): readonly IndexTime[] {
+    const { timeline } = this.segments.clock;
+    const found = this.segments.times.after(Math.max(after, this.#floor));
+    return found.map(([index, time]) => [index, timeline.timeOf(index, time)]);
+  }
+
+  get #floor(): LogIndex {
+    return Math.max(this.segments.floor, this.#expired?.index ?? 0);
+  }
+
+  #begun(): number | undefined {
+    const { floor, floorTime, oldest, clock } = this.segments;
+    if (floorTime !== undefined) return clock.timeline.timeOf(floor, floorTime);
+    return oldest && clock.timeline.timeOf(oldest.first, oldest.begun);
+  }
+
+  #visible<Query extends IndexRange>(query: Query): Query {
+    return { ...query, afterIndex: Math.max(query.afterIndex, this.#floor) };
+  }
+
+  #note(readings: readonly ClockReading[]): void {
+    for (const reading of readings) this.segments.clock.add(reading);
+    if (readings.length > 0) this.#expired = undefined;
+  }
+
+  #erase(erasures: readonly Erasure[]): void {
+    if (erasures.length === 0) return;
+    const hashes = erasures.some(({ isPrefix }) => isPrefix) ? undefined : erasures.map(({ key }) => hashOfKey(key));
+    this.segments.rewrite((bytes) => withoutErased(bytes, erasures), hashes);
+    for (const { index } of erasures) this.#erased.add(index);
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#pages.clear();
+    this.#expired = undefined;
+  }
+}
+
+const NOTHING_EXPIRED: IndexAt = { index: undefined, time: 0, isCertain: true };
+
+/** The settings in a batch that concern the history itself. */
+function readingsAndErasuresIn(bytes: Uint8Array): { readonly readings: ClockReading[]; readonly erasures: Erasure[] } {
+  const found: ReturnType<typeof readingsAndErasuresIn> = { readings: [], erasures: [] };
+  for (const { index, time, sub, key, after } of readBatch(bytes, { table: RECORDED_TABLES.settings })) {
+    // A restore changes several settings in one entry. They are old values from the backup.
+    if (sub > 0 || !(after instanceof Uint8Array)) continue;
+    const row = readRecorded.settings(after);
+    const erasure = readErasure(key, row);
+    if (erasure !== undefined) found.erasures.push(erasure);
+    if (fromUtf8(key) === TIME_OF_DAY) found.readings.push({ index, time, offset: Number(row.text) });
+  }
+  return found;
+}
+
+function clean(batch: Batch, erasures: readonly Erasure[]): Batch {
+  const bytes = erasures.length === 0 ? undefined : withoutErased(batch.bytes, erasures);
+  return bytes === undefined ? batch : { ...batch, bytes };
+}

@@ -1,0 +1,55 @@
+import type { Clock } from "../base/index.ts";
+import type { ReadFailure } from "./outcome.ts";
+import type { ReplicaLimits } from "./replica-options.ts";
+import { TurnQueue } from "./turn-queue.ts";
+
+export interface WaitOptions {
+  /** Aborted when the client disconnects. */
+  readonly signal: AbortSignal | undefined;
+  /**
+   * Arranges that `end` is called when the wait is over, and returns a function that cancels this. Must not call `end`
+   * itself.
+   */
+  readonly arm: (end: (failure?: ReadFailure) => void) => () => void;
+}
+
+/**
+ * The blocking queries and other reads that are waiting. Their number is limited, and all end when this node may no
+ * longer serve reads.
+ */
+export class BlockingQueries {
+  readonly #limits: Pick<ReplicaLimits, "watchersMax">;
+  readonly #queue: TurnQueue;
+  readonly #ends = new Set<(failure?: ReadFailure) => void>();
+
+  constructor(limits: Pick<ReplicaLimits, "watchersMax">, clock: Pick<Clock, "defer">) {
+    this.#limits = limits;
+    this.#queue = new TurnQueue(clock);
+  }
+
+  get count(): number {
+    return this.#ends.size;
+  }
+
+  /** Waits until `end` is called, the client disconnects, or this node stops. Undefined: no failure. */
+  async wait({ signal, arm }: WaitOptions): Promise<ReadFailure | undefined> {
+    if (this.#ends.size >= this.#limits.watchersMax) return { kind: "too-many-watchers" };
+    if (signal?.aborted === true) return undefined;
+    return new Promise((resolve) => {
+      const end = (failure?: ReadFailure): void => {
+        if (!this.#ends.delete(end)) return;
+        disarm();
+        signal?.removeEventListener("abort", leave);
+        this.#queue.run(() => resolve(failure));
+      };
+      const leave = (): void => end();
+      this.#ends.add(end);
+      const disarm = arm(end);
+      signal?.addEventListener("abort", leave);
+    });
+  }
+
+  endAll(failure: ReadFailure): void {
+    for (const end of Array.from(this.#ends)) end(failure);
+  }
+}
