@@ -35,7 +35,7 @@ describe("the target of a check", () => {
   test("is rejected with a reason if it is not allowed", () => {
     const none = new AllowedNetworks([]);
     const loopback = new AllowedNetworks([{ address: "127.0.0.0", bits: 8 }]);
-    expect(validateTarget(none, "tcp", "127.0.0.1:80")).toContain("checks.allow must name the networks");
+    expect(validateTarget(none, "tcp", "127.0.0.1:80")).toContain("checks.allow is empty");
     expect(validateTarget(loopback, "tcp", "127.0.0.1:80")).toBeUndefined();
     expect(validateTarget(loopback, "tcp", "10.0.0.1:80")).toContain("10.0.0.1, which is in no network");
     expect(validateTarget(loopback, "http", "http://0x7f.1/")).toBeUndefined();

@@ -54,16 +54,16 @@ export async function bootstrapExpected(options: BootstrapOptions): Promise<Boot
 
 function bothToldTo({ self }: BootstrapOptions, { answer, address }: Pristine): string {
   return (
-    `${answer.key} (${address}) was told to bootstrap, and this node ${self.id} to expect others: use bootstrap_expect ` +
+    `${answer.key} (${address}) is configured to bootstrap, and this node ${self.id} to expect others: use bootstrap_expect ` +
     "on all, or bootstrap on one and join addresses on the others"
   );
 }
 
 function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: Survey): string {
   if (former.length > 0) {
-    return `Waiting: ${former.join(", ")} lost the data of a cluster that may live on or be recovered, so no new one is started`;
+    return `Waiting: ${former.join(", ")} lost the data of a cluster that may still exist or be recovered, so no new one is bootstrapped`;
   }
-  const missing = silent.length === 0 ? "" : `; silent: ${silent.join(", ")}`;
+  const missing = silent.length === 0 ? "" : `; unreachable: ${silent.join(", ")}`;
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
   return `Waiting for ${expect} empty nodes to start a cluster: ${pristine.length + 1} are here${missing}${different}`;

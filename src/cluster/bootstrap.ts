@@ -42,7 +42,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
   const silent = new Set(othersOf(options));
   if (silent.size === 0)
     note(
-      "Starting a new cluster, as raft.bootstrap says. If this node was a member before, its data is gone: stop it, and start it with raft.join_addresses instead",
+      "Starting a new cluster, because raft.bootstrap is set. If this node was a member before, its data is lost: stop it, and start it with raft.join_addresses instead",
     );
   let notedAt = -Infinity;
   for (;;) {
@@ -52,7 +52,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
       if (standing.standing !== "pristine") return undefined;
       if (standing.isBootstrapping || standing.expect > 0) {
         const names = `${self.id} (${self.address}) and ${standing.key} (${address})`;
-        const reason = `both ${names} were told to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
+        const reason = `both ${names} are configured to start a cluster: use bootstrap_expect on all, or bootstrap on one`;
         return { kind: "stop", reason };
       }
       silent.delete(address);
@@ -61,7 +61,7 @@ async function bootstrap(options: BootstrapOptions): Promise<BootstrapOutcome | 
     if (clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
       notedAt = clock.now();
       note(
-        `Waiting to start a cluster: ${[...silent].join(", ")} did not answer yet. If one of them is gone for good, start this node without join addresses`,
+        `Waiting to start a cluster: ${[...silent].join(", ")} did not respond yet. If one of them is permanently lost, start this node without join addresses`,
       );
     }
     await pause(clock, BACKOFF_MS_MIN);
@@ -84,11 +84,11 @@ async function join(options: BootstrapOptions, attemptsMax: number): Promise<Boo
     const { answer, failures } = await askForAdmission(options, addresses);
     if (answer?.kind === "admitted") return { kind: "joined", clusterId: answer.clusterId, epoch: answer.epoch };
     if (answer?.code === WAS_REMOVED) {
-      const reason = "the cluster had let this node in, and removed it before it heard of that: start it again";
+      const reason = "the cluster admitted this node, and removed it before it had joined: restart it";
       return { kind: "stop", reason };
     }
     const why =
-      answer === undefined ? ["no leader answered", ...failures].join("; ") : `${answer.code}: ${answer.reason}`;
+      answer === undefined ? ["no leader responded", ...failures].join("; ") : `${answer.code}: ${answer.reason}`;
     if (attempt % FAILURE_NOTE_EVERY === 0 || why !== before)
       note(`Cannot join the cluster yet (${why}); trying again`);
     before = why;

@@ -53,14 +53,14 @@ export async function invite(
   }
   if (outcome.kind !== "answer") {
     const wanted = "that node must run, and this leader must reach its peer port";
-    return { kind: "wrong-address", reason: `no answer (${outcome.reason}); ${wanted}` };
+    return { kind: "wrong-address", reason: `no response (${outcome.reason}); ${wanted}` };
   }
   const answer = tryDecode(invitationResponseFormat, outcome.body);
   if (answer === undefined)
-    return { kind: "wrong-address", reason: "the program at this address is no node of this release" };
+    return { kind: "wrong-address", reason: "the program at this address is not a node of this release" };
   const nodeId = answer.kind === "free" ? answer.applicant.member.id : answer.nodeId;
   if (asked.id !== undefined && asked.id !== nodeId) {
-    return { kind: "wrong-address", reason: `${nodeId} answers there, not ${asked.id}` };
+    return { kind: "wrong-address", reason: `${nodeId} responds there, not ${asked.id}` };
   }
   if (answer.kind === "belongs") return standingOf(options, answer);
   const admission = await new Promise<JoinResponse>((resolve) => admit(options, answer.applicant, resolve));
@@ -80,7 +80,7 @@ function standingOf(
     return { kind: "refused", nodeId, reason: `${nodeId} belongs to another cluster, ${clusterId}` };
   }
   if (!membership.members.has(key)) {
-    return { kind: "refused", nodeId, reason: `${nodeId} was removed: it needs an empty data folder to come back` };
+    return { kind: "refused", nodeId, reason: `${nodeId} was removed: it needs an empty data directory to rejoin` };
   }
   return { kind: "in", nodeId, status: membership.voters.includes(key) ? "voter" : "learner" };
 }

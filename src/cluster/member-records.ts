@@ -5,11 +5,13 @@ import type { PeerCalls } from "./peer-calls.ts";
 
 const CHANGE_MS_MAX = 10_000;
 const ASK_MS_MAX = 3_000;
+const BETWEEN_MOVES_MS = 60_000;
+const POLL_MS = 500;
+
 /**
  * The minimum time between two changes of a member's address, so that two copies of a data directory cannot make it
  * flap.
  */
-const BETWEEN_MOVES_MS = 60_000;
 
 export interface RecordOptions {
   readonly node: RaftNode;
@@ -72,9 +74,9 @@ export class MemberRecordUpdater {
     const fields = { member: known.id, from: known.address, to: said.address };
     calls.ask(known.address, request, (_, peer) => {
       if (peer?.key === key) {
-        return note("A member says that it moved, but still answers at its old address: nothing is changed", fields);
+        return note("A member reports a new address, but still responds at its old one: the change is ignored", fields);
       }
-      note("A member moved: the others are told its new address", fields);
+      note("A member has a new address: updating the membership", fields);
       // Several members may move at once, but the membership can change only once at a time. So allow a retry.
       putRecord(this.#options, { known, said }, () => this.#movesNotBefore.delete(key));
     });
@@ -86,8 +88,6 @@ function isSameBesidesAddress(known: Member, said: Member): boolean {
   const isPlace = known.httpAddress === said.httpAddress && known.zone === said.zone;
   return isSoftware && isPlace && known.name === said.name;
 }
-
-const POLL_MS = 500;
 
 export interface OwnRecordOptions {
   readonly node: RaftNode;

@@ -1,6 +1,8 @@
 import { EMPTY_BYTES, format, type Epoch, type MemberKey } from "../base/index.ts";
 import { joinStateFormat, type JoinState } from "./join-wire.ts";
 
+const ASK_MS_MAX = 3_000;
+
 /** The outcome of a call. `not-sent`: it has certainly reached no node. `lost`: it may have reached one. */
 export type PeerOutcome =
   | { readonly kind: "answer"; readonly body: Uint8Array }
@@ -32,8 +34,6 @@ export interface PeerCalls {
     done: (outcome: PeerOutcome, peer: PeerIdentity | undefined) => void,
   ): void;
 }
-
-const ASK_MS_MAX = 3_000;
 
 export interface CallResult {
   readonly outcome: PeerOutcome;

@@ -76,8 +76,8 @@ async function compare(options: SplitBrainOptions, address: string, watch: Watch
     answers = isAlone || leader === undefined ? answers + 1 : 0;
     if (answers < ANSWERS_MAX && !(isAlone && isEmpty())) continue;
     const reason =
-      `This node's data belongs to cluster ${identity.clusterId}, but ${address}, which it is told to join, belongs to ` +
-      `cluster ${standing.clusterId}: give it the join addresses of its own cluster, or an empty data folder to join the other`;
+      `This node's data belongs to cluster ${identity.clusterId}, but ${address}, which it is configured to join, belongs to ` +
+      `cluster ${standing.clusterId}: give it the join addresses of its own cluster, or an empty data directory to join the other`;
     return onForeign({ reason, address });
   }
 }
@@ -104,7 +104,7 @@ function whyLeftOut({ clusterId, epoch }: Identity, peer: PeerIdentity | undefin
   if (peer?.clusterId !== clusterId || peer.epoch.counter <= epoch.counter) return undefined;
   return (
     `The cluster was recovered without this node: it is in epoch ${epoch.counter}, and ${peer.address} in epoch ` +
-    `${peer.epoch.counter}. Move its data folder away, and start it with an empty one to have it join; or, where nothing had ` +
+    `${peer.epoch.counter}. Move its data directory away, and start it with an empty one to rejoin; or, if nothing had ` +
     "to be recovered, stop the node there and start this one again as it is"
   );
 }
@@ -129,8 +129,8 @@ export function handleClaim(
   if (peer.clusterId === identity.clusterId || claimed !== identity.nodeId) return undefined;
   if (node.status().core.membership.members.size > 1) return undefined;
   return (
-    `This node made cluster ${identity.clusterId} by itself, but ${claimed} is a member of cluster ${peer.clusterId}, ` +
-    `as ${peer.address} says: was its data lost? Move its data folder away and start it with ${peer.address} as a join ` +
-    `address; or, where it shall be a cluster of its own, let it leave the other one there`
+    `This node bootstrapped cluster ${identity.clusterId} by itself, but ${claimed} is a member of cluster ${peer.clusterId}, ` +
+    `as ${peer.address} says: was its data lost? Move its data directory away and start it with ${peer.address} as a join ` +
+    `address; or, if it should be a separate cluster, remove it from the other one`
   );
 }

@@ -88,11 +88,11 @@ function openFile(path: string, lineage: string): { readonly segments: Segments;
     found.file.setFact("lineage", lineage);
     if (owner === lineage) return { segments: found };
     found.close();
-    note = "The history was that of another cluster, and begins anew";
+    note = "The history belonged to another cluster, and was reset";
   } catch (cause) {
-    if (cause instanceof UnsupportedFormat) note = "The history has the format of another release, and begins anew";
+    if (cause instanceof UnsupportedFormat) note = "The history has the format of another release, and was reset";
     else if (!(cause instanceof SQLiteError) || !DAMAGE.test(cause.code ?? "")) throw cause;
-    else note = `The history was damaged, and begins anew: ${cause.message}`;
+    else note = `The history was corrupt, and was reset: ${cause.message}`;
   }
   for (const end of ["", "-wal", "-shm"]) rmSync(`${path}${end}`, { force: true });
   const empty = new Segments(path);

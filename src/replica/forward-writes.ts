@@ -88,7 +88,7 @@ export class WriteForwarder {
         if (answer.kind === "not-sent") {
           return settle(batch, { kind: "refused", refusal: { kind: "leader-unreachable", reason } });
         }
-        settle(batch, { kind: "unknown", reason: `it was handed to the leader, and ${reason}` });
+        settle(batch, { kind: "unknown", reason: `it was forwarded to the leader, and ${reason}` });
       },
     );
   }
@@ -126,7 +126,9 @@ function settleEach(batch: readonly Waiting[], answer: Uint8Array): void {
   // If the response lacks the outcome of a proposal, that outcome is unknown.
   for (const [at, { done }] of batch.entries()) {
     done(
-      fromLeader(outcomes[at] ?? { kind: "unknown", reason: `it was handed to the leader, whose answer ${reason}` }),
+      fromLeader(
+        outcomes[at] ?? { kind: "unknown", reason: `it was forwarded to the leader, whose response ${reason}` },
+      ),
     );
   }
 }

@@ -12,7 +12,7 @@ export interface Freshness {
 
 /** The message of a node that was removed from the cluster, with the remedy. */
 export const REMOVED_MESSAGE =
-  "this node was removed from the cluster: stop it, or start it with an empty data folder to have it join once more";
+  "this node was removed from the cluster: stop it, or start it with an empty data directory to rejoin";
 
 const AGE_MS_MAX = 10;
 const ELECTIONS_WINDOW_MS = 5 * 60_000;

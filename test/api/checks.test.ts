@@ -27,7 +27,7 @@ describe("checks that the cluster runs", () => {
     const off = await startAgent();
     const refused = await register(off.url, { ...WEB, checks: [{ name: "up", tcp: "127.0.0.1:1" }] });
     expect(refused.status).toBe(400);
-    expect(await refused.text()).toContain("checks.allow must name the networks");
+    expect(await refused.text()).toContain("checks.allow is empty");
     const on = await startAgent({ "checks.allow": ["127.0.0.0/8"] });
     for (const [check, why] of [
       [{ name: "up", tcp: "nonsense" }, "HOST:PORT"],

@@ -118,7 +118,7 @@ describe("without follower_writes", () => {
     expect([left.status, (await left.json()).error]).toEqual([404, "not_found"]);
     expect((await leader.call("POST /sessions", { ttl: "30s" })).status).toBe(200);
     expect(leader.log()).toContain("This node is leader");
-    expect(leader.log()).not.toContain("Writes are handed to the leader");
+    expect(leader.log()).not.toContain("Forwarding writes to the leader");
   });
 
   test("a follower never redirects to an address that leads its clients nowhere", async () => {

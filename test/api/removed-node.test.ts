@@ -111,5 +111,5 @@ test("a node that dies while its failed disk is being replaced comes back, altho
 
   const back = await gone.again();
   await until("a read succeeds", async () => (await back.call("GET /kv/a?consistent")).status, { equals: 200 });
-  expect(back.log()).toContain("given its place to a new folder");
+  expect(back.log()).toContain("replaced it with a new incarnation");
 });

@@ -45,7 +45,7 @@ describe("autopilot", () => {
     await nodes.start("c1");
     const back = await nodes.until(({ voters }) => voters.includes("c1") && voters.length === 3);
     expect(back.voters.map((id) => id[0])).toEqual(["a", "b", "c"]);
-    await untilShown(nodes.urlOf("b2"), "waits: it stands by in zone b");
+    await untilShown(nodes.urlOf("b2"), "waits: it is a standby in zone b");
   }, 600_000);
 
   test.if(requires(RELEASE_HISTORY))(

@@ -46,7 +46,7 @@ test.if(requires("prlimit"))(
   async () => {
     const { leader, followers } = await startThreeNodes();
     expect(Bun.spawnSync(["prlimit", `--pid=${leader.child.pid}`, "--nofile=1:"]).success).toBe(true);
-    await untilLogged(leader, "may open no more files");
+    await untilLogged(leader, "reached its open file limit");
     const write = async (): Promise<boolean> => {
       const answers = followers.map(async ({ url }) =>
         fetch(`${url}/kv/a`, { method: "PUT", body: "1", redirect: "manual" }),
@@ -100,7 +100,7 @@ describe.if(requires("root", "strace"))("a leader whose disk", () => {
     await nodes.startAll();
     const { leader: sick = "" } = await nodes.until(isFormed);
     const undo = await slowDown(nodes, sick, 600);
-    await writeUntil(nodes, () => nodes.logOf(sick).includes("hands leadership to"));
+    await writeUntil(nodes, () => nodes.logOf(sick).includes("transfers leadership to"));
     expect(nodes.logOf(sick)).toMatch(/its disk takes \d+ ms for a write/);
     await nodes.until(({ leader }) => leader !== undefined && leader !== sick);
     await undo();
@@ -132,7 +132,7 @@ test("a leader whose event loop chokes hands over by itself", async () => {
   };
   await until("another server leads", choke, { everyMs: 200 });
   await replaced;
-  await untilLogged({ log: () => nodes.logOf(sick) }, "hands leadership to");
+  await untilLogged({ log: () => nodes.logOf(sick) }, "transfers leadership to");
   expect(nodes.logOf(sick)).toMatch(/its event loop is \d+ ms late/);
 }, 600_000);
 
@@ -216,7 +216,7 @@ describe.if(requires("--long"))("with a partition in the middle", () => {
       nodes.pause(cut);
       // Requests avoid the isolated node, as they would wait for it.
       const stop = startWriters([nodes.urlOf(sick), nodes.urlOf(left)], 4);
-      await untilLogged({ log: () => nodes.logOf(sick) }, `hands leadership to ${left}`);
+      await untilLogged({ log: () => nodes.logOf(sick) }, `transfers leadership to ${left}`);
       await stop();
       await nodes.until(({ leader }) => leader === left);
       nodes.resume(cut);

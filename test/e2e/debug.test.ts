@@ -161,7 +161,10 @@ describe("konsul debug log", () => {
     expect(shown.out.trim().split("\n").length).toBe(1);
     expect(shown.out).toContain(Buffer.from(VALUE).toString("base64"));
     const none = await konsul(["debug", "log", "/nowhere"]);
-    expect([none.code, none.problems]).toEqual([1, expect.stringContaining("/nowhere is no data folder of Konsul")]);
+    expect([none.code, none.problems]).toEqual([
+      1,
+      expect.stringContaining("/nowhere is not a data directory of Konsul"),
+    ]);
     // The command read a copy: the agent starts on this folder again.
     const again = await startAgent([`--data-dir=${folder}`]);
     expect(await (await fetch(`${again.url}/kv/web/port?raw`)).text()).toBe(VALUE);

@@ -43,7 +43,7 @@ test.if(requires("permission to mount"))(
       503,
       { checks: { storage: { message: expect.stringContaining("the disk is full") } } },
     ]);
-    await untilLogged(agent, "The disk is full: this node takes no more data");
+    await untilLogged(agent, "The disk is full: this node rejects writes");
     rmSync(ballast);
     const after = await until("a write is decided", () => put("after", 10), {
       is: ({ status }) => status !== 503 && status !== 504,

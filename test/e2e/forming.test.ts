@@ -60,7 +60,7 @@ describe("an empty node without join addresses", () => {
     const wrongId = await konsul(["cluster", "join", ...at(peer[1]), "--id", "node-7"], { url });
     expect([wrongId.code, wrongId.problems]).toEqual([1, expect.stringContaining("node-1 answers there")]);
     const nobody = await konsul(["cluster", "join", ...at(peer[2])], { url });
-    expect([nobody.code, nobody.problems]).toEqual([1, expect.stringContaining("no answer")]);
+    expect([nobody.code, nobody.problems]).toEqual([1, expect.stringContaining("no response")]);
     expect((await konsul(["cluster", "join", "--address", "nonsense"], { url })).problems).toContain("HOST:PORT");
     expect((await konsul(["cluster", "join"], { url })).code).toBe(2);
     const joined = await konsul(["cluster", "join", ...at(peer[1]), "--json"], { url });
@@ -99,8 +99,8 @@ test("a node that left and is started again unchanged is not let in, splits noth
   expect(await nodes[2]?.child.exited).toBe(0);
   // Restarts the node as a container's supervisor does.
   const again = launchAgent(one.flags(2, `--join=${addresses}`));
-  await untilLogged(again, "no member any more");
-  expect(again.log()).toContain("start it with an empty data folder");
+  await untilLogged(again, "This node was removed from the cluster");
+  expect(again.log()).toContain("start it with an empty data directory");
   const ready = await fetch(`${one.urls[2]}/health/ready`);
   expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("removed from the cluster")]);
   expect((await fetch(`${one.urls[2]}/kv/a`, { method: "PUT", body: "1" })).status).toBe(503);

@@ -75,7 +75,7 @@ describe("konsul cluster join names the mistake", () => {
     ]);
     expect(await invite(leader, ["--address", other.address, "--id", "node-9"])).toEqual([
       1,
-      expect.stringContaining("node-7 answers there, not node-9"),
+      expect.stringContaining("node-7 responds there, not node-9"),
     ]);
     expect((await invite(leader, ["--address", other.address, "--id", "node-7"]))[0]).toBe(0);
   });
@@ -96,7 +96,7 @@ describe("konsul cluster join names the mistake", () => {
     await untilLogged(joining, "turned away there: it has no join token");
     const guessing = waiting("node-4", [`--join=${leader.peerAddress}`, "--join-token=guess"]);
     await untilLogged(guessing, "the join tokens do not match");
-    expect(guessing.log()).toContain(`Cannot join the cluster yet (no leader answered; ${leader.peerAddress}: `);
+    expect(guessing.log()).toContain(`Cannot join the cluster yet (no leader responded; ${leader.peerAddress}: `);
   });
 
   test("with the id: a live node has it", async () => {
@@ -135,9 +135,12 @@ describe("konsul cluster leave names the mistake", () => {
     const elsewhere = await fetch(`${learner.url}/cluster/leave/node-0`, { method: "DELETE", redirect: "manual" });
     expect(elsewhere.status).toBe(307);
     expect((await konsul(["cluster", "leave", "--node", "node-2"], { url: leader.url })).code).toBe(0);
-    await untilLogged(learner, "no member any more");
+    await untilLogged(learner, "This node was removed from the cluster");
     const removed = await konsul(["leave"], { url: learner.url });
-    expect([removed.code, removed.problems]).toEqual([1, expect.stringContaining("This node is no member any more")]);
+    expect([removed.code, removed.problems]).toEqual([
+      1,
+      expect.stringContaining("This node was removed from the cluster"),
+    ]);
     const second = await joining("node-1");
     const status = async (): Promise<{ readonly voters: number; readonly state: string }> => {
       const body: { readonly voters: number; readonly state: string } = Object(

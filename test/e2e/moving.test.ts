@@ -68,9 +68,9 @@ describe("a member that comes back at another address", () => {
     const leaderSays = (text: string): boolean => nodes[leader]?.log().includes(text) === true;
     // Or the members have noticed that the folder lags behind the other one, or that it exists twice.
     const isRefused = (): boolean =>
-      leaderSays("still answers at its old address") ||
+      leaderSays("still responds at its old one") ||
       leaderSays("Two live processes claim to be one member") ||
-      copy.log().includes("put back to an older one");
+      copy.log().includes("rolled back to an older one");
     await until("the peer is rejected", isRefused);
     expect((await peerOf(one.urls[leader], `node-${follower}`))?.address).toBe(`127.0.0.1:${one.peer[follower]}`);
   }, 300_000);

@@ -82,7 +82,7 @@ describe("konsul recover", () => {
     expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is working on it")]);
     await running.end("SIGKILL");
     const nothing = await konsul(["recover", "--from", join(folder, "nowhere")]);
-    expect([nothing.code, nothing.problems]).toEqual([1, expect.stringContaining("no data folder")]);
+    expect([nothing.code, nothing.problems]).toEqual([1, expect.stringContaining("not a data directory")]);
     // The log lacks entries that the witness remembers.
     const wal = join(damaged, "raft", "raft.db-wal");
     truncateSync(wal, statSync(wal).size / 2);

@@ -60,7 +60,7 @@ test("after the loss of two of three nodes, a cluster of one is made from the su
   ]);
   expect((await konsul(["recover"])).code).toBe(2);
   const nowhere = await konsul(["recover", "--from", folder]);
-  expect([nowhere.code, nowhere.problems]).toEqual([1, expect.stringContaining("no data folder")]);
+  expect([nowhere.code, nowhere.problems]).toEqual([1, expect.stringContaining("not a data directory")]);
   const full = await konsul(["recover", "--from", survivor, "--to", join(folder, "n1")]);
   expect([full.code, full.problems]).toEqual([1, expect.stringContaining("not empty")]);
   // The new folder lies beside the old one, however the path is spelled.

@@ -136,7 +136,7 @@ describe("a folder of its own for log and snapshots", () => {
     mkdirSync(join(folder, "disk", "log-2"), { recursive: true });
     writeFileSync(join(folder, "disk", "log-2", "raft.db"), "rubbish");
     const back = await start(2);
-    expect(back.log()).toContain("it starts anew from the other members");
+    expect(back.log()).toContain("it resyncs from the other members");
     const beside = readdirSync(join(folder, "disk")).filter((name) => name.startsWith("log-2.untrusted-"));
     expect(beside).toHaveLength(1);
     expect(existsSync(join(folder, "disk", "log-2", "raft.db"))).toBe(true);

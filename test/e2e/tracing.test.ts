@@ -177,11 +177,11 @@ describe("with tracing", () => {
       },
     );
     await until("the failed export is logged", async () => {
-      if (node.log().includes("Traces cannot be sent")) return true;
+      if (node.log().includes("Cannot send traces")) return true;
       expect((await fetch(`${node.url}/kv/a`, { method: "PUT", body: "v" })).status).toBe(200);
       return false;
     });
     expect(await node.end("SIGTERM")).toBe(0);
-    expect(node.log().split("Traces cannot be sent").length).toBe(2);
+    expect(node.log().split("Cannot send traces").length).toBe(2);
   });
 });

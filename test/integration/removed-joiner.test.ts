@@ -54,5 +54,5 @@ test("a node that was let in and removed before it heard of it ends with a reaso
   areAnswersLost = false;
   clock.advance(60_000);
 
-  expect(formed).toMatchObject([{ kind: "stop", reason: expect.stringContaining("start it again") }]);
+  expect(formed).toMatchObject([{ kind: "stop", reason: expect.stringContaining("restart it") }]);
 });

@@ -85,7 +85,7 @@ test.each([
   expect(Math.max(...taken)).toBeLessThanOrEqual(longest);
 });
 
-test("a stretch that a member does not know itself has no answer", async () => {
+test("a member responds with nothing for a range that it lacks itself", async () => {
   const { record, u53, versioned } = format;
   const asked = format.encode(versioned(1, "", record({ afterIndex: u53, until: u53, skip: u53 })), {
     afterIndex: 1,

@@ -75,7 +75,7 @@ function set(fsm, key, value) {
 }
 
 describe("the history", () => {
-  test("gives a full disk its oldest changes, takes no new ones, and goes on when there is room", async () => {
+  test("deletes its oldest changes on a full disk, records no new ones, and resumes when there is space", async () => {
     const fsm = createKonsulFsm();
     let isShort = false;
     const { history } = await follow("full", fsm, { isShortOfSpace: () => isShort });
@@ -98,7 +98,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("gives no answer about a moment that is forgotten while it searches", async () => {
+  test("rejects a read at an index that expires during the search", async () => {
     const fsm = createKonsulFsm();
     const { history } = await follow("forgotten", fsm);
     set(fsm, "a", "old");
@@ -116,7 +116,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("notes all that it left out, also if the disk fills again at once", async () => {
+  test("records a gap for all dropped changes, also if the disk fills again at once", async () => {
     const fsm = createKonsulFsm();
     let isShort = true;
     const { history } = await follow("twice full", fsm, { isShortOfSpace: () => isShort });
@@ -138,7 +138,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("knows the keys of every moment, whatever is asked in whatever order (seed 5)", async () => {
+  test("knows the keys at every index, for any queries in any order (seed 5)", async () => {
     const fsm = createKonsulFsm();
     const { history } = await follow("moments", fsm);
     const moments = new Map();
@@ -150,7 +150,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("goes on after a process that died, with what the log says again", async () => {
+  test("continues after a crash, from the replayed log", async () => {
     const entries = randomLog(createPrng(6), 300);
     const [first, second] = [createKonsulFsm(), createKonsulFsm()];
     const before = await follow("again", first);
@@ -180,7 +180,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("tells the versions of a key, newest first, and who else changed is left out", async () => {
+  test("lists the versions of a key, newest first, without those of other keys", async () => {
     const fsm = createKonsulFsm();
     const { history } = await follow("versions", fsm);
     for (const value of ["1", "2", "3"]) {
@@ -197,7 +197,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("tells of a restore what really differs, and knows what was before it", async () => {
+  test("records what a restore really changed, and knows the state before it", async () => {
     const [source, fsm] = [createKonsulFsm(), createKonsulFsm()];
     const { history } = await follow("restore", fsm);
     for (const [key, value] of [
@@ -291,7 +291,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("has a gap where a snapshot took the place of entries, and closes it with the changes of another server", async () => {
+  test("has a gap after an installed snapshot, and backfills it from another server", async () => {
     const entries = randomLog(createPrng(7), 400);
     const [whole, late] = [createKonsulFsm(), createKonsulFsm()];
     const [one, other] = [await follow("whole", whole), await follow("late", late)];
@@ -316,7 +316,7 @@ describe("the history", () => {
     await other.history.close();
   });
 
-  test("gives no time to the index of a snapshot, as nobody knows it", async () => {
+  test("gives no time to the index of a snapshot, since it is unknown", async () => {
     const [source, fsm] = [createKonsulFsm(), createKonsulFsm()];
     const { history } = await follow("times", fsm);
     for (const value of ["1", "2", "3"]) set(source, "a", value);
@@ -329,7 +329,7 @@ describe("the history", () => {
     await history.close();
   });
 
-  test("begins anew where the file is damaged or another cluster's, and says so", async () => {
+  test("is reset with a warning if the file is corrupt or belongs to another cluster", async () => {
     const { history } = await follow("damaged", createKonsulFsm());
     await history.close();
     const other = await follow("damaged", createKonsulFsm(), { lineage: "other" });
@@ -338,7 +338,7 @@ describe("the history", () => {
     for (const end of ["-wal", "-shm"]) rmSync(join(folder, `damaged${end}`), { force: true });
     await Bun.write(join(folder, "damaged"), "no database ".repeat(1000));
     const third = await follow("damaged", createKonsulFsm());
-    expect(third.warnings).toEqual([expect.stringContaining("damaged")]);
+    expect(third.warnings).toEqual([expect.stringContaining("corrupt")]);
     await third.history.close();
   });
 
@@ -355,7 +355,7 @@ describe("the history", () => {
     expect(await history.state().then(() => "", String)).toContain("closed");
   });
 
-  test("waits for another program that holds the file for a moment, and begins anew in another format", async () => {
+  test("waits for a brief lock by another program, and is reset if the file has another format", async () => {
     const fsm = createKonsulFsm();
     const first = await follow("busy", fsm);
     set(fsm, "a", "1");
@@ -380,7 +380,7 @@ describe("the history", () => {
     await third.history.close();
   });
 
-  test("stays whole, and off, while another program keeps the file from being opened", async () => {
+  test("stays intact and disabled while another program keeps the file from being opened", async () => {
     const config = { dataDir: folder, history: { keptMs: 1e9, bytesMax: 1e9 } };
     const warnings = [];
     const logger = { warn: (message) => warnings.push(message) };
@@ -393,7 +393,7 @@ describe("the history", () => {
     const reader = new Database(join(folder, "history.db"));
     reader.run("BEGIN IMMEDIATE");
     expect(await open(createKonsulFsm())).toBeUndefined();
-    expect(warnings).toEqual([expect.stringContaining("stays off until the next start")]);
+    expect(warnings).toEqual([expect.stringContaining("stays disabled until the next start")]);
     reader.run("ROLLBACK");
     reader.close(true);
     const again = await open(createKonsulFsm());

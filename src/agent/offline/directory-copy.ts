@@ -41,9 +41,9 @@ export async function withDirectoryCopy<T>(
   const paths = storePaths({ dataDir: folder });
   if (!existsSync(paths.folder)) {
     const hint = existsSync(folder)
-      ? `. If raft.data_dir names the folder of its log: ln -s THAT_FOLDER ${paths.folder}`
+      ? `. If raft.data_dir names the directory of its log: ln -s THAT_DIRECTORY ${paths.folder}`
       : "";
-    return err(`${folder} is no data folder of Konsul: there is no ${paths.folder}${hint}`);
+    return err(`${folder} is not a data directory of Konsul: there is no ${paths.folder}${hint}`);
   }
   // A directory in use would change while it is copied.
   const lock = existsSync(paths.lock) ? lockFolder(folder, paths.lock) : undefined;
@@ -57,7 +57,7 @@ export async function withDirectoryCopy<T>(
     if (trust.acceptLoss) rmSync(storePaths({ dataDir: copied.path }).witness, { force: true });
     return await read({ folder, copy: copied.path, trust }, use);
   } catch (cause) {
-    const advice = isFull(cause) ? ". Set TMPDIR to a folder on a disk with more space" : "";
+    const advice = isFull(cause) ? ". Set TMPDIR to a directory on a disk with more space" : "";
     return err(`Cannot copy ${folder}: ${messageOf(cause)}${advice}`);
   } finally {
     if (lock?.ok === true) lock.value.release();
@@ -101,7 +101,7 @@ async function read<T>(
   if (stores.kind !== "opened") {
     const hint =
       stores.kind === "untrusted" && !acceptLoss
-        ? ". With --accept-loss the readable part is used all the same: the newest writes may be missing"
+        ? ". With --accept-loss the readable part is used anyway: the newest writes may be missing"
         : "";
     return err(`The data in ${folder} cannot be used: ${stores.message.replaceAll(copy, folder)}${hint}`);
   }

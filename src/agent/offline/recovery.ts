@@ -82,7 +82,7 @@ async function recoverWith(
   past: RecoveredHistory,
   { folder, to, trust }: { readonly folder: string; readonly to: string; readonly trust: CopyOptions },
 ): Promise<Result<Recovery, string>> {
-  if (existsSync(to) && !isEmptyFolder(to)) return err(`${to} is not empty: name another folder with --to`);
+  if (existsSync(to) && !isEmptyFolder(to)) return err(`${to} is not empty: name another directory with --to`);
   const opened = await openCopy(folder, { ...trust, beside: to }, past);
   if (!opened.ok) return opened;
   const { findings, machine, membership } = opened.value;
@@ -161,7 +161,7 @@ async function replay(
     if (entry.kind === "membership") membership = decodeMembership(entry.data);
   });
   if (problem !== undefined) return err(`The data in ${folder} cannot be used: ${problem}`);
-  if (membership === undefined) return err(`${folder} holds no membership: it never was part of a cluster`);
+  if (membership === undefined) return err(`${folder} has no membership: it was never part of a cluster`);
   const findings = {
     folder,
     identity,

@@ -26,7 +26,7 @@ function logWith(...commands) {
   return createCluster(self, "", all.map(encodeCommand)).first;
 }
 
-test("a cluster is blank until somebody has written something, even if it is gone again", () => {
+test("a cluster is blank until a client has written something, even if it was deleted again", () => {
   expect(isBlankCluster(logWith())).toBe(true);
   for (const command of [
     { kind: "kv-delete", key: utf8("gone") },
@@ -40,7 +40,7 @@ test("a cluster is blank until somebody has written something, even if it is gon
     expect([command, isBlankCluster(logWith(command))]).toEqual([command, false]);
 });
 
-test("a log that was trimmed, or is empty, tells nothing", () => {
+test("a compacted or empty log does not count as blank", () => {
   const log = logWith();
   expect(isBlankCluster({ ...log, entries: [] })).toBe(false);
   expect(isBlankCluster({ ...log, base: { ...log.base, index: 9 } })).toBe(false);

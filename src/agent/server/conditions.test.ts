@@ -19,7 +19,7 @@ function watched(conditionOf) {
   };
 }
 
-test("a lost quorum is a warning at once and each minute, with the silent nodes; a lost minority is none", () => {
+test("a lost quorum is logged at once and each minute, with the unreachable voters; a lost minority is not", () => {
   const core = { leader: undefined, unconnected: ["b~1"], membership: { voters: ["a~1", "b~1", "c~1"] } };
   const pass = watched((around) => lostQuorum({ ...around, status: () => ({ core }) }));
   expect(pass(100)).toEqual([]);
@@ -28,10 +28,10 @@ test("a lost quorum is a warning at once and each minute, with the silent nodes;
   expect(pass(10)).toEqual([expect.objectContaining({ silent })]);
   expect(pass(60)).toHaveLength(1);
   [core.leader, core.unconnected] = ["a~1", []];
-  expect(pass(100)).toEqual([{ message: "Enough voters answer again" }]);
+  expect(pass(100)).toEqual([{ message: "The quorum is restored" }]);
 });
 
-test("a node that no leader reaches says so after ten seconds, with its address", () => {
+test("a node that the leader cannot reach logs that after ten seconds, with its address", () => {
   const members = new Map();
   const status = () => ({ core: { membership: { members } } });
   const pass = watched((around) => unreachableByLeader({ ...around, status }, "h:7000"));
@@ -41,13 +41,13 @@ test("a node that no leader reaches says so after ten seconds, with its address"
   expect(pass(100)).toEqual([]);
 });
 
-test("a full disk is said in the log at once, and again each minute while it lasts", () => {
+test("a full disk is logged at once, and each minute while it lasts", () => {
   let isFull = false;
   const pass = watched((around) => fullDisk(around, () => isFull, "/data"));
   expect(pass(100)).toEqual([]);
   isFull = true;
   expect(pass(1)).toEqual([
-    expect.objectContaining({ message: "The disk is full: this node takes no more data", data_dir: "/data" }),
+    expect.objectContaining({ message: "The disk is full: this node rejects writes", data_dir: "/data" }),
   ]);
   expect(pass(59)).toEqual([]);
   expect(pass(1)).toHaveLength(1);

@@ -37,14 +37,14 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
       return leader === undefined && role !== "removed" && length > 0 && length - silent().length <= length / 2;
     },
     log: () =>
-      logger.warn("Nothing can be written: the cluster has lost its quorum", {
+      logger.warn("Writes are unavailable: the cluster has lost its quorum", {
         silent: silent()
           .map((key) => `${parseMemberKey(key).id} since ${sinceText(key)}`)
           .join(", "),
         voters: status().core.membership.voters.length,
-        advice: "start the silent nodes again; if they are gone for good: konsul recover",
+        advice: "restart the unreachable servers; if they are permanently lost: konsul recover",
       }),
-    logEnd: () => logger.info("Enough voters answer again"),
+    logEnd: () => logger.info("The quorum is restored"),
   };
 }
 
@@ -57,7 +57,7 @@ export function unreachableByLeader({ logger, status }: Omit<Around, "clock">, a
     isActive: () => status().core.membership.members.size === 0,
     delayMs: UNREACHED_MS,
     log: () =>
-      logger.warn("No leader reaches this node, so it stays empty", {
+      logger.warn("The leader cannot reach this node, so it receives no data", {
         address,
         advice: "the other nodes must be able to connect there: set raft.advertise_addr, or open the port",
       }),
@@ -69,10 +69,10 @@ export function unreachableByLeader({ logger, status }: Omit<Around, "clock">, a
  * before that is accepted, and waits for space.
  */
 export function fullDisk({ logger }: Pick<Around, "logger">, isActive: () => boolean, dataDir: string): Condition {
-  const advice = "delete keys, or make room, and it goes on by itself; reads go on meanwhile";
+  const advice = "delete keys or free disk space; writes then resume, and reads continue meanwhile";
   return {
     isActive,
-    log: () => logger.error("The disk is full: this node takes no more data", { data_dir: dataDir, advice }),
+    log: () => logger.error("The disk is full: this node rejects writes", { data_dir: dataDir, advice }),
   };
 }
 
@@ -85,7 +85,7 @@ export function exhaustedDisk(
   return {
     isActive: () => bytesToFree() > 0,
     log: () =>
-      logger.error("The disk is full: this node takes no more data, and no deletes", {
+      logger.error("The disk is full: this node rejects writes, including deletes", {
         data_dir: dataDir,
         advice: `free ${freeSpaceAdvice(bytesToFree())}; deletes then work again, and reads continue meanwhile`,
       }),
@@ -94,17 +94,17 @@ export function exhaustedDisk(
 
 /** Clock skew of this host, or of others. */
 export function wrongClocks({ logger }: Pick<Around, "logger">, clocks: ServerClocks): readonly Condition[] {
-  const advice = "let a time service such as chrony set the clocks of all servers";
+  const advice = "synchronise the clocks of all servers with NTP, such as chrony";
   return [
     {
       isActive: () => clocks.aheadMs !== 0,
       delayMs: WRONG_CLOCK_MS,
       log: () =>
-        logger.warn("The clock of this machine is wrong: the time of the other servers is used", {
+        logger.warn("Clock skew on this host: using the time of the other servers", {
           ahead_seconds: Math.round(clocks.aheadMs / 1000),
           advice,
         }),
-      logEnd: () => logger.info("The clock of this machine is right again"),
+      logEnd: () => logger.info("The clock of this host is in sync again"),
     },
     {
       isActive: () => clocks.isDisputed,

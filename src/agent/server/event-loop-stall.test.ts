@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
 
-test("a process that stood still for longer than a leader may be silent says so, at most once a minute", () => {
+test("an event loop stall longer than the leader lease is logged, at most once a minute", () => {
   let now = 0;
   let due = (): void => undefined;
   const clock = {

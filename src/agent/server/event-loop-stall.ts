@@ -20,9 +20,9 @@ export function logEventLoopStalls({ clock, logger, leaseMs }: StallOptions): ()
   return repeat(clock, POLL_MS, (lateMs) => {
     if (lateMs <= leaseMs || clock.now() - saidAt < REPEAT_MS) return;
     saidAt = clock.now();
-    logger.info("This process stood still, so another node may have been elected", {
+    logger.info("The event loop stalled, so another node may have been elected", {
       ms: Math.round(lateMs),
-      advice: "it was paused, or the processors are busy: see konsul_event_loop_delay_seconds",
+      advice: "the process was paused, or the CPUs are busy: see konsul_event_loop_delay_seconds",
     });
   });
 }

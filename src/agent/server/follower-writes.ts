@@ -23,10 +23,10 @@ export function shouldForwardWrites({ config, logger, status }: ForwardWritesOpt
     const [own, leader] = [core.membership.members.get(self), core.membership.members.get(core.leader ?? "")];
     if (own === undefined || leader === undefined || isReachedByClients(leader, own)) return false;
     if (!isSaid && leader !== own) {
-      logger.info("Writes are handed to the leader, as clients of this node cannot reach its address", {
+      logger.info("Forwarding writes to the leader, as clients of this node cannot reach its address", {
         leader: leader.id,
         http_address: leader.httpAddress,
-        hint: "http_advertise_addr names the address where clients reach a node",
+        hint: "set http_advertise_addr to the address at which clients reach a node",
       });
       isSaid = true;
     }

@@ -18,7 +18,7 @@ function read(isMember = false): unknown {
   return opened.ok ? opened.value.read() : opened.error;
 }
 
-test("openFormationFile() finds the promise that was kept, and none after it was taken back", () => {
+test("openFormationFile() finds the stored promise, and none after it was withdrawn", () => {
   expect(read()).toBeUndefined();
   const opened = openFormationFile(folder, false);
   if (!opened.ok) throw new Error(opened.error);
@@ -28,7 +28,7 @@ test("openFormationFile() finds the promise that was kept, and none after it was
   expect([opened.value.read(), read()]).toEqual([undefined, undefined]);
 });
 
-test("openFormationFile() refuses a promise of which a bit has changed, unless the log says more", () => {
+test("openFormationFile() rejects a corrupt promise, unless the node is already a member", () => {
   const opened = openFormationFile(folder, false);
   if (!opened.ok) throw new Error(opened.error);
   opened.value.write(PROMISE);
@@ -37,6 +37,6 @@ test("openFormationFile() refuses a promise of which a bit has changed, unless t
   const at = bytes.indexOf("abcdef");
   bytes[at] = (bytes[at] ?? 0) ^ 2;
   writeFileSync(path, bytes);
-  expect(read()).toEqual(expect.stringContaining("formation.json: it is damaged"));
+  expect(read()).toEqual(expect.stringContaining("formation.json: it is corrupt"));
   expect(read(true)).toBeUndefined();
 });

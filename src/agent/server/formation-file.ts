@@ -34,7 +34,7 @@ export function openFormationFile(dataDir: string, isMember: boolean): Result<Fo
 
 function damaged(file: string): string {
   return (
-    `Cannot read ${file}: it is damaged, and held this node's promise which cluster it will be part of. Remove it once the nodes ` +
+    `Cannot read ${file}: it is corrupt, and recorded which cluster this node promised to bootstrap. Remove it once the nodes ` +
     "that it was to form a cluster with are all reachable, or when they have formed none"
   );
 }

@@ -92,7 +92,7 @@ function readForwarded(body: Uint8Array): ForwardOutcome {
   } catch (cause) {
     return {
       kind: "lost",
-      reason: `its answer cannot be read (${cause instanceof Error ? cause.message : "unknown"})`,
+      reason: `its response cannot be read (${cause instanceof Error ? cause.message : "unknown"})`,
     };
   }
 }

@@ -12,6 +12,7 @@ const PAUSE_MS_MIN = 2000;
 const PAUSE_SHARE = 5;
 /** Added to the missing space, because the deletes themselves need some. */
 const MARGIN_BYTES = 1024 * 1024;
+const POLL_MS = 50;
 
 /** Reports a full disk to the other members, and tracks theirs. */
 export function watchFullDisks(
@@ -79,8 +80,6 @@ export function reclaimDiskSpace(clock: Clock, replica: Replica, history: Histor
   );
 }
 
-const POLL_MS = 50;
-
 export interface DiskSpace {
   readonly room: Room;
   /** How much must be freed before deletes are accepted. */
@@ -99,19 +98,19 @@ export function watchDiskSpace(
   freeInLog: () => number,
 ): () => DiskSpace {
   let space = ENOUGH_SPACE;
-  let [isLooking, lookedAt] = [false, -Infinity];
+  let [isMeasuring, measuredAt] = [false, -Infinity];
   const measure = async (): Promise<DiskSpace> => {
     const room = await roomIn(raft.dataDir, limits.diskReserveBytes, freeInLog());
     return { room, missingBytes: room === "none" ? await bytesMissingIn(raft.dataDir, limits.diskReserveBytes) : 0 };
   };
   const poll = async (): Promise<void> => {
-    isLooking = true;
+    isMeasuring = true;
     // If the directory is missing, the log itself reports that.
     space = await measure().catch(() => ENOUGH_SPACE);
-    [isLooking, lookedAt] = [false, clock.now()];
+    [isMeasuring, measuredAt] = [false, clock.now()];
   };
   return () => {
-    if (!isLooking && clock.now() - lookedAt >= POLL_MS) void poll();
+    if (!isMeasuring && clock.now() - measuredAt >= POLL_MS) void poll();
     return space;
   };
 }

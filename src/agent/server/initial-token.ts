@@ -25,7 +25,7 @@ export function keepInitialToken({ clock, config, logger }: InitialTokenOptions,
       resetIndex: 0,
     });
     if (made.kind === "done" && made.result.kind === "acl-changed")
-      logger.info("The first token of access control has the secret of acl.initial_management_token", { accessor });
+      logger.info("Created the ACL bootstrap token from acl.initial_management_token", { accessor });
   };
   return new LeaderLoop({ clock, leadingTerm: replica.leadingTerm.bind(replica), everyMs: POLL_MS }, { poll });
 }

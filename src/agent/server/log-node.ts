@@ -18,25 +18,27 @@ export interface ConditionListeners {
 export function logNode(node: RaftNode, logger: Logger, listeners: ConditionListeners): void {
   logActivity(node, logger);
   const sayRemoved = (reason: string): void =>
-    logger.error("This node is no member any more and will not campaign again", {
+    logger.error("This node was removed from the cluster, and will not start elections", {
       reason,
-      advice: "stop it; to have it join once more, start it with an empty data folder",
+      advice: "stop it; to rejoin, start it with an empty data directory",
     });
   if (node.status().core.role === "removed") sayRemoved("removed");
   node.observe({
     onCondition: (condition) => {
       if (condition.kind === "untrusted") {
         const { reason } = condition;
-        logger.error("This node serves nothing any more, because its disk broke a promise", { reason });
+        logger.error("This node has stopped serving, because its disk lost or corrupted synced data", { reason });
         listeners.untrusted(reason);
       }
       if (condition.kind === "halted") listeners.halted(condition.reason);
     },
     onObservation: (observation) => {
       if (observation.kind === "distrusted" && observation.reason === "rolled-back") {
-        node.distrust("the other members have seen a later state of this data folder: it was put back to an older one");
+        node.distrust(
+          "the other members have seen a later state of this data directory: it was rolled back to an older one",
+        );
       } else if (observation.kind === "distrusted" && listeners.comesBack()) {
-        node.distrust("its disk had failed, and the other members have given its place to a new folder");
+        node.distrust("its disk had failed, and the other members have replaced it with a new incarnation");
       } else if (observation.kind === "distrusted") sayRemoved(observation.reason);
       if (observation.kind === "duplicate") logDuplicate(observation, logger);
       if (observation.kind === "role")
@@ -51,7 +53,7 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
 
 function logDuplicate({ key, isPresent }: { readonly key: string; readonly isPresent: boolean }, logger: Logger): void {
   const member = parseMemberKey(key).id;
-  const advice = "its data folder was copied: stop one of them, and start it with an empty folder and an id of its own";
+  const advice = "its data directory was copied: stop one of them, and start it with an empty directory and its own ID";
   if (isPresent) logger.error("Two live processes claim to be one member: neither counts", { member, advice });
   else logger.info("Only one process claims to be this member again", { member });
 }
@@ -67,14 +69,14 @@ function logActivity(node: RaftNode, logger: Logger): void {
     onSnapshot: ({ index, sizeBytes, durationMs }) =>
       logger.info("Took a snapshot", { index, bytes: sizeBytes, ms: Math.round(durationMs) }),
     onSnapshotSent: ({ to, isOk, index, sizeBytes, durationMs }) =>
-      logger.info(isOk ? "Sent a snapshot" : "A snapshot was not sent to its end", {
+      logger.info(isOk ? "Sent a snapshot" : "Sending a snapshot failed", {
         to: parseMemberKey(to).id,
         index,
         bytes: sizeBytes,
         ms: Math.round(durationMs),
       }),
     onSnapshotInstalled: ({ index, sizeBytes, durationMs }) =>
-      logger.info("Installed a snapshot of the leader", { index, bytes: sizeBytes, ms: Math.round(durationMs) }),
+      logger.info("Installed a snapshot from the leader", { index, bytes: sizeBytes, ms: Math.round(durationMs) }),
   });
 }
 

@@ -70,14 +70,14 @@ function otherNodesLog({ dataDir, raft }: Config, { log, formerMember }: Stores)
   if (identity === undefined || formerMember === undefined || formerMember === "damaged") return undefined;
   if (identity.epoch.counter < formerMember.epoch) {
     return (
-      `The log in ${raft.dataDir} is older than the recovery that made the data folder ${dataDir}: put ` +
+      `The log in ${raft.dataDir} is older than the recovery that created the data directory ${dataDir}: put ` +
       `${storePaths({ dataDir }).folder} in its place, or leave out raft.data_dir`
     );
   }
   if (identity.nodeId === formerMember.nodeId) return undefined;
   return (
-    `The log in ${raft.dataDir} is that of the node ${identity.nodeId}, but the data folder ${dataDir} is that of the node ` +
-    `${formerMember.nodeId}: set raft.data_dir to the folder that this node used before`
+    `The log in ${raft.dataDir} is that of the node ${identity.nodeId}, but the data directory ${dataDir} is that of the node ` +
+    `${formerMember.nodeId}: set raft.data_dir to the directory that this node used before`
   );
 }
 
@@ -86,15 +86,15 @@ function otherNodesFolder({ dataDir, raft }: Config, { log }: Stores): string | 
   const { identity } = log.initial;
   if (identity === undefined || raft.nodeId === "" || raft.nodeId === identity.nodeId) return undefined;
   return (
-    `The data folder ${dataDir} is that of the node ${identity.nodeId}, but raft.node_id is ${raft.nodeId}: set data_dir to the ` +
-    `folder of this node, or to an empty one. If it is this node's, set raft.node_id to ${identity.nodeId}`
+    `The data directory ${dataDir} is that of the node ${identity.nodeId}, but raft.node_id is ${raft.nodeId}: set data_dir to the ` +
+    `directory of this node, or to an empty one. If it is this node's, set raft.node_id to ${identity.nodeId}`
   );
 }
 
 function logIsGone({ dataDir, raft }: Config): string {
   return (
-    `The data folder ${dataDir} belonged to a cluster, but its log is gone: this node never starts another cluster by ` +
-    `itself. Put the log back into ${raft.dataDir}, restore a backup, or use a new folder to begin anew`
+    `The data directory ${dataDir} belonged to a cluster, but its log is gone: this node never starts another cluster by ` +
+    `itself. Put the log back into ${raft.dataDir}, restore a backup, or use a new directory to start a new cluster`
   );
 }
 
@@ -104,9 +104,9 @@ export async function untilResyncIsDue(config: Config, clock: Clock, logger: Log
   const last = lastQuarantine(foldersOf(config));
   const wait = last === undefined ? 0 : last + raft.resyncIntervalMs - clock.wall();
   if (wait <= 0) return;
-  logger.error("This disk has broken its promises before: the node waits before it starts anew", {
+  logger.error("This disk has lost synced data before: the node waits before it resyncs", {
     wait_seconds: Math.ceil(wait / 1000),
-    advice: "replace the disk, or remove the raft.untrusted folders to have it done at once",
+    advice: "replace the disk, or remove the raft.untrusted directories to resync at once",
   });
   await pause(clock, Math.min(wait, raft.resyncIntervalMs));
 }
@@ -154,5 +154,5 @@ function tryDisk(folder: string): string | undefined {
 export function quarantineData(config: Config, clock: Clock, logger: Logger): void {
   const aside = quarantine(foldersOf(config), clock.wall());
   if (aside === undefined) return;
-  logger.warn("The data that cannot be trusted was moved aside; remove it once this node is a voter again", { aside });
+  logger.warn("The untrusted data was moved aside; remove it once this node is a voter again", { aside });
 }

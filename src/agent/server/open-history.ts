@@ -29,7 +29,7 @@ export async function openHistory(
     return history;
   } catch (cause) {
     const reason = messageOf(cause);
-    warn(`The history cannot be opened, and stays off until the next start: ${path}: ${reason}`);
+    warn(`Cannot open the history, which stays disabled until the next start: ${path}: ${reason}`);
     await history.close();
     return undefined;
   }

@@ -90,7 +90,7 @@ export class Peers implements OwnCluster {
       onInvited: (address) => {
         this.#invitedBy = address;
       },
-      onRefused: ({ code, reason }) => logger.warn("A node was not let in", { code, reason }),
+      onRefused: ({ code, reason }) => logger.warn("Rejected a join request", { code, reason }),
       onClaimed: (foreign) => this.#onForeign?.(foreign),
     };
     this.forwarding = new Forwarding({
@@ -142,7 +142,9 @@ export class Peers implements OwnCluster {
       answer(EMPTY_BYTES);
     });
     this.serve("confess", ({ from, boot }, answer) => {
-      logger.warn("A member says that its disk cannot be trusted: nothing of it counts any more", { member: from });
+      logger.warn("A member reports that its disk cannot be trusted: its votes and acknowledgements no longer count", {
+        member: from,
+      });
       node.onConfession({ key: from, boot });
       answer(EMPTY_BYTES);
     });
@@ -169,7 +171,7 @@ export class Peers implements OwnCluster {
     const endSearch = findMovedMembers({
       ...watched,
       onFound: (member, address) => {
-        logger.info("A member is at another address than before", { member: parseMemberKey(member).id, address });
+        logger.info("Found a member at a new address", { member: parseMemberKey(member).id, address });
         this.transport.findAt(member, address);
       },
     });
@@ -207,7 +209,8 @@ export class Peers implements OwnCluster {
       ownAddress: this.#options.self.address,
       askAt: async (address) => {
         const { outcome, standing } = await askJoinState(this.#calls(), address);
-        if (standing === undefined) return outcome.kind === "not-sent" ? outcome.reason : "it is no node of a cluster";
+        if (standing === undefined)
+          return outcome.kind === "not-sent" ? outcome.reason : "it is not a node of a cluster";
         this.#named.add(address);
         return undefined;
       },

@@ -20,7 +20,7 @@ export function recordRemoval({ config, logger }: Pick<StartOptions, "config" | 
     try {
       writeMembershipRecord(storePaths({ dataDir: config.dataDir }), identity, true);
     } catch (cause) {
-      logger.error("Cannot note in the data folder that this node was removed: do not start it again", {
+      logger.error("Cannot record in the data directory that this node was removed: do not start it again", {
         reason: messageOf(cause),
       });
     }

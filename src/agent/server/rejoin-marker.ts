@@ -44,7 +44,7 @@ export class RejoinMarker {
     try {
       if (this.#file !== undefined) work(this.#file);
     } catch (cause) {
-      this.#logger.warn("Cannot note in the data folder whether this node is coming back", {
+      this.#logger.warn("Cannot record in the data directory whether this node is rejoining", {
         reason: messageOf(cause),
       });
     }

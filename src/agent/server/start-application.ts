@@ -155,7 +155,7 @@ function detectSplitBrain({ options, replica, node, identity, peers }: Applicati
     // The operator may have to choose between two data directories.
     onForeign: ({ reason, address }) =>
       options.onForeign({
-        reason: `${reason}. The folder of this node holds keys: ${fsm.keyCount()}, services: ${fsm.services.count}`,
+        reason: `${reason}. The data directory of this node has keys: ${fsm.keyCount()}, services: ${fsm.services.count}`,
         address,
       }),
   });

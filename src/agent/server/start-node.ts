@@ -46,7 +46,7 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const boot = mintBootId();
   let distrust: ((reason: string) => void) | undefined;
   const onUntrusted = ({ message }: { readonly message: string }): void => {
-    logger.error("The disk broke a promise", { reason: message });
+    logger.error("The disk lost or corrupted synced data", { reason: message });
     distrust?.(message);
   };
   const open = async (): ReturnType<typeof openStores> => openStores({ config, boot, isDev, onUntrusted, foreign });
@@ -144,7 +144,7 @@ async function rejoin(options: NodeStart, lost: LostMembership, peers: Peers | u
   const { config, clock, logger, onWaiting } = options;
   const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
   onWaiting({ code: "untrusted_node", reason });
-  logger.error("The data of this node cannot be used: it starts anew from the other members", {
+  logger.error("The data of this node cannot be used: it resyncs from the other members", {
     reason: lost.reason,
     cluster_id: lost.clusterId,
     asks: lost.addresses.join(", "),
@@ -181,13 +181,13 @@ async function untilNoLeader(peers: Peers, clock: Clock, addresses: readonly str
     await pause(clock, POLL_MS);
     if (await peers.knowsLeader(addresses)) polls = 0;
   }
-  const reason = "no member leads that could send the data anew: start this node again, so that it checks its own";
+  const reason = "there is no leader to resync from: restart this node, so that it checks its own data";
   return { kind: "stop", reason };
 }
 
 function peersNotEnabled({ dataDir }: Config, memberCount: number): string {
   return (
-    `The data in ${dataDir} is that of a member of a cluster of ${memberCount}, but this node is told nothing of peers, so it ` +
+    `The data in ${dataDir} is that of a member of a cluster of ${memberCount}, but this node is configured without peers, so it ` +
     "could neither follow nor lead: set raft.enabled (--raft), or join addresses"
   );
 }

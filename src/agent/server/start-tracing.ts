@@ -27,7 +27,7 @@ export async function startTracing(options: StartTracingOptions): Promise<{ read
   const onFailure = (reason: string): void => {
     if (clock.now() < quietUntil) return;
     quietUntil = clock.now() + QUIET_MS;
-    logger.warn("Traces cannot be sent: is there a collector at tracing.endpoint?", { reason });
+    logger.warn("Cannot send traces: is there a collector at tracing.endpoint?", { reason });
   };
   const tracing = await openTracing({ endpoint, sampleRatio, nodeId, version: VERSION, onFailure });
   const hear = traceRaft({ tracing, node, clock, tell: (to, entries) => peers?.tellTraces(to, entries) });
@@ -35,6 +35,6 @@ export async function startTracing(options: StartTracingOptions): Promise<{ read
     hear(decodeTraces(body));
     answer(EMPTY_BYTES);
   });
-  logger.info("Tracing is on", { endpoint: redact(config).tracing.endpoint, sample_ratio: sampleRatio });
+  logger.info("Tracing enabled", { endpoint: redact(config).tracing.endpoint, sample_ratio: sampleRatio });
   return { tracing };
 }

@@ -80,7 +80,7 @@ async function withinCluster(options: StoresOptions, stores: Stores): Promise<Re
   if (!isBlank) return err({ message: foreign?.reason ?? "", distrust: undefined });
   const aside = moveLogAside({ dataDir: config.dataDir, raftDir: config.raft.dataDir }, boot);
   const anew = await openStores({ ...options, foreign: undefined });
-  const note = `This node was a cluster of one that never held anything. It joins the others now; its old log is in ${aside}`;
+  const note = `This node was a cluster of one that never had data. It joins the others now; its old log is in ${aside}`;
   return anew.ok ? ok({ ...anew.value, notes: [...anew.value.notes, note] }) : anew;
 }
 
@@ -89,14 +89,14 @@ function explain(dataDir: string, failure: OpenFailure): string {
     case "locked":
       return `${failure.message}, or set another data_dir`;
     case "newer-format":
-      return `Cannot use the data folder ${dataDir} as a newer release wrote it: ${failure.message}. Start that release again`;
+      return `Cannot use the data directory ${dataDir} as a newer release wrote it: ${failure.message}. Start that release again`;
     case "untrusted":
       return `Cannot trust the data in ${dataDir}: ${failure.message}. ${failure.advice}`;
     case "full":
       return `Cannot start as the disk of ${dataDir} is full: ${failure.message}. Free some space and start again: a quarter of limits.disk_reserve_bytes (16 MiB by default) is enough to delete keys then`;
     case "environment":
-      return `Cannot open the data folder ${dataDir}: ${failure.message}`;
+      return `Cannot open the data directory ${dataDir}: ${failure.message}`;
     default:
-      return `Cannot open the data folder ${dataDir}`;
+      return `Cannot open the data directory ${dataDir}`;
   }
 }

@@ -12,6 +12,9 @@ import { firstLine, worse, type Condition } from "../insight/condition.ts";
 import { levelOf, type ServiceLevel } from "../insight/service-state.ts";
 import { StateTimeline } from "./state-timeline.ts";
 
+/** The page size. Other requests are served between pages. */
+const STEP = 1000;
+
 /** The checks that are not passing, by ID. */
 type Failing = Map<string, Condition>;
 
@@ -232,9 +235,6 @@ interface RewindRange {
   readonly services?: readonly string[];
   readonly nodes?: readonly string[];
 }
-
-/** The page size. Other requests are served between pages. */
-const STEP = 1000;
 
 /**
  * Undoes the health changes in a range of indexes, newest first, as far as the caller iterates. Yields the last change

@@ -22,7 +22,7 @@ test("a short recovery within an outage is no recovery, and a short beginning be
   ]);
 });
 
-test("a short outage alone stays one, and a gap joins nothing", () => {
+test("a short outage on its own is kept, and periods are not merged across a gap", () => {
   const stretches = [
     ["passing", 0, 100],
     ["down", 100, 200],

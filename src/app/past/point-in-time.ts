@@ -42,7 +42,7 @@ export function knownSince({ floor, gaps }: HistoryState): LogIndex {
 /** @throws ApiError if this server has not applied the index yet */
 export function checkReached(context: Context, index: LogIndex): void {
   const now = context.replica.fsm.stateIndex;
-  if (index > now) throw new ApiError("conflict", `Index ${index} is still to come: this server is at ${now}`);
+  if (index > now) throw new ApiError("conflict", `Index ${index} is in the future: this server is at ${now}`);
 }
 
 /** Checks that the history has all changes after this index. `state`: one that was read earlier. @throws ApiError */

@@ -5,7 +5,7 @@ import { diffValues } from "./value-diff.ts";
 const row = (value) => (value === undefined ? undefined : { value: typeof value === "string" ? utf8(value) : value });
 const told = (before, after) => diffValues(row(before), row(after));
 
-test("a change is told by the first line that went and the first one that came", () => {
+test("a diff is the first removed line and the first added one", () => {
   expect(told("16GB", "160GB")).toEqual({ was: "16GB", now: "160GB", lines: 1 });
   expect(told("a: 1\n  b: 2\nc: 3", "a: 1\nnew\n  b: 3\nc: 4")).toEqual({ was: "b: 2", now: "new", lines: 3 });
   expect(told("a\nb", "a\nx\ny\nb")).toEqual({ was: "", now: "x", lines: 2 });
@@ -14,7 +14,7 @@ test("a change is told by the first line that went and the first one that came",
   expect(told("a", "a")).toEqual({ was: "", now: "", lines: 0 });
 });
 
-test("a key that comes or goes has one side, and bytes have no text", () => {
+test("a created or deleted key has one side, and binary values have no text", () => {
   expect(told(undefined, "1")).toEqual({ was: null, now: "1", lines: 1 });
   expect(told("1", undefined)).toEqual({ was: "1", now: null, lines: 1 });
   expect(told(undefined, "")).toEqual({ was: null, now: "", lines: 0 });

@@ -199,7 +199,7 @@ export class Autopilot {
 
 function describe(action: Action): string {
   if (action.kind === "remove") return `removes ${action.id}`;
-  if (action.kind === "transfer") return `hands leadership to ${action.to}`;
+  if (action.kind === "transfer") return `transfers leadership to ${action.to}`;
   const parts = [
     ...(action.promote.length > 0 ? [`promotes ${action.promote.join(", ")}`] : []),
     ...(action.demote.length > 0 ? [`demotes ${action.demote.join(", ")}`] : []),

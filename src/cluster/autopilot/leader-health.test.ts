@@ -27,7 +27,7 @@ test("a process that stays out of file descriptors is unhealthy until one is fre
   const condition = new LeaderHealth();
   for (let at = 0; at <= 5_000; at += 500) condition.onDescriptors(at, false);
   expect(condition.trouble(5_000)).toBeUndefined();
-  expect(condition.trouble(5_500)).toBe("it takes no connections, as it may open no more files");
+  expect(condition.trouble(5_500)).toBe("it accepts no connections, as it has reached its open file limit");
   condition.onDescriptors(6_000, true);
   condition.onDescriptors(6_500, false);
   expect(condition.trouble(7_000)).toBeUndefined();

@@ -43,7 +43,7 @@ export class LeaderHealth {
   /** Why this process should transfer leadership; undefined: it is healthy. */
   trouble(now: number): string | undefined {
     if (this.#exhaustedSince !== undefined && now - this.#exhaustedSince > EXHAUSTED_MS_MAX) {
-      return "it takes no connections, as it may open no more files";
+      return "it accepts no connections, as it has reached its open file limit";
     }
     const disk = median(this.#writes, now);
     if (disk > DISK_MS_MAX) return `its disk takes ${Math.round(disk)} ms for a write`;

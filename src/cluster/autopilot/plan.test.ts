@@ -139,8 +139,8 @@ describe("plan(): redundancy zones", () => {
     expect(planOf(five, zoned())).toEqual({
       action: undefined,
       waiting: [
-        { id: "a2", reason: "it stands by in zone a" },
-        { id: "b2", reason: "it stands by in zone b" },
+        { id: "a2", reason: "it is a standby in zone a" },
+        { id: "b2", reason: "it is a standby in zone b" },
       ],
     });
   });

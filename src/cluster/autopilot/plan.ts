@@ -28,5 +28,5 @@ function cleanUp({ servers, settings, ledMs }: PlanInput): Action | undefined {
     isDead: silentMs >= deadServerAfterMs,
   }));
   const id = nextDeadServer(seen, minQuorum);
-  return id === undefined ? undefined : { kind: "remove", id, reason: "it was not heard for too long" };
+  return id === undefined ? undefined : { kind: "remove", id, reason: "it was unreachable for too long" };
 }

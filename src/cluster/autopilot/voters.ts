@@ -82,5 +82,5 @@ function whyUnready({ isHealthy, isCaughtUp, stableMs, zone }: PlannedServer, ne
   if (!isHealthy) return "it is not healthy";
   if (!isCaughtUp) return "it has not caught up yet";
   if (stableMs < neededMs) return `healthy for ${Math.round(stableMs / 1000)} s of ${Math.round(neededMs / 1000)} s`;
-  return `it stands by in zone ${zone}`;
+  return `it is a standby in zone ${zone}`;
 }

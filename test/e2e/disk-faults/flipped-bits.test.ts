@@ -85,7 +85,7 @@ test("a flipped bit in the promise of a node that waits for its cluster: it wait
     const refusal = node.child.exitCode === null ? undefined : await refusalOf(node);
     expect([picked, refusal ?? "waits"]).toEqual([
       picked,
-      expect.stringMatching(/^waits$|formation\.json: it is damaged/),
+      expect.stringMatching(/^waits$|formation\.json: it is corrupt/),
     ]);
     await node.end("SIGKILL");
   }

@@ -20,7 +20,7 @@ export const FILES = [
 export type Outcome = "served" | "repaired" | "anew" | "refused";
 
 const REPAIRED = /WARN .*(?:damaged|cannot be read)/;
-const ANEW = /it starts anew from the other members|put back to an older one/;
+const ANEW = /it resyncs from the other members|rolled back to an older one/;
 /** A line of a stack trace, or of the source text that the runtime prints above it. */
 const STACK = /^\s+at .*[:(]\d+|^\d+ \| /m;
 /** The last output of a node that does not start: one line, for people. */

@@ -24,7 +24,7 @@ export interface RunningFault {
 }
 
 /** A node's message after a failure of its disk. */
-export const BROKEN = "because its disk broke a promise";
+export const BROKEN = "because its disk lost or corrupted synced data";
 
 const nothing = async (): Promise<void> => undefined;
 

@@ -23,8 +23,8 @@ const place: Readonly<Record<RunningFault["needs"], () => DiskPlace>> = {
   device: devicePlace,
 };
 
-const ANEW = "it starts anew from the other members";
-const CONFESSED = "A member says that its disk cannot be trusted";
+const ANEW = "it resyncs from the other members";
+const CONFESSED = "A member reports that its disk cannot be trusted";
 
 function timesAnew(log: string): number {
   return log.split(ANEW).length - 1;

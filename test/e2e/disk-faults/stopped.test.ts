@@ -23,9 +23,9 @@ describe("a node whose disk breaks its promises copies its data from the others,
         for (let trial = 0; trial < TRIALS; trial += 1) {
           const { lost, wrong, healedMs, log } = await tryStopped(cluster, fault, role);
           expect({ lost, wrong }).toEqual({ lost: [], wrong: [] });
-          expect(
-            log.includes("it starts anew from the other members") || log.includes("put back to an older one"),
-          ).toBe(true);
+          expect(log.includes("it resyncs from the other members") || log.includes("rolled back to an older one")).toBe(
+            true,
+          );
           const { acknowledged, unknown } = cluster.load;
           table.add(`${fault.name}, ${role}`, healedMs, { acknowledged: acknowledged.size, unknown: unknown.size });
         }

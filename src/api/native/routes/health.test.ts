@@ -56,6 +56,6 @@ describe("/health/ready", () => {
     ] as const) {
       expect([change, await askedOf(change)]).toEqual([change, [503, reason]]);
     }
-    expect(await askedOf({ role: "removed" })).toEqual([503, expect.stringContaining("empty data folder")]);
+    expect(await askedOf({ role: "removed" })).toEqual([503, expect.stringContaining("empty data directory")]);
   });
 });
