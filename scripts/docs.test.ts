@@ -11,7 +11,8 @@ import { visit } from "../src/cli/tree.ts";
 import { flagOf, SETTINGS, variableOf } from "../src/config/index.ts";
 import { CATALOGUE } from "../src/telemetry/index.ts";
 import { readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
-import { GENERATED, regenerate } from "./docs.ts";
+import { API_TYPES, GENERATED, regenerate } from "./docs.ts";
+import { apiTypes } from "./docs/api-types.ts";
 import { EXAMPLES } from "./docs/cli-examples.ts";
 import { anchorOf } from "./docs/markdown.ts";
 import { MODULES } from "./lint/modules.js";
@@ -28,6 +29,10 @@ function missingIn(name: string, wanted: readonly string[]): readonly string[] {
 
 test.each(Object.keys(GENERATED))("docs/%s is up to date: bun scripts/docs.ts writes it", (name) => {
   expect(read(`docs/${name}`)).toBe(regenerate(name));
+});
+
+test("the client's response types are up to date: bun scripts/docs.ts writes them", () => {
+  expect(readFileSync(API_TYPES, "utf8")).toBe(apiTypes());
 });
 
 describe("the reference has every", () => {

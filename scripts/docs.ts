@@ -1,21 +1,23 @@
-// Writes the generated parts of the manual: `bun scripts/docs.ts`. A test fails when a page is out of date.
+// Writes the generated parts of the manual, and the client's response types: `bun scripts/docs.ts`. A test fails when a page is out of date.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { alertsReference } from "./docs/alerts.ts";
+import { apiTypes } from "./docs/api-types.ts";
 import { commandsReference, commonFlagsReference } from "./docs/cli.ts";
 import { consulCommands } from "./docs/consul.ts";
 import { errorsReference } from "./docs/errors.ts";
 import { helmValuesReference } from "./docs/helm-values.ts";
 import { metricsReference } from "./docs/metrics.ts";
-import { routesReference } from "./docs/routes.ts";
+import { responsesReference, routesReference } from "./docs/routes.ts";
 import { settingsReference } from "./docs/settings.ts";
 
 const DOCS = join(import.meta.dir, "..", "docs");
+export const API_TYPES = join(import.meta.dir, "..", "src", "client", "api-types.ts");
 const PART = /(<!-- made by scripts\/docs\.ts -->).*?(<!-- end -->)/gs;
 
 /** The generated parts of each page, in the order of their markers. */
 export const GENERATED: Readonly<Record<string, readonly (() => string)[]>> = {
-  "api.md": [errorsReference, routesReference],
+  "api.md": [errorsReference, routesReference, responsesReference],
   "cli.md": [commonFlagsReference, commandsReference],
   "consul.md": [consulCommands],
   "helm-values.md": [helmValuesReference],
@@ -33,4 +35,5 @@ export function regenerate(name: string): string {
 
 if (import.meta.main) {
   for (const name of Object.keys(GENERATED)) writeFileSync(join(DOCS, name), regenerate(name));
+  await Bun.write(API_TYPES, apiTypes());
 }

@@ -1,46 +1,24 @@
-import { addRoutes } from "../../src/api/native/all-routes.ts";
+import { BODY_FAILURES, COMMON_FAILURES } from "../../src/api/native/describe-route.ts";
 import { READ } from "../../src/api/native/parameters.ts";
-import { WRITE_FAILURES, type Call, type Handle, type RouteOptions } from "../../src/api/native/route.ts";
-import { Router } from "../../src/api/native/router.ts";
-import { blocks, code, plain, sentence, table } from "./markdown.ts";
+import { WRITE_FAILURES, type Call } from "../../src/api/native/route.ts";
+import { ERROR } from "../../src/api/native/schemas/errors.ts";
+import type { Schema } from "../../src/api/native/schemas/schema.ts";
+import { declaredRoutes, namedSchemas, type DeclaredResponse, type DeclaredRoute } from "../../src/api/native/testing/declared-routes.ts";
+import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
 
-interface Route extends RouteOptions {
-  readonly method: string;
-  readonly path: string;
+/** Request bodies also have lists of alternatives. */
+interface AnySchema extends Schema {
+  readonly oneOf?: readonly AnySchema[];
 }
 
-/** The part of JSON Schema that request bodies use. */
-interface Schema {
-  readonly type?: string;
-  readonly description?: string;
-  readonly enum?: readonly string[];
-  readonly required?: readonly string[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly items?: Schema;
-}
+type Field = { readonly name: string; readonly schema: Schema; readonly isRequired: boolean };
 
-/** Collects the declarations of the routes instead of serving them. */
-class Collector extends Router {
-  readonly routes: Route[] = [];
-  override get = this.#collect("GET");
-  override put = this.#collect("PUT");
-  override post = this.#collect("POST");
-  override delete = this.#collect("DELETE");
-
-  #collect(method: string): (path: string, handle: Handle, terms: RouteOptions) => this {
-    return (path, _, terms) => {
-      this.routes.push({ ...terms, method, path: path.replace(/:(\w+)/, "{$1}") });
-      return this;
-    };
-  }
-}
+/** The page lists these once. */
+const COMMON = new Set<string>([COMMON_FAILURES, BODY_FAILURES, WRITE_FAILURES].flatMap((all) => Object.values(all)));
 
 /** All documented routes of the native API. */
 export function routesReference(): string {
-  const collector = new Collector({ add: () => {}, described: [] });
-  addRoutes(collector, { isMetricsPublic: false });
-  const routes = collector.routes.filter(({ isHidden }) => isHidden !== true);
-  const sections = routes.map((route) => {
+  const sections = declaredRoutes().map((route) => {
     if (route.method !== "POST" && route.path === "/kv/txn") return undefined;
     if (route.path !== "/kv") return sectionOf(route);
     const same = code(`${route.method} /kv/{key}`);
@@ -49,19 +27,32 @@ export function routesReference(): string {
   return blocks(...sections);
 }
 
-function sectionOf(route: Route): string {
-  const { method, path, summary, name, answers = {}, idempotencyKey, body } = route;
+/** The fields of all response bodies. */
+export function responsesReference(): string {
+  const sections = namedSchemas().map(({ title = "", ...schema }) => {
+    const rows = fieldsOf(schema, "").map((field) => [
+      code(field.name),
+      `${typeOf(field.schema)}${field.isRequired ? "" : ", optional"}`,
+      descriptionOf(field.schema),
+    ]);
+    const details = rows.length === 0 ? `Type: ${typeOf(schema)}.` : table(["Field", "Type", "Description"], rows);
+    return blocks(`### ${title}`, sentence(descriptionOf(schema)), details);
+  });
+  return blocks(...sections);
+}
+
+function sectionOf(route: DeclaredRoute): string {
+  const { method, path, summary, name, responses, idempotencyKey, body } = route;
   const query = route.query === "any" ? [] : (route.query ?? []);
   const common = query.filter((one) => READ.includes(one)).map((one) => code(one.name));
-  const statuses = Object.entries(answers).filter(([status, text]) => !isWriteFailure(status, text));
-  const schema: Schema | undefined = body?.content["application/json"]?.schema;
   const inPath = /\{(\w+)\}/.exec(path)?.[1];
+  
   const rows = [
     ...(inPath === undefined || name === undefined ? [] : [[code(inPath), "path", "string", plain(name)]]),
     ...query
       .filter((one) => !READ.includes(one))
-      .map((one) => [code(one.name), "query", typeOf(one.schema, one.required), plain(one.description)]),
-    ...(schema === undefined ? [] : fieldsOf(schema, "")),
+      .map((one) => rowOf("query", { name: one.name, schema: { ...one.schema, description: one.description }, isRequired: one.required === true })),
+    ...fieldsOf(body?.content["application/json"]?.schema ?? {}, "").map((field) => rowOf("body", field)),
   ];
   const facts = [
     `${sentence(summary)} Permission: ${permissionOf(route)}.`,
@@ -72,29 +63,70 @@ function sectionOf(route: Route): string {
     `### ${method} ${path}`,
     facts.join(" "),
     rows.length === 0 ? undefined : table(["Name", "In", "Type", "Description"], rows),
-    statuses.length === 0 ? undefined : statuses.map(([status, text]) => `**${status}** ${plain(text)}.`).join(" "),
+    Object.entries(responses)
+      .filter(([, { description }]) => !COMMON.has(description))
+      .flatMap(([status, response]) => bodiesOf(response).map((line) => `- **${status}** ${line}.`))
+      .join("\n"),
   );
 }
 
-function isWriteFailure(status: string, text: string): boolean {
-  return Object.entries(WRITE_FAILURES).some((failure) => failure[0] === status && failure[1] === text);
+function rowOf(place: string, { name, schema, isRequired }: Field): readonly string[] {
+return [code(name), place, `${typeOf(schema)}${isRequired ? ", required" : ""}`, descriptionOf(schema)];
 }
 
-function fieldsOf({ properties = {}, required = [] }: Schema, parent: string): readonly (readonly string[])[] {
-  return Object.entries(properties).flatMap(([name, field]) => {
-    const choices = field.enum === undefined ? [] : [field.enum.map(code).join(", ")];
-    const description = [...(field.description === undefined ? [] : [plain(field.description)]), ...choices];
-    const row = [code(parent + name), "body", typeOf(field, required.includes(name)), description.join(": ")];
-    return [row, ...fieldsOf(field.items ?? {}, `${parent}${name}[].`)];
+/** A line for each form that the body can have. */
+function bodiesOf({ description, content }: DeclaredResponse): readonly string[] {
+  return Object.entries(content).flatMap(([type, { schema }]) => {
+    if (schema === ERROR) return [plain(description)];
+    if (type !== "application/json") {
+      const what = schema.title === undefined ? code(type) : `${code(type)} of ${typeOf(schema)}`;
+      return [`${what}: ${plain(schema.description ?? description)}`];
+    }
+    if (schema.anyOf?.includes(ERROR) === true) return [`${typeOf(schema)}: ${plain(description)}`];
+    return (schema.anyOf ?? [schema]).map((variant) => `${typeOf(variant)}: ${descriptionOf(variant)}`);
   });
 }
 
-function typeOf({ type = "" }: Schema, isRequired: boolean | undefined): string {
-  return isRequired === true ? `${type}, required` : type;
+/** The fields of an object, followed by those of the unnamed objects in it. */
+function fieldsOf(schema: AnySchema, path: string): readonly Field[] {
+  const { title, items, additionalProperties: values, properties, required = [], oneOf = [] } = schema;
+  if (title !== undefined) return [];
+  if (items !== undefined) return fieldsOf(items, `${path}[]`);
+  if (typeof values === "object") return fieldsOf(values, `${path}.NAME`);
+  if (properties === undefined) return merge(oneOf.map((variant) => fieldsOf(variant, path)));
+  return Object.entries(properties).flatMap(([own, field]) => {
+    const name = path === "" ? own : `${path}.${own}`;
+    return [{ name, schema: field, isRequired: required.includes(own) }, ...fieldsOf(field, name)];
+  });
 }
 
-/** Asks the route what a request without parameters needs. */
-function permissionOf({ needs, method }: Route): string {
+/** Each field of the alternatives once, with the values of all. */
+function merge(variants: readonly (readonly Field[])[]): readonly Field[] {
+  return [...Map.groupBy(variants.flat(), ({ name }) => name)].map(([name, all]) => {
+    const values = all.flatMap(({ schema }) => schema.enum ?? []);
+    const schema = { ...all[0]?.schema, ...(values.length === 0 ? {} : { enum: values }) };
+    return { name, schema, isRequired: all.length === variants.length && all.every(({ isRequired }) => isRequired) };
+  });
+}
+
+function descriptionOf({ title, description, enum: values }: Schema): string {
+  const choices = title === undefined ? values?.filter((value) => value !== null).map(code).join(", ") : undefined;
+  if (description === undefined) return choices ?? "";
+  return choices === undefined ? plain(description) : `${plain(description)} (${choices})`;
+}
+
+function typeOf({ title, type, format, anyOf, items, additionalProperties: values, oneOf, nullable }: AnySchema): string {
+  if (title !== undefined) return `[${title}](#${anchorOf(title)})`;
+  const name =
+    anyOf?.map(typeOf).join(" or ") ??
+    (items === undefined ? undefined : `array of ${typeOf(items)}`) ??
+    (typeof values === "object" ? `map of ${typeOf(values)}` : undefined) ??
+    (format === "date-time" ? "time" : (type ?? (oneOf === undefined ? "any" : "object")));
+  return nullable === true ? `${name} or null` : name;
+}
+
+/** What the route requires of a request without parameters. */
+function permissionOf({ needs, method }: DeclaredRoute): string {
   if (needs === "open") return "none";
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- permissions depend on these fields alone
   const call = { method, rawName: "name", url: new URL("http://localhost/") } as unknown as Call;

@@ -8,7 +8,7 @@ export function describe({ needs, summary, query, body }: Route): Described {
     summary,
     query: Object.entries({ ...query, ...EVERYWHERE }).map(([name, text]) => parameter(name, "string", text)),
     ...(body === undefined ? {} : { body: describeBody(body) }),
-    answers: { 200: "done", ...denialOf(needs) },
+    responses: { 200: "done", ...denialOf(needs) },
   };
 }
 
@@ -20,7 +20,7 @@ function describeBody(body: NonNullable<Route["body"]>): NonNullable<Described["
   return { required: false, content };
 }
 
-function denialOf(needs: Needs): Described["answers"] {
+function denialOf(needs: Needs): Described["responses"] {
   if (needs === "nothing") return {};
   return { 403: `the token does not have ${needs === "asked-by-handler" ? "the right" : needs.join(":")}` };
 }

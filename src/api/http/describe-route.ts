@@ -7,8 +7,7 @@ interface Parameter extends Omit<QueryParameter, "in"> {
 const IDEMPOTENCY_KEY: Parameter = {
   name: "Idempotency-Key",
   in: "header",
-  description:
-    "1 to 128 printable characters. Within an hour a repetition gets the first answer again and does nothing",
+  description: "1 to 128 printable characters. For an hour, a retry returns the first response and changes nothing",
   schema: { type: "string" },
 };
 
@@ -25,13 +24,21 @@ export interface Described {
    * not keep that promise.
    */
   readonly idempotencyKey?: "taken" | "ignored";
-  /** The meaning of each status. */
-  readonly answers: Readonly<Record<number, string>>;
+  /** By status. A string is a description without a body. */
+  readonly responses: Readonly<Record<number, DescribedResponse | string>>;
 }
+
+export interface DescribedResponse {
+  readonly description: string;
+  readonly content?: Content;
+}
+
+/** The schema of a body, by media type. */
+type Content = Readonly<Record<string, { readonly schema: object }>>;
 
 /** An operation of OpenAPI. `tag`: the name of the API. */
 export function describeOperation(tag: string, method: Method, path: string, described: Described): object {
-  const { summary, query = [], name, body, answers, idempotencyKey } = described;
+  const { summary, query = [], name, body, idempotencyKey } = described;
   const inPath = /:(\w+)/.exec(path)?.[1];
   const parameters: readonly Parameter[] = [
     ...(inPath === undefined
@@ -49,7 +56,10 @@ export function describeOperation(tag: string, method: Method, path: string, des
     ...(idempotencyKey === "taken" ? [IDEMPOTENCY_KEY] : []),
   ];
   const responses = Object.fromEntries(
-    Object.entries(answers).map(([status, description]) => [status, { description }]),
+    Object.entries(described.responses).map(([status, one]) => [
+      status,
+      typeof one === "string" ? { description: one } : one,
+    ]),
   );
   return {
     summary,
@@ -86,5 +96,5 @@ export function parameter(name: string, type: QueryParameter["schema"]["type"], 
 
 export interface RequestBody {
   readonly required: boolean;
-  readonly content: Readonly<Record<string, { readonly schema: object }>>;
+  readonly content: Content;
 }

@@ -7,6 +7,7 @@ export {
   describeOperation,
   parameter,
   type Described,
+  type DescribedResponse,
   type QueryParameter,
   type RequestBody,
 } from "./describe-route.ts";

@@ -11,7 +11,9 @@ import {
 import { unreachable, type LogIndex } from "../../base/index.ts";
 import type { AclCommand, AclResult } from "../../fsm/index.ts";
 
-/** @throws ApiError while access control is off */
+export const ACLS_DISABLED = "ACLs are disabled";
+
+/** @throws ApiError if ACLs are disabled */
 export function requireEnabled({ access }: Context): void {
   if (!access.isEnabled)
     throw new ApiError("conflict", "Access control is off on this node: set acl.enabled on all nodes");

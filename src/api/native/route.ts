@@ -1,8 +1,9 @@
 import type { RequestContext, ServerContext } from "../../app/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
-import type { QueryParameter, RequestBody, RouteTraits } from "../http/index.ts";
+import type { DescribedResponse, QueryParameter, RequestBody, RouteTraits } from "../http/index.ts";
 import type { Query } from "./query.ts";
 import type { Responder } from "./respond.ts";
+import type { Schema } from "./schemas/schema.ts";
 
 /** A request on its way to the handler of its route. */
 export interface Call extends RequestContext {
@@ -31,8 +32,11 @@ export interface RouteOptions extends RouteTraits {
   /** Any other parameter is refused, unless the route takes `any`. */
   readonly query?: readonly QueryParameter[] | "any";
   readonly body?: RequestBody;
-  /** The meaning of each status. Without it: 200, done. */
-  readonly answers?: Readonly<Record<number, string>>;
+  /**
+   * By status: the schema of a JSON body, a body of another type, or the meaning of an error. The errors that any
+   * route can return are added by `describeRoute`.
+   */
+  readonly responses?: Readonly<Record<number, Schema | Required<DescribedResponse> | string>>;
   /**
    * `taken`: a repetition gets the first answer again. Missing: a write with an idempotency key is refused, as it could
    * not keep that promise.
@@ -49,9 +53,10 @@ export interface Route<C> extends RouteOptions {
   readonly parameters: readonly string[] | undefined;
 }
 
-/** Answers of every route that writes. */
+/** The errors of every route that writes. */
 export const WRITE_FAILURES = {
-  307: "another node leads: Location has the same path there",
-  503: "the write did not happen; Retry-After where waiting helps",
-  504: "the write may or may not have happened",
+  307: "this server is a follower: repeat the request at `Location`",
+  409: "the idempotency key was used for another request, or the write needs a higher cluster version",
+  503: "the write was not applied; `Retry-After` says when a retry can help",
+  504: "the write may or may not have been applied",
 } as const;

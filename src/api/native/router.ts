@@ -1,5 +1,6 @@
 import type { Context } from "../../app/index.ts";
 import type { AtClient, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
+import { describeRoute } from "./describe-route.ts";
 import { isOperatorAction } from "./rights.ts";
 import type { Handle, RouteOptions } from "./route.ts";
 import { runRoute } from "./run-route.ts";
@@ -47,22 +48,11 @@ export class Router {
     const waits = options.waits ?? (parameters?.includes("index") === true ? ["index"] : undefined);
     const traits: RouteTraits = options;
     const endpoint = { ...traits, ...placement, waits, isOperatorAction: isOperatorAction(needs) };
-    this.#routes.add(
-      method,
-      path,
-      endpoint,
-      isHidden === true ? undefined : { ...options, answers: answersOf(options) },
-    );
+    this.#routes.add(method, path, endpoint, isHidden === true ? undefined : describeRoute(options));
     return this;
   }
 }
 
 function isForAllAgents(declaration: Declaration): declaration is ForAllAgents {
   return declaration[1].atClient !== undefined;
-}
-
-/** All answers of a route, with those to callers without the right. */
-function answersOf({ answers = { 200: "done" }, needs }: RouteOptions): Readonly<Record<number, string>> {
-  if (needs === "open") return answers;
-  return { ...answers, 401: "no token was sent, or it is not known", 403: "the token does not have the right" };
 }

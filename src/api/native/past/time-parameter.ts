@@ -2,7 +2,9 @@ import { badRequest, indexOf, isoOf, type Context, type ServerContext, type Use 
 import { parsePointInTime, type LogIndex, type PointInTime } from "../../../base/index.ts";
 import type { Query } from "../query.ts";
 
-/** What a parameter that names a point in time takes. */
+export const NOT_RETAINED = "the history does not retain that point in time, or the value was erased";
+
+/** The syntax of a parameter that names a point in time. */
 export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or a time ago such as 2h";
 
 /** The clocks of clients may be ahead of this server's by so much. */

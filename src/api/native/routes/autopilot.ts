@@ -8,33 +8,34 @@ import type { Query } from "../query.ts";
 import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { AUTOPILOT_CONFIGURATION, AUTOPILOT_STATE, AUTOPILOT_STORED, CLUSTER_HEALTH } from "../schemas/cluster.ts";
 
 export function autopilotRoutes(router: Router): void {
   router
     .get("/cluster/health", asLeaderSees(clusterHealth), {
       needs: CLUSTER_READ,
-      summary: "The health of every server, as the leader sees it",
+      summary: "Reports the leader's view of each server's health",
       query: "any",
-      answers: { 200: "the health" },
+      responses: { 200: CLUSTER_HEALTH },
     })
     .get("/cluster/autopilot", getAutopilot, {
       needs: CLUSTER_READ,
-      summary: "Autopilot's settings",
+      summary: "Reads autopilot's configuration",
       query: "any",
-      answers: { 200: "the settings" },
+      responses: { 200: AUTOPILOT_CONFIGURATION },
     })
     .put("/cluster/autopilot", putAutopilot, {
       needs: CLUSTER_ADMIN,
-      summary: "Changes some of autopilot's settings",
+      summary: "Updates fields of autopilot's configuration",
       query: [parameter("cas", "integer", "only if they were last changed at this modify_index; 0: only if never")],
       body: jsonBody(AUTOPILOT_BODY),
-      answers: { 200: "stored", 400: "a field is wrong", 409: "cas_conflict", ...WRITE_FAILURES },
+      responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
     .get("/cluster/autopilot/state", asLeaderSees(autopilotState), {
       needs: CLUSTER_READ,
-      summary: "What autopilot makes of the servers",
+      summary: "Reports autopilot's view of the servers, and what it waits for",
       query: "any",
-      answers: { 200: "its view" },
+      responses: { 200: AUTOPILOT_STATE },
     });
 }
 

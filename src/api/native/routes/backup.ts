@@ -18,6 +18,8 @@ import type { Query } from "../query.ts";
 import { BACKUP, RESTORE } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";
+import { anyOf } from "../schemas/schema.ts";
 
 export function backupRoutes(router: Router): void {
   router
@@ -25,8 +27,8 @@ export function backupRoutes(router: Router): void {
       needs: BACKUP,
       takesLong: true,
       query: [parameter("stale", "boolean", "this node's own state, also while the cluster has no leader")],
-      summary: "A backup of the whole state, as a stream",
-      answers: { 200: "the backup" },
+      summary: "Streams a backup of the entire state",
+      responses: { 200: { description: "the backup", content: BACKUP_REQUEST.content } },
     })
     .put("/snapshot", restoreBackup, {
       needs: RESTORE,
@@ -34,9 +36,13 @@ export function backupRoutes(router: Router): void {
       query: [
         parameter("check", "boolean", "reads the backup, changes nothing, and tells what a restore would change"),
       ],
-      summary: "Replaces the whole state by a backup",
+      summary: "Replaces the entire state with a backup",
       body: BACKUP_REQUEST,
-      answers: { 200: "restored, or checked", 400: "the backup is damaged: nothing was changed", ...WRITE_FAILURES },
+      responses: {
+        200: anyOf([RESTORED, RESTORE_PREVIEW], "the result"),
+        400: "the backup is corrupt, and nothing was changed",
+        ...WRITE_FAILURES,
+      },
     });
 }
 

@@ -40,8 +40,8 @@ export function changesRoute(router: Router): void {
       ),
       parameter("from", "string", "with differences: the next of the page before"),
     ],
-    answers: {
-      200: "the changes; is_complete is false where some after the given one are left out or forgotten",
+    responses: {
+      200: { description: "the changes" },
       410: "that is forgotten",
     },
   });

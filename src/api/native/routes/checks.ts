@@ -8,6 +8,7 @@ import type { Query } from "../query.ts";
 import { onCheck, onEveryService, onNamed } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { CHECK_LIST, CHECK_UPDATED, SERVICE_HEALTH } from "../schemas/services.ts";
 import { splitCheckId } from "../services/check-id.ts";
 import { checksOf, instanceFields } from "../services/instance-fields.ts";
 import { answerInstances } from "../services/matching-instances.ts";
@@ -18,17 +19,17 @@ export function checkRoutes(router: Router): void {
     .get("/health/service/:name", serviceHealth, {
       needs: onNamed("health", "read"),
       atClient: "cache",
-      summary: "The instances of a service and their checks",
+      summary: "Lists the instances of a service with their health checks",
       name: "name of the service",
       query: [PASSING, ...FILTERS, ...READ],
-      answers: { 200: "instances and checks", 404: "none is registered" },
+      responses: { 200: SERVICE_HEALTH, 404: "the service has no instances" },
     })
     .get("/health/checks", listChecks, {
       needs: onEveryService("health"),
       atClient: "cache",
-      summary: "All checks",
+      summary: "Lists all health checks",
       query: [...FILTERS, ...READ],
-      answers: { 200: "the checks" },
+      responses: { 200: CHECK_LIST },
     })
     .put("/health/check/:id", updateCheck, {
       needs: onCheck,
@@ -38,7 +39,7 @@ export function checkRoutes(router: Router): void {
       name: "service:NAME:INSTANCE",
       body: jsonBody(CHECK_REPORT_BODY),
       idempotencyKey: "taken",
-      answers: { 200: "updated", 404: "no such check", ...WRITE_FAILURES },
+      responses: { 200: CHECK_UPDATED, 404: "the check does not exist", ...WRITE_FAILURES },
     });
 }
 

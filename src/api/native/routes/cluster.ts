@@ -17,28 +17,44 @@ import type { Query } from "../query.ts";
 import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { CLUSTER_STATUS, CURRENT_LEADER, PEER_LIST, RAFT_CONFIGURATION, SNAPSHOT_TAKEN } from "../schemas/cluster.ts";
 import { serversOf } from "./autopilot.ts";
 
 export function clusterRoutes(router: Router): void {
   router
     .get("/cluster/status", clusterStatus, {
       needs: CLUSTER_READ,
-      summary: "The cluster as its leader sees it; partial: no leader could be asked, and this is what this node knows",
+      summary: "Reports the leader's view of the cluster",
       query: "any",
+      responses: { 200: CLUSTER_STATUS },
     })
     .get("/cluster/leader", clusterLeader, {
       needs: CLUSTER_READ,
-      summary: "The leader",
+      summary: "Returns the leader",
       query: "any",
-      answers: { 200: "the leader", 404: "no_leader: no node leads at the moment" },
+      responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known" },
     })
-    .get("/cluster/peers", asLeaderSees(clusterPeers), { needs: CLUSTER_READ, summary: "The members", query: "any" })
-    .get("/cluster/config", clusterConfig, { needs: CLUSTER_READ, summary: "The membership in force", query: "any" })
+    .get("/cluster/peers", asLeaderSees(clusterPeers), {
+      needs: CLUSTER_READ,
+      summary: "Lists the servers",
+      query: "any",
+      responses: { 200: PEER_LIST },
+    })
+    .get("/cluster/config", clusterConfig, {
+      needs: CLUSTER_READ,
+      summary: "Returns the Raft membership",
+      query: "any",
+      responses: { 200: RAFT_CONFIGURATION },
+    })
     .post("/cluster/snapshot", takeSnapshot, {
       needs: CLUSTER_ADMIN,
-      summary: "The leader takes a snapshot now",
+      summary: "Takes a Raft snapshot on the leader",
       query: [parameter("local", "boolean", "this node takes it, whether it leads or not")],
-      answers: { 200: "taken", 307: WRITE_FAILURES[307], 409: "another one takes too long" },
+      responses: {
+        200: SNAPSHOT_TAKEN,
+        307: WRITE_FAILURES[307],
+        409: "another snapshot is still in progress, or the log is empty",
+      },
     });
 }
 

@@ -7,17 +7,18 @@ import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { DEBUG_REPORT } from "../schemas/agent.ts";
 
 export function debugRoute(router: Router): void {
   router.get("/debug", debug, {
     needs: CLUSTER_ADMIN,
     takesLong: true,
-    summary: "This node's part of a support bundle: redacted settings, the last log lines, a processor profile",
+    summary: "Returns this server's redacted configuration, its last log lines and a CPU profile",
     query: [
       parameter("profile", "integer", "seconds of a processor profile, 0 to 60; none"),
       parameter("collect", "boolean", "collects garbage first, so that all memory that is left is in use"),
     ],
-    answers: { 200: "settings, log lines, versions, profile" },
+    responses: { 200: DEBUG_REPORT, 409: "another CPU profile is in progress" },
   });
 }
 

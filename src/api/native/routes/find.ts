@@ -7,6 +7,7 @@ import { READABLE } from "../readable.ts";
 import { toListServices } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { INSTANCE_SEARCH } from "../schemas/services.ts";
 import { readableServices, shownServices } from "../services/readable-services.ts";
 
 const FOUND_MAX = 50;
@@ -14,9 +15,9 @@ const FOUND_MAX = 50;
 export function findRoute(router: Router): void {
   router.get("/find", find, {
     needs: toListServices,
-    summary: "Instances of services by a part of their id or address, such as 10.0.4.13 or 10.0.4.13:8080",
+    summary: "Searches service instances by a part of their ID or address, such as 10.0.4.13 or 10.0.4.13:8080",
     query: [{ ...parameter("text", "string", "letter case does not count"), required: true }, READABLE],
-    answers: { 200: `the first ${FOUND_MAX}, and how many there are` },
+    responses: { 200: INSTANCE_SEARCH },
   });
 }
 

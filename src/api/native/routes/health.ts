@@ -8,15 +8,18 @@ import { lookOnce } from "../lists.ts";
 import { CLUSTER_READ } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { HEALTH, LIVENESS, READINESS } from "../schemas/agent.ts";
+import { ERROR } from "../schemas/errors.ts";
+import { anyOf, STRING } from "../schemas/schema.ts";
 
 export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
   router
     .get("/health", health, {
       needs: CLUSTER_READ,
       isPolled: true,
-      summary: "Health with its checks",
+      summary: "Reports the detailed health of this server",
       query: "any",
-      answers: { 200: "done", 503: "unhealthy: the checks say why" },
+      responses: { 200: HEALTH, 503: anyOf([HEALTH, ERROR], "a check fails, or the agent is not serving") },
     })
     .get(PROBES.live, live, {
       needs: "open",
@@ -24,24 +27,28 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
       isUnlimited: true,
       isPolled: true,
       takesOptions: true,
-      summary: "200 while the process runs",
+      summary: "Liveness probe",
       query: "any",
+      responses: { 200: LIVENESS },
     })
     .get(PROBES.ready, ready, {
       needs: "open",
       isUnlimited: true,
       isPolled: true,
       takesOptions: true,
-      summary: "200 when this node is up to date",
+      summary: "Readiness probe: succeeds if this agent is up to date",
       query: "any",
-      answers: { 200: "done", 503: "not ready, with the reason" },
+      responses: { 200: READINESS, 503: anyOf([READINESS, ERROR], "the agent is not ready") },
     })
     .get("/metrics", metrics, {
       needs: isMetricsPublic ? "open" : CLUSTER_READ,
       atClient: "process",
       isPolled: true,
-      summary: "Metrics for Prometheus",
+      summary: "Exports metrics for Prometheus",
       query: "any",
+      responses: {
+        200: { description: "the metrics in Prometheus' text format", content: { "text/plain": { schema: STRING } } },
+      },
     });
 }
 

@@ -9,7 +9,7 @@ const PUBLIC: RouteOptions = {
   takesOptions: true,
   summary: "",
   query: "any",
-  answers: {},
+  responses: {},
 };
 
 /** Sends browsers to the page for people, or to that of the API, and tells other clients where to ask. */

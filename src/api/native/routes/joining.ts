@@ -4,25 +4,31 @@ import { JOIN_BODY, jsonBody } from "../bodies/bodies.ts";
 import { readFields } from "../bodies/body.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { MEMBER_JOINED, MEMBER_REMOVED } from "../schemas/cluster.ts";
 
 export function joiningRoutes(router: Router): void {
   router
     .post("/cluster/join", join, {
       needs: CLUSTER_ADMIN,
-      summary: "Dials a node and lets it in, as learner",
+      summary: "Connects to a server and adds it as a learner",
       body: jsonBody(JOIN_BODY),
-      answers: {
-        200: "it is a member",
-        400: "the address does not parse, or something else answers there",
-        409: "its id is in use by a live node, or it belongs to another cluster",
+      responses: {
+        200: MEMBER_JOINED,
         ...WRITE_FAILURES,
+        400: "the address is invalid, or another node listens there",
+        409: "a live server has its ID, or it belongs to another cluster",
       },
     })
     .post("/leave", leaveAndStop, {
       needs: CLUSTER_ADMIN,
       atClient: "process",
-      summary: "This node hands over, leaves the cluster and stops",
-      answers: { 200: "it left", 409: "it is the last voter, or needed for the quorum", ...WRITE_FAILURES },
+      summary: "Makes this agent leave the cluster gracefully and shut down",
+      responses: {
+        200: MEMBER_REMOVED,
+        ...WRITE_FAILURES,
+        404: "the leader no longer has it as a member",
+        409: "it is the last voter, or the quorum needs it",
+      },
     });
 }
 

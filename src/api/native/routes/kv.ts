@@ -27,7 +27,7 @@ import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
 import { pageElsewhere } from "../keys/page-elsewhere.ts";
 import { answerList, MAX_AGE } from "../lists.ts";
 import { CAS, READ } from "../parameters.ts";
-import { MOMENT, momentOf } from "../past/time-parameter.ts";
+import { MOMENT, momentOf, NOT_RETAINED } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
@@ -36,6 +36,19 @@ import type { Responder } from "../respond.ts";
 import { toDelete, toList, toListAll, toRevert } from "../rights.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
+import { HISTORY_ERASED, KEY_READ, KEY_REVERTED, PREFIX_REVERTED } from "../schemas/history.ts";
+import {
+  KEY_DELETED,
+  KEY_NAME_PAGE,
+  KEY_PAGE,
+  KEY_PREVIEW_PAGE,
+  KEY_SEARCH,
+  KEY_TREE_LEVEL,
+  KEY_WRITTEN,
+  LOCK_WRITTEN,
+  PREFIX_DELETED,
+} from "../schemas/keys.ts";
+import { anyOf } from "../schemas/schema.ts";
 import { eraseHistory, pastPage, revertKey, revertPrefix } from "./kv-history.ts";
 import { putLocked } from "./locks.ts";
 
@@ -85,7 +98,10 @@ export function keyRoutes(router: Router): void {
         MAX_AGE,
         ...READ,
       ],
-      answers: { 200: "a page", 410: "that is forgotten" },
+      responses: {
+        200: anyOf([KEY_PAGE, KEY_NAME_PAGE, KEY_TREE_LEVEL, KEY_PREVIEW_PAGE, KEY_SEARCH], "a page"),
+        410: NOT_RETAINED,
+      },
     })
     .put("/kv/", revertPrefix, {
       needs: toRevert,
@@ -98,18 +114,19 @@ export function keyRoutes(router: Router): void {
         parameter("limit", "integer", "at most this many keys; the response then has the next one"),
         parameter("from", "string", "the next of the previous response"),
       ],
-      answers: {
-        200: "the numbers of created, changed and deleted keys; `skipped` names the others, and why",
-        410: "that is forgotten",
-        ...WRITE_FAILURES,
-      },
+      responses: { 200: PREFIX_REVERTED, 410: NOT_RETAINED, ...WRITE_FAILURES },
     })
     .delete("/kv/", deleteAll, {
       needs: ({ url }) => toDelete(url, ""),
-      summary: "Deletes all keys, with recurse",
+      summary: "Deletes all keys; requires `recurse`",
       query: DELETED,
       idempotencyKey: "taken",
-      answers: { 200: "deleted", 400: "recurse is missing", 413: "too many keys", ...WRITE_FAILURES },
+      responses: {
+        200: anyOf([PREFIX_DELETED, HISTORY_ERASED], "the result"),
+        400: "`recurse` is missing",
+        413: "too many keys",
+        ...WRITE_FAILURES,
+      },
     });
 }
 
@@ -160,7 +177,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         parameter("brief", "boolean", "with versions: the first line that changed, without the values"),
         parameter("limit", "integer", `with versions: 1 to ${VERSIONS.max}, ${VERSIONS.usual} by default`),
       ],
-      answers: { 200: "the value", 404: "no such key", 410: "that is forgotten" },
+      responses: { 200: KEY_READ, 404: "the key does not exist", 410: NOT_RETAINED },
     })
     .put(path, withKey(putKey), {
       needs: exact("write"),
@@ -177,15 +194,28 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       ],
       body: KEY_REQUEST,
       idempotencyKey: "taken",
-      answers: { 200: "stored", 409: "cas_conflict or lock_held", 413: "too_large", ...WRITE_FAILURES },
+      responses: {
+        200: anyOf([KEY_WRITTEN, LOCK_WRITTEN, KEY_REVERTED], "the result"),
+        ...WRITE_FAILURES,
+        404: "the session, or the key to revert, does not exist",
+        409: "`cas_conflict`, `lock_held`, or the version cannot be restored",
+        410: NOT_RETAINED,
+        413: "the value is too large",
+      },
     })
     .delete(path, withKey(deleteKey), {
       needs: (call) => toDelete(call.url, keyOf(call).keyText),
-      summary: "Deletes a key, or all that start with it",
+      summary: "Deletes a key, or all keys with this prefix",
       name,
       query: [...own, ...DELETED],
       idempotencyKey: "taken",
-      answers: { 200: "deleted", 404: "no such key", 413: "too many keys", ...WRITE_FAILURES },
+      responses: {
+        200: anyOf([KEY_DELETED, PREFIX_DELETED, HISTORY_ERASED], "the result"),
+        ...WRITE_FAILURES,
+        404: "the key does not exist",
+        409: "`cas_conflict`",
+        413: "too many keys",
+      },
     });
 }
 

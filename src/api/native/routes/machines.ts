@@ -11,6 +11,7 @@ import { ReadableNames } from "../readable.ts";
 import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { MACHINE, MACHINE_LIST, MACHINE_REMOVED } from "../schemas/machines.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -18,21 +19,22 @@ export function machineRoutes(router: Router): void {
   router
     .get("/machines", asLeaderSees(machines), {
       needs: CLUSTER_READ,
-      summary: "The machines with an agent that is no server, and whether they are there",
+      summary: "Lists the machines that have a client agent, with their connection state",
       query: "any",
+      responses: { 200: MACHINE_LIST },
     })
     .get("/machines/:name", asLeaderSees(oneMachine), {
       needs: CLUSTER_READ,
-      summary: "A machine with all that runs there, also one without an agent",
+      summary: "Reads a machine with its service instances, even if it has no client agent",
       name: "name of the machine, or its address",
       query: "any",
-      answers: { 200: "the machine", 404: "no such machine" },
+      responses: { 200: MACHINE, 404: "the machine does not exist" },
     })
     .delete("/machines/:name", remove, {
       needs: CLUSTER_ADMIN,
-      summary: "Removes a machine with its services, and disconnects its agent. With a valid join token it comes back",
+      summary: "Removes a machine with its services, and disconnects its agent. With a valid join token it can rejoin",
       name: "name of the machine",
-      answers: { 200: "removed", 404: "no such machine", ...WRITE_FAILURES },
+      responses: { 200: MACHINE_REMOVED, 404: "the machine does not exist", ...WRITE_FAILURES },
     });
 }
 

@@ -7,19 +7,20 @@ import type { Query } from "../query.ts";
 import { onNamed } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { MAINTENANCE_SET } from "../schemas/services.ts";
 
 export function maintenanceRoute(router: Router): void {
   router.put("/services/:name/maintenance", maintain, {
     needs: onNamed("service", "register"),
     atClient: "local-or-server",
-    summary: "Takes an instance out, with a reason, or back in: clients get only the others meanwhile",
+    summary: "Enables or disables maintenance mode, in which an instance is not passing",
     name: "name of the service",
     query: [
       INSTANCE,
       parameter("enable", "boolean", "true: out; false: back in"),
       parameter("reason", "string", "for people"),
     ],
-    answers: { 200: "done", 404: "no such instance", ...WRITE_FAILURES },
+    responses: { 200: MAINTENANCE_SET, 404: "the instance does not exist", ...WRITE_FAILURES },
   });
 }
 

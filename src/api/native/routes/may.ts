@@ -13,20 +13,18 @@ import type { Query } from "../query.ts";
 import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { PERMISSIONS } from "../schemas/acl.ts";
 
 export function mayRoute(router: Router): void {
   router.get("/acl/may", may, {
     needs: ANY_TOKEN,
-    summary: "What a token may do with a name, and which rule decides",
+    summary: "Reports a token's permissions for a name, and the rule that decides each",
     query: [
       parameter("resource", "string", "kv, service, health, session, cluster or acl"),
       parameter("name", "string", "a key, or the name of a service"),
       parameter("accessor", "string", "of another token than the request's own"),
     ],
-    answers: {
-      200: "one entry for each capability; below: longer names that begin so and with which the token may do it",
-      404: "no such token",
-    },
+    responses: { 200: PERMISSIONS, 404: "the token does not exist" },
   });
 }
 

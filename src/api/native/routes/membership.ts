@@ -15,12 +15,12 @@ import { jsonBody, TRANSFER_BODY } from "../bodies/bodies.ts";
 import { percentDecode } from "../keys/key-path.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { LEADERSHIP_TRANSFERRED, MEMBER_CHANGED, MEMBER_REMOVED } from "../schemas/cluster.ts";
 
-const CHANGED = {
-  200: "done",
-  404: "no such node",
-  409: "would_lose_quorum, or a conflict with the reason",
+const CHANGE_FAILURES = {
   ...WRITE_FAILURES,
+  404: "the server is not a member",
+  409: "`would_lose_quorum`, or `conflict` with a `reason`",
 } as const;
 const NODE = "id of the node";
 
@@ -28,36 +28,35 @@ export function membershipRoutes(router: Router): void {
   router
     .delete("/cluster/leave/:id", leave, {
       needs: CLUSTER_ADMIN,
-      summary: "Removes a member",
+      summary: "Removes a server from the cluster",
       name: NODE,
       query: "any",
-      answers: CHANGED,
+      responses: { 200: MEMBER_REMOVED, ...CHANGE_FAILURES },
     })
     .post("/cluster/promote/:id", promote, {
       needs: CLUSTER_ADMIN,
-      summary: "Makes a learner a voter",
+      summary: "Promotes a learner to a voter",
       name: NODE,
       query: "any",
-      answers: CHANGED,
+      responses: { 200: MEMBER_CHANGED, ...CHANGE_FAILURES },
     })
     .post("/cluster/demote/:id", demote, {
       needs: CLUSTER_ADMIN,
-      summary: "Makes a voter a learner for good",
+      summary: "Demotes a voter to a learner, until it is promoted again",
       name: NODE,
       query: "any",
-      answers: CHANGED,
+      responses: { 200: MEMBER_CHANGED, ...CHANGE_FAILURES },
     })
     .post("/cluster/transfer", transfer, {
       needs: CLUSTER_ADMIN,
-      summary: "Hands leadership over, to the voter that fits best or to the node that the body names",
+      summary: "Transfers leadership to the given voter, or to the most suitable one",
       query: "any",
       body: jsonBody(TRANSFER_BODY, { required: false }),
-      answers: {
-        200: "it was handed over, or that node leads already",
-        400: "the body names no node",
-        404: "no such node",
-        409: "no node can take it, with the reason",
+      responses: {
+        200: LEADERSHIP_TRANSFERRED,
         ...WRITE_FAILURES,
+        404: "the server is not a member",
+        409: "no server can take over; see `reason`",
       },
     });
 }

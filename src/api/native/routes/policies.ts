@@ -1,6 +1,6 @@
 import { ApiError, writeFailure, type Context } from "../../../app/index.ts";
 import type { AclPolicyRow } from "../../../fsm/index.ts";
-import { changeAcl, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, changeAcl, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readPolicy } from "../bodies/acl-body.ts";
 import { jsonBody, POLICY_BODY } from "../bodies/bodies.ts";
 import { decodeName } from "../keys/key-path.ts";
@@ -11,8 +11,9 @@ import type { Query } from "../query.ts";
 import { ACL_ADMIN } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { POLICY, POLICY_CHANGED, POLICY_LIST } from "../schemas/acl.ts";
 
-const POLICY = "name of the policy";
+const NAME = "name of the policy";
 
 /** Policies, which tokens have. */
 export function policyRoutes(router: Router): void {
@@ -21,27 +22,32 @@ export function policyRoutes(router: Router): void {
       needs: ACL_ADMIN,
       summary: "Lists policies",
       query: QUIET_READ,
-      answers: { 200: "the policies" },
+      responses: { 200: POLICY_LIST, 409: ACLS_DISABLED },
     })
     .get("/acl/policies/:name", getPolicy, {
       needs: ACL_ADMIN,
-      summary: "Shows a policy",
-      name: POLICY,
+      summary: "Reads a policy",
+      name: NAME,
       query: QUIET_READ,
-      answers: { 200: "the policy", 404: "no such policy" },
+      responses: { 200: POLICY, 404: "the policy does not exist", 409: ACLS_DISABLED },
     })
     .put("/acl/policies/:name", putPolicy, {
       needs: ACL_ADMIN,
-      summary: "Makes or replaces a policy",
-      name: POLICY,
+      summary: "Creates or replaces a policy",
+      name: NAME,
       body: jsonBody(POLICY_BODY),
-      answers: { 200: "stored", 400: "a rule is wrong", ...WRITE_FAILURES },
+      responses: { 200: POLICY_CHANGED, ...WRITE_FAILURES, 409: "the policy is built in, or ACLs are disabled" },
     })
     .delete("/acl/policies/:name", deletePolicy, {
       needs: ACL_ADMIN,
-      summary: "Deletes a policy that no token has",
-      name: POLICY,
-      answers: { 200: "deleted", 404: "no such policy", 409: "a token has it", ...WRITE_FAILURES },
+      summary: "Deletes a policy that no token uses",
+      name: NAME,
+      responses: {
+        200: POLICY_CHANGED,
+        ...WRITE_FAILURES,
+        404: "the policy does not exist",
+        409: "a token uses it, it is built in, or ACLs are disabled",
+      },
     });
 }
 

@@ -8,6 +8,7 @@ import { ReadableNames } from "../readable.ts";
 import { ACL_ADMIN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { POLICY_PREVIEW } from "../schemas/acl.ts";
 
 const FOLDERS_MAX = 20;
 const SLASH = 0x2f;
@@ -15,12 +16,9 @@ const SLASH = 0x2f;
 export function previewRoute(router: Router): void {
   router.post("/acl/preview", preview, {
     needs: ACL_ADMIN,
-    summary: "What rules would open now to a token that has no others. Nothing is changed",
+    summary: "Previews what a token with only these rules could read. Changes nothing",
     body: jsonBody(POLICY_BODY),
-    answers: {
-      200: `how many keys and services it could read, with the first ${FOLDERS_MAX} folders`,
-      400: "a rule is wrong",
-    },
+    responses: { 200: POLICY_PREVIEW },
   });
 }
 

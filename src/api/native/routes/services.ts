@@ -25,6 +25,7 @@ import { READABLE } from "../readable.ts";
 import { onNamed, toListServices } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { instanceFields } from "../services/instance-fields.ts";
 import { answerInstances } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
@@ -42,19 +43,19 @@ export function serviceRoutes(router: Router): void {
     .put("/register", register, {
       needs: { askedByHandler: { resource: "service", capability: "register" } },
       atClient: "local",
-      summary: "Registers an instance of a service, or changes it",
+      summary: "Registers or updates a service instance",
       body: jsonBody(REGISTRATION_BODY),
       idempotencyKey: "taken",
-      answers: { 200: "registered", 409: "cas_conflict", ...WRITE_FAILURES },
+      responses: { 200: REGISTERED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
     .delete("/deregister/:name", deregister, {
       needs: onNamed("service", "deregister"),
       atClient: "local-or-server",
-      summary: "Removes an instance, or all of the name",
+      summary: "Deregisters one instance of a service, or all",
       name: NAME,
       query: [INSTANCE],
       idempotencyKey: "taken",
-      answers: { 200: "removed", 404: "no such instance", ...WRITE_FAILURES },
+      responses: { 200: DEREGISTERED, 404: "the instance does not exist", ...WRITE_FAILURES },
     })
     .put("/heartbeat/:name", heartbeat, {
       needs: onNamed("service", "register"),
@@ -64,14 +65,14 @@ export function serviceRoutes(router: Router): void {
       name: NAME,
       query: [INSTANCE],
       idempotencyKey: "ignored",
-      answers: { 200: "renewed", 404: "no such instance", ...WRITE_FAILURES },
+      responses: { 200: HEARTBEAT_RECEIVED, 404: "the instance does not exist", ...WRITE_FAILURES },
     })
     .get("/services/", listServices, {
       needs: toListServices,
       atClient: "cache",
       summary: "Lists services",
       query: [DETAIL, READABLE, MAX_AGE, ...FILTERS, ...READ],
-      answers: { 200: "the services" },
+      responses: { 200: SERVICE_LIST },
     })
     .get("/services/:name", getService, {
       needs: onNamed("service", "read"),
@@ -79,7 +80,7 @@ export function serviceRoutes(router: Router): void {
       summary: "Lists the instances of a service",
       name: NAME,
       query: [DETAIL, PASSING, MAX_AGE, ...FILTERS, ...READ],
-      answers: { 200: "the instances", 404: "none is registered" },
+      responses: { 200: SERVICE, 404: "the service has no instances" },
     });
 }
 

@@ -20,9 +20,11 @@ import type { Query } from "../query.ts";
 import { SESSION_READ, SESSION_WRITE } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { SESSION, SESSION_DESTROYED, SESSION_LIST } from "../schemas/sessions.ts";
 import { noSession } from "./locks.ts";
 
 const ID = "id of the session, as POST /sessions gave it";
+const NO_SESSION = "the session expired, was destroyed, or never existed";
 
 /** Sessions, which hold the locks of keys. */
 export function sessionRoutes(router: Router): void {
@@ -31,33 +33,33 @@ export function sessionRoutes(router: Router): void {
       needs: SESSION_READ,
       summary: "Lists sessions",
       query: QUIET_READ,
-      answers: { 200: "the sessions, with the keys that each holds and the token may list or read" },
+      responses: { 200: SESSION_LIST },
     })
     .post("/sessions", createSession, {
       needs: SESSION_WRITE,
-      summary: "Makes a session, which holds locks: keys take ?acquire=ID and ?release=ID",
+      summary: "Creates a session, which holds locks: write a key with `?acquire=ID` or `?release=ID`",
       body: jsonBody(SESSION_BODY),
-      answers: { 200: "the session with its id", 400: "a field is wrong", ...WRITE_FAILURES },
+      responses: { 200: SESSION, ...WRITE_FAILURES },
     })
     .get("/sessions/:id", getSession, {
       needs: SESSION_READ,
-      summary: "Shows a session",
+      summary: "Reads a session",
       name: ID,
       query: QUIET_READ,
-      answers: { 200: "the session", 404: "it ended" },
+      responses: { 200: SESSION, 404: NO_SESSION },
     })
     .delete("/sessions/:id", destroySession, {
       needs: SESSION_WRITE,
-      summary: "Ends a session and its locks",
+      summary: "Destroys a session and releases its locks",
       name: ID,
-      answers: { 200: "ended", 404: "it had ended", ...WRITE_FAILURES },
+      responses: { 200: SESSION_DESTROYED, 404: NO_SESSION, ...WRITE_FAILURES },
     })
     .put("/sessions/:id/renew", renewSession, {
       needs: SESSION_WRITE,
       effect: "heartbeat",
-      summary: "Gives a session its full TTL again",
+      summary: "Renews a session's TTL",
       name: ID,
-      answers: { 200: "the session", 404: "it ended", ...WRITE_FAILURES },
+      responses: { 200: SESSION, 404: NO_SESSION, ...WRITE_FAILURES },
     });
 }
 

@@ -1,7 +1,7 @@
 import { ApiError, hashSecret, write, type Context, type ServerContext } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
-import { changeAcl, changeFrom, failureOf, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, changeAcl, changeFrom, failureOf, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readFirstSecret, readToken, readTokenChange } from "../bodies/acl-body.ts";
 import { BOOTSTRAP_BODY, jsonBody, TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/bodies.ts";
 import { decodeName } from "../keys/key-path.ts";
@@ -13,59 +13,66 @@ import type { Responder } from "../respond.ts";
 import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { ANONYMOUS_TOKEN, BOOTSTRAP_TOKEN, TOKEN, TOKEN_CHANGED, TOKEN_CREATED, TOKEN_LIST } from "../schemas/acl.ts";
+import { anyOf } from "../schemas/schema.ts";
 
 const ACCESSOR = "accessor id of the token, not its secret";
+const NO_TOKEN = "the token does not exist";
 
 /** Tokens of access control. */
 export function tokenRoutes(router: Router): void {
   router
     .post("/acl/bootstrap", bootstrapAcl, {
       needs: "open",
-      summary: "Makes the first token, which may do everything",
+      summary: "Creates the bootstrap token, which has all permissions",
       body: jsonBody(BOOTSTRAP_BODY, { required: false }),
-      answers: {
-        200: "the token with its secret",
-        409: "it was made already: the message says how to make another",
+      responses: {
+        200: BOOTSTRAP_TOKEN,
         ...WRITE_FAILURES,
+        409: "ACLs are disabled, or already bootstrapped: the message explains how to reset that",
       },
     })
     .get("/acl/tokens", listTokens, {
       needs: ACL_ADMIN,
       summary: "Lists tokens, without their secrets",
       query: QUIET_READ,
-      answers: { 200: "the tokens" },
+      responses: { 200: TOKEN_LIST, 409: ACLS_DISABLED },
     })
     .post("/acl/tokens", createToken, {
       needs: ACL_ADMIN,
-      summary: "Makes a token",
+      summary: "Creates a token",
       body: jsonBody(TOKEN_BODY),
-      answers: { 200: "the token with its secret", 400: "a field is wrong", ...WRITE_FAILURES },
+      responses: { 200: TOKEN_CREATED, ...WRITE_FAILURES, 409: ACLS_DISABLED },
     })
     .get("/acl/tokens/self", ownToken, {
       needs: ANY_TOKEN,
-      summary: "Shows the token of the request",
+      summary: "Reads the token of the request",
       query: QUIET_READ,
-      answers: { 200: "the token" },
+      responses: {
+        200: anyOf([TOKEN, ANONYMOUS_TOKEN], "the token"),
+        404: "the token was just deleted",
+        409: ACLS_DISABLED,
+      },
     })
     .get("/acl/tokens/:id", getToken, {
       needs: ACL_ADMIN,
-      summary: "Shows a token",
+      summary: "Reads a token",
       name: ACCESSOR,
       query: QUIET_READ,
-      answers: { 200: "the token", 404: "no such token" },
+      responses: { 200: TOKEN, 404: NO_TOKEN, 409: ACLS_DISABLED },
     })
     .put("/acl/tokens/:id", updateToken, {
       needs: ACL_ADMIN,
-      summary: "Gives a token other policies, or another description",
+      summary: "Updates a token's policies or description",
       name: ACCESSOR,
       body: jsonBody(TOKEN_CHANGE_BODY),
-      answers: { 200: "updated", 404: "no such token", ...WRITE_FAILURES },
+      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
     })
     .delete("/acl/tokens/:id", deleteToken, {
       needs: ACL_ADMIN,
       summary: "Deletes a token",
       name: ACCESSOR,
-      answers: { 200: "deleted", 404: "no such token", ...WRITE_FAILURES },
+      responses: { 200: TOKEN_CHANGED, ...WRITE_FAILURES, 404: NO_TOKEN, 409: ACLS_DISABLED },
     });
 }
 

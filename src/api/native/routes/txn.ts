@@ -25,13 +25,15 @@ import { previewOf } from "../keys/txn-preview.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { TRANSACTION_PREVIEW, TRANSACTION_RESULT } from "../schemas/keys.ts";
+import { anyOf } from "../schemas/schema.ts";
 
 const OPERATIONS_MAX = 128;
 
 export function transactionRoute(router: Router): void {
   router.post("/kv/txn", transact, {
     needs: { askedByHandler: { resource: "kv", capability: "write" } },
-    summary: "Up to 128 operations, all or nothing",
+    summary: "Applies up to 128 operations atomically",
     query: [
       parameter(
         "dry_run",
@@ -41,7 +43,11 @@ export function transactionRoute(router: Router): void {
     ],
     body: jsonBody(TXN_BODY),
     idempotencyKey: "taken",
-    answers: { 200: "all were done", 409: "nothing was done", ...WRITE_FAILURES },
+    responses: {
+      200: anyOf([TRANSACTION_RESULT, TRANSACTION_PREVIEW], "the results"),
+      ...WRITE_FAILURES,
+      409: "an operation failed (see `errors`), and nothing was changed",
+    },
   });
 }
 

@@ -4,22 +4,23 @@ import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base
 import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { UPGRADE_FINALIZED, UPGRADE_STATUS } from "../schemas/cluster.ts";
 
 export function upgradeRoutes(router: Router): void {
   router
     .get("/cluster/upgrade", upgradeStatus, {
       needs: CLUSTER_READ,
-      summary: "The cluster version, and what each member runs and understands",
+      summary: "Reports the cluster version, and the versions that each server runs and supports",
       query: "any",
-      answers: { 200: "the versions" },
+      responses: { 200: UPGRADE_STATUS },
     })
     .post("/cluster/upgrade/finalize", finalizeUpgrade, {
       needs: CLUSTER_ADMIN,
-      summary: "Raises the cluster version to what all members understand; there is no way back",
-      answers: {
-        200: "raised, or nothing to raise",
-        409: "a member does not understand it, or is not connected",
+      summary: "Raises the cluster version to the highest that all servers support. You cannot downgrade afterwards",
+      responses: {
+        200: UPGRADE_FINALIZED,
         ...WRITE_FAILURES,
+        409: "a server does not support it, or is not connected",
       },
     });
 }

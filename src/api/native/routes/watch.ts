@@ -10,6 +10,7 @@ import type { Query } from "../query.ts";
 import type { Responder } from "../respond.ts";
 import { toWatch } from "../rights.ts";
 import type { Router } from "../router.ts";
+import { WATCH_EVENT } from "../schemas/watch.ts";
 
 export interface WatchCall {
   readonly request: Request;
@@ -21,13 +22,15 @@ export function watchRoute(router: Router): void {
   router.get(WATCH_PATH, watch, {
     needs: toWatch,
     waits: true,
-    summary: "Every change under a prefix, as server-sent events",
+    summary: "Streams every change of a key or prefix as server-sent events",
     query: [
       parameter("prefix", "string", "only keys that start with it"),
       parameter("key", "string", "only this key"),
       parameter("last_event_id", "string", "goes on behind this event, as the header Last-Event-ID does"),
     ],
-    answers: { 200: "events put, delete, reset, end" },
+    responses: {
+      200: { description: "an endless stream of events", content: { "text/event-stream": { schema: WATCH_EVENT } } },
+    },
   });
 }
 

@@ -1,0 +1,40 @@
+import type { Schema } from "../../src/api/native/schemas/schema.ts";
+import { namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
+
+const HEAD = `// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by \`bun scripts/docs.ts\`: do not edit.
+// oxlint-disable max-lines, typescript/array-type, modules/layering`;
+
+/** The response schemas as TypeScript types without imports. */
+export function apiTypes(): string {
+  return `${[HEAD, ...namedSchemas().map(declarationOf)].join("\n\n")}\n`;
+}
+
+function declarationOf({ title = "", ...schema }: Schema): string {
+  const type = typeOf(schema, "");
+  const declaration = schema.properties === undefined ? `type ${title} = ${type};` : `interface ${title} ${type}`;
+  return `${commentOf(schema, "")}export ${declaration}`;
+}
+
+function commentOf({ description = "" }: Schema, indent: string): string {
+  return `${indent}/** ${description.charAt(0).toUpperCase()}${description.slice(1)}. */\n`;
+}
+
+function typeOf(schema: Schema, indent: string): string {
+  const type = schema.title ?? shapeOf(schema, indent);
+  return schema.nullable === true && schema.enum === undefined ? `${type} | null` : type;
+}
+
+function shapeOf(schema: Schema, indent: string): string {
+  const { type = "unknown", anyOf, items, additionalProperties: values, properties, required = [] } = schema;
+  if (schema.enum !== undefined) return schema.enum.map((value) => JSON.stringify(value)).join(" | ");
+  if (anyOf !== undefined) return anyOf.map((variant) => typeOf(variant, indent)).join(" | ");
+  if (items !== undefined) return `ReadonlyArray<${typeOf(items, indent)}>`;
+  if (values !== undefined) return `Readonly<Record<string, ${typeOf(values, indent)}>>`;
+  if (properties === undefined) return type === "integer" ? "number" : type;
+  const inner = `${indent}  `;
+  const fields = Object.entries(properties).map(
+    ([name, field]) =>
+      `${commentOf(field, inner)}${inner}readonly ${name}${required.includes(name) ? "" : "?"}: ${typeOf(field, inner)};\n`,
+  );
+  return `{\n${fields.join("")}${indent}}`;
+}

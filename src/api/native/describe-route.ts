@@ -1,0 +1,44 @@
+import type { Described, DescribedResponse } from "../http/index.ts";
+import type { RouteOptions } from "./route.ts";
+import { ERROR } from "./schemas/errors.ts";
+import type { Schema } from "./schemas/schema.ts";
+
+/** The errors that any route can return, mostly before its handler runs. */
+export const COMMON_FAILURES = {
+  400: "a parameter, header or field is invalid",
+  401: "the token is missing, unknown or expired",
+  403: "the token lacks a permission, or the request's host or origin is not allowed",
+  429: "the client exceeded a rate limit",
+  500: "an internal error",
+  503: "the agent cannot serve the request now; `Retry-After` says when a retry can help",
+  504: "the request timed out",
+} as const;
+
+/** The errors of any route that reads a body. */
+export const BODY_FAILURES = {
+  413: "the body exceeds a limit",
+  415: "the `Content-Type` or `Content-Encoding` is not supported",
+} as const;
+
+/** A route for the OpenAPI document. Its responses are put together only when the document is requested. */
+export function describeRoute(options: RouteOptions): Described {
+  return {
+    ...options,
+    get responses() {
+      const all = {
+        200: { description: "the result" },
+        ...COMMON_FAILURES,
+        ...(options.body === undefined ? {} : BODY_FAILURES),
+        ...options.responses,
+      };
+      return Object.fromEntries(Object.entries(all).map(([status, one]) => [status, describeResponse(one)]));
+    },
+  };
+}
+
+function describeResponse(declared: Schema | Required<DescribedResponse> | string): DescribedResponse {
+  if (typeof declared === "string")
+    return { description: declared, content: { "application/json": { schema: ERROR } } };
+  if ("content" in declared) return declared;
+  return { description: declared.description ?? "", content: { "application/json": { schema: declared } } };
+}

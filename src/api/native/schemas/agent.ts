@@ -1,0 +1,63 @@
+import { RELEASE, TERM } from "./cluster.ts";
+import { array, choice, integer, map, model, nullable, object, STRING, string, time } from "./schema.ts";
+
+const BUILD_FIELDS = {
+  version: RELEASE,
+  commit: string("the commit that it was built from"),
+  uptime_seconds: integer("the age of its process"),
+};
+
+export const HEALTH = model("Health", "the health of this server", {
+  status: choice(["healthy", "degraded", "unhealthy"], "`degraded`: a check warns; `unhealthy`: a check fails"),
+  ...BUILD_FIELDS,
+  started_at: time("when it started; a change means a restart"),
+  checks: map(
+    object("a check", { status: choice(["pass", "warn", "fail"], "its result"), message: string("the details") }),
+    "by name: `storage`, `leader`, `quorum`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`",
+  ),
+  services: object("the catalog", {
+    instances: integer("the number of service instances"),
+    passing: integer("the number of passing ones"),
+  }),
+  kv_store: object("the key-value store", {
+    keys: integer("the number of keys"),
+    state_bytes: integer("the size of the state, which `limits.max_state_bytes` limits"),
+  }),
+  raft: object("its Raft state", {
+    role: choice(["leader", "follower", "pre-candidate", "candidate", "learner", "removed"], "its role"),
+    term: TERM,
+    commit_index: integer("the last committed index"),
+    applied_index: integer("the last applied index"),
+  }),
+});
+
+export const LIVENESS = model("Liveness", "the process is running", {
+  status: choice(["live"], "always `live`"),
+  "time?": time("the agent's time; absent while it starts"),
+});
+
+export const READINESS = model("Readiness", "whether the agent can serve requests", {
+  status: choice(["ready", "not ready"], "`not ready` has status 503"),
+  "reason?": string("why it is not ready"),
+});
+
+export const DEBUG_REPORT = model("DebugReport", "this server's part of a support bundle", {
+  ...BUILD_FIELDS,
+  runtime: object("the runtime", {
+    bun: string("Bun's version"),
+    platform: string("the operating system"),
+    arch: string("the CPU architecture"),
+    pid: integer("the process ID"),
+  }),
+  memory: map({ type: "integer", format: "int64" }, "memory usage in bytes, such as `rss` and `heapUsed`"),
+  heap: nullable(
+    object("the main thread's heap; null without `collect`", {
+      bytes: integer("its size"),
+      outside_bytes: integer("the memory that its objects hold outside of it"),
+      objects: map({ type: "integer", format: "int64" }, "the number of objects of the most frequent types"),
+    }),
+  ),
+  settings: map({}, "the configuration, with secrets redacted"),
+  log: array(STRING, "the last log lines"),
+  profile: nullable(map({}, "the CPU profile; null without `profile`")),
+});

@@ -1,0 +1,78 @@
+/** The part of OpenAPI's schema object that responses need. */
+export interface Schema {
+  /** The name of a shared component: the document and the generated types refer to the schema by it. */
+  readonly title?: string;
+  readonly description?: string;
+  readonly type?: "string" | "integer" | "boolean" | "array" | "object";
+  readonly format?: string;
+  readonly nullable?: true;
+  readonly enum?: readonly (string | null)[];
+  readonly items?: Schema;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly required?: readonly string[];
+  /** The values of a map. Objects with `properties` stay open, because a later release may add fields. */
+  readonly additionalProperties?: Schema;
+  readonly anyOf?: readonly Schema[];
+}
+
+/** A name that ends in `?` is optional. */
+type Fields = Readonly<Record<string, Schema>>;
+
+/** An item of a list or a value of a map, which the description of that field covers. */
+export const STRING: Schema = { type: "string" };
+
+export const MESSAGE = string("a summary for operators; the wording may change");
+
+export function string(description: string): Schema {
+  return { type: "string", description };
+}
+
+export function time(description: string): Schema {
+  return { type: "string", format: "date-time", description };
+}
+
+export function choice(values: readonly string[], description: string): Schema {
+  return { type: "string", enum: values, description };
+}
+
+export function integer(description: string): Schema {
+  return { type: "integer", format: "int64", description };
+}
+
+export function boolean(description: string): Schema {
+  return { type: "boolean", description };
+}
+
+export function array(items: Schema, description: string): Schema {
+  return { type: "array", items, description };
+}
+
+export function map(values: Schema, description: string): Schema {
+  return { type: "object", additionalProperties: values, description };
+}
+
+export function object(description: string, fields: Fields): Schema {
+  const names = Object.keys(fields);
+  const required = names.filter((name) => !name.endsWith("?"));
+  const properties = Object.fromEntries(Object.entries(fields).map(([name, field]) => [name.replace("?", ""), field]));
+  return { type: "object", description, properties, ...(required.length === 0 ? {} : { required }) };
+}
+
+/** An object with a name. */
+export function model(title: string, description: string, fields: Fields): Schema {
+  return { title, ...object(description, fields) };
+}
+
+export function anyOf(variants: readonly Schema[], description: string): Schema {
+  return { anyOf: variants, description };
+}
+
+/** Not for a schema with a title, because a reference cannot be nullable in OpenAPI 3.0. */
+export function nullable(schema: Schema): Schema {
+  return { ...schema, nullable: true, ...(schema.enum === undefined ? {} : { enum: [...schema.enum, null] }) };
+}
+
+/** The same fields, all optional. */
+export function optional(fields: Fields): Fields {
+  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name.replace(/\??$/, "?"), field]));
+}

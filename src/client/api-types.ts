@@ -1,0 +1,1529 @@
+// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by `bun scripts/docs.ts`: do not edit.
+// oxlint-disable max-lines, typescript/array-type, modules/layering
+
+/** The request had no token. */
+export interface AnonymousToken {
+  /** Always `anonymous`. */
+  readonly accessor_id: string;
+  /** Always empty. */
+  readonly policies: ReadonlyArray<string>;
+}
+
+/** Autopilot's configuration. */
+export interface AutopilotConfiguration {
+  /** Removes servers that are gone for good. */
+  readonly cleanup_dead_servers: boolean;
+  /** A server that was silent for longer is not healthy; at least 100ms; a duration such as 30s, 1m30s or 24h. */
+  readonly last_contact_threshold: string;
+  /** A server that is more entries behind is not healthy. */
+  readonly max_trailing_logs: number;
+  /** This many voters and standbys stay when dead servers are removed. */
+  readonly min_quorum: number;
+  /** A server that was silent for this long counts as dead; at least 1s; a duration such as 30s, 1m30s or 24h. */
+  readonly dead_server_after: string;
+  /** A server must be healthy for this long before it votes; a duration such as 30s, 1m30s or 24h. */
+  readonly server_stabilization_time: string;
+  /** One voter in each zone. */
+  readonly redundancy_zones: boolean;
+  /** Servers of a newer release replace the voters together. */
+  readonly upgrade_migration: boolean;
+}
+
+/** Autopilot's view of the cluster. */
+export interface AutopilotState {
+  /** All servers are healthy; null: not known. */
+  readonly healthy: boolean | null;
+  /** The number of voters that can fail; null: not known. */
+  readonly failure_tolerance: number | null;
+  /** The node ID of the leader; null: none is known. */
+  readonly leader: string | null;
+  /** The node IDs of the voters. */
+  readonly voters: ReadonlyArray<string>;
+  /** All members. */
+  readonly servers: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** `staging`: it becomes a voter once it is stable. */
+    readonly state: "leader" | "voter" | "non-voter" | "staging";
+    /** It meets autopilot's thresholds. */
+    readonly healthy: boolean;
+    /** Why it is not healthy. */
+    readonly reasons: ReadonlyArray<string>;
+    /** When `healthy` last changed. */
+    readonly stable_since: string;
+    /** Milliseconds since the last contact; null: there was none. */
+    readonly last_contact_ms: number | null;
+    /** The last index in its log. */
+    readonly last_index: number;
+    /** Its redundancy zone; null: none. */
+    readonly zone?: string | null;
+    /** The release that it runs. */
+    readonly version?: string;
+    /** The condition for autopilot's next step with it; null: none is planned. */
+    readonly waits_for: string | null;
+  }>;
+  /** What autopilot did last; null: nothing. */
+  readonly last_action: string | null;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
+/** The configuration was stored. */
+export interface AutopilotStored {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The bootstrap token. */
+export interface BootstrapToken {
+  /** The public ID of the token. */
+  readonly accessor_id: string;
+  /** The secret; no later response contains it. */
+  readonly secret: string;
+  /** The names of its policies. */
+  readonly policies: ReadonlyArray<string>;
+}
+
+/** A health check of an instance. */
+export interface Check {
+  /** `service:NAME:INSTANCE`, followed by the check's name if Konsul runs it. */
+  readonly id: string;
+  /** The name of the check; `ttl` or `reported` if the application reports the status. */
+  readonly name: string;
+  /** The name of the service. */
+  readonly service: string;
+  /** The ID of the instance. */
+  readonly instance: string;
+  /** The last result. */
+  readonly status: "passing" | "warning" | "critical";
+  /** The output of the last result. */
+  readonly output: string;
+  /** The URL of an HTTP check. */
+  readonly http?: string;
+  /** The address of a TCP check. */
+  readonly tcp?: string;
+  /** The duration between two runs. */
+  readonly interval?: string;
+  /** The time limit of a run. */
+  readonly timeout?: string;
+  /** Consecutive successes until it is passing. */
+  readonly success_threshold?: number;
+  /** Consecutive failures until it is critical. */
+  readonly failure_threshold?: number;
+}
+
+/** The condition held. */
+export interface CheckIndexResult {
+  /** The operation. */
+  readonly op: "check-index";
+  /** The key. */
+  readonly key: string;
+  /** The key's index; 0: it is absent. */
+  readonly modify_index: number;
+}
+
+/** The checks. */
+export interface CheckList {
+  /** Sorted by service. */
+  readonly checks: ReadonlyArray<Check>;
+}
+
+/** The status was stored. */
+export interface CheckUpdated {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The ID of the check. */
+  readonly id: string;
+  /** Its new status. */
+  readonly status: "passing" | "warning" | "critical";
+}
+
+/** The health of the servers. */
+export interface ClusterHealth {
+  /** `unavailable`: no leader is known. */
+  readonly state: "healthy" | "degraded" | "unavailable";
+  /** The number of voters that can fail; null: not known. */
+  readonly failure_tolerance: number | null;
+  /** All members. */
+  readonly servers: ReadonlyArray<ServerHealth>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
+/** The status of the cluster. */
+export interface ClusterStatus {
+  /** The cluster ID. */
+  readonly cluster_id: string;
+  /** `unavailable`: no leader is known. */
+  readonly state: "healthy" | "degraded" | "unavailable";
+  /** The leader; null: none is known. */
+  readonly leader: {
+    /** The node ID. */
+    readonly id: string;
+    /** The node name. */
+    readonly name: string;
+    /** The address of its peer port. */
+    readonly address: string;
+    /** The address of its HTTP API. */
+    readonly http_address: string;
+  } | null;
+  /** All members. */
+  readonly nodes: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** The node name. */
+    readonly name: string;
+    /** The address of its peer port. */
+    readonly address: string;
+    /** The address of its HTTP API. */
+    readonly http_address: string;
+    /** Its role, if it is reachable. */
+    readonly state: "leader" | "follower" | "candidate" | "learner" | "unreachable" | "removed";
+    /** It counts towards the quorum. */
+    readonly voter: boolean;
+    /** Its redundancy zone; null: none. */
+    readonly zone: string | null;
+    /** The release that it runs. */
+    readonly version: string;
+    /** Milliseconds since the last contact; null: there was none. */
+    readonly last_contact_ms: number | null;
+    /** The last index that it has stored; null: not known. */
+    readonly match_index: number | null;
+    /** Its replication lag in log entries; null: not known. */
+    readonly lag_entries: number | null;
+    /** It is out of disk space. */
+    readonly disk_full: boolean;
+  }>;
+  /** The number of voters that form a majority. */
+  readonly quorum: number;
+  /** The number of voters. */
+  readonly voters: number;
+  /** The number of healthy voters; null: not known. */
+  readonly healthy_voters: number | null;
+  /** The number of voters that can fail; null: not known. */
+  readonly failure_tolerance: number | null;
+  /** The servers do not agree on the time. */
+  readonly clocks_disagree: boolean;
+  /** Autopilot's view; null: not known. */
+  readonly autopilot: {
+    /** All servers are healthy. */
+    readonly healthy: boolean;
+    /** All members. */
+    readonly servers: ReadonlyArray<ServerHealth>;
+  } | null;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+  /** The Raft log of the server that responded. */
+  readonly stats: {
+    /** The Raft term. */
+    readonly term: number;
+    /** The last committed index. */
+    readonly commit_index: number;
+    /** The last applied index. */
+    readonly applied_index: number;
+    /** The last index in the log. */
+    readonly last_log_index: number;
+    /** The first index in the log. */
+    readonly first_log_index: number;
+    /** The index of the last snapshot. */
+    readonly last_snapshot_index: number;
+    /** The size of the log. */
+    readonly log_size_bytes: number;
+  };
+}
+
+/** The leader and its term. */
+export interface CurrentLeader {
+  /** The node ID. */
+  readonly id: string;
+  /** The node name. */
+  readonly name: string;
+  /** The address of its peer port. */
+  readonly address: string;
+  /** The address of its HTTP API. */
+  readonly http_address: string;
+  /** The Raft term. */
+  readonly term: number;
+}
+
+/** This server's part of a support bundle. */
+export interface DebugReport {
+  /** The release that it runs. */
+  readonly version: string;
+  /** The commit that it was built from. */
+  readonly commit: string;
+  /** The age of its process. */
+  readonly uptime_seconds: number;
+  /** The runtime. */
+  readonly runtime: {
+    /** Bun's version. */
+    readonly bun: string;
+    /** The operating system. */
+    readonly platform: string;
+    /** The CPU architecture. */
+    readonly arch: string;
+    /** The process ID. */
+    readonly pid: number;
+  };
+  /** Memory usage in bytes, such as `rss` and `heapUsed`. */
+  readonly memory: Readonly<Record<string, number>>;
+  /** The main thread's heap; null without `collect`. */
+  readonly heap: {
+    /** Its size. */
+    readonly bytes: number;
+    /** The memory that its objects hold outside of it. */
+    readonly outside_bytes: number;
+    /** The number of objects of the most frequent types. */
+    readonly objects: Readonly<Record<string, number>>;
+  } | null;
+  /** The configuration, with secrets redacted. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** The last log lines. */
+  readonly log: ReadonlyArray<string>;
+  /** The CPU profile; null without `profile`. */
+  readonly profile: Readonly<Record<string, unknown>> | null;
+}
+
+/** A key was deleted, or expired. */
+export interface DeleteEvent {
+  /** The type of the event. */
+  readonly event: "delete";
+  /** The position in the stream; pass it as `Last-Event-ID` to resume. */
+  readonly id: string;
+  /** The deleted key. */
+  readonly data: {
+    /** The key. */
+    readonly key: string;
+    /** The index of the deletion. */
+    readonly modify_index: number;
+  };
+}
+
+/** The key is absent now. */
+export interface DeleteResult {
+  /** The operation. */
+  readonly op: "delete";
+  /** The key. */
+  readonly key: string;
+}
+
+/** The instances were deregistered. */
+export interface Deregistered {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the service. */
+  readonly name: string;
+  /** The number of removed instances. */
+  readonly count: number;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The last event of a stream. */
+export interface EndEvent {
+  /** The type of the event. */
+  readonly event: "end";
+  /** The position in the stream; pass it as `Last-Event-ID` to resume. */
+  readonly id?: string;
+  /** Why the stream ends. */
+  readonly data: {
+    /** The stable code of an error. */
+    readonly error: ErrorCode;
+    /** The cause, for operators. */
+    readonly message: string;
+  };
+}
+
+/** A past version whose value was erased. */
+export interface ErasedKey {
+  /** The key. */
+  readonly key: string;
+  /** Always true. */
+  readonly erased: boolean;
+}
+
+/** The stable code of an error. */
+export type ErrorCode = "not_leader" | "bad_request" | "invalid_key" | "invalid_json" | "unauthenticated" | "permission_denied" | "not_found" | "method_not_allowed" | "cas_conflict" | "lock_held" | "conflict" | "would_lose_quorum" | "forgotten" | "too_large" | "unsupported_media_type" | "rate_limited" | "internal" | "no_leader" | "overloaded" | "shutting_down" | "disk_full" | "state_full" | "untrusted_node" | "stale" | "timeout" | "outcome_unknown";
+
+/** An error; a revert that failed halfway also reports what it had done. */
+export interface ErrorResponse {
+  /** The stable code of an error. */
+  readonly error: ErrorCode;
+  /** What happened and what to do; the wording may change. */
+  readonly message: string;
+  /** The ID of the request in the agent's log. */
+  readonly request_id: string;
+  /** With status 400: the invalid parameter, header or field. */
+  readonly field?: string;
+  /** With status 401 or 403: the missing permission, such as `kv:write`. */
+  readonly missing?: string;
+  /** The leader. */
+  readonly leader?: Leader;
+  /** With `cas_conflict`: the current index; 0: it does not exist. */
+  readonly modify_index?: number;
+  /** With `lock_held`: the holder; null: nobody holds the lock. */
+  readonly session?: string | null;
+  /** With `lock_held`: the rest of the lock delay. */
+  readonly retry_after_ms?: number;
+  /** With `conflict`: the failed operations of a transaction. */
+  readonly errors?: ReadonlyArray<OperationError>;
+  /** With status 409: a code for the cause, such as `cluster-version` or `last-voter`. */
+  readonly reason?: string;
+  /** With `too_large`: the number of keys under the prefix. */
+  readonly count?: number;
+  /** After a second ACL bootstrap: the number for the reset file. */
+  readonly reset_index?: number;
+  /** The key that was not found. */
+  readonly key?: string;
+  /** The service that was not found. */
+  readonly name?: string;
+  /** The instance or session that was not found. */
+  readonly id?: string;
+  /** The server that the error is about. */
+  readonly node_id?: string;
+  /** The address of the server that could not join. */
+  readonly address?: string;
+  /** A token that still has the policy. */
+  readonly accessor_id?: string;
+  /** The sum of `created`, `changed` and `deleted`. */
+  readonly reverted?: number;
+  /** The number of keys that were recreated. */
+  readonly created?: number;
+  /** The number of keys that got their earlier value. */
+  readonly changed?: number;
+  /** The number of keys that were deleted. */
+  readonly deleted?: number;
+  /** The parameters that undo this revert; absent if nothing was written. */
+  readonly undo?: RevertUndo;
+}
+
+/** The key with its value. */
+export interface GetResult {
+  /** The operation. */
+  readonly op: "get";
+  /** The key. */
+  readonly key: string;
+  /** The value, if it is valid UTF-8. */
+  readonly value?: string;
+  /** Otherwise the value as base64. */
+  readonly value_base64?: string;
+  /** The index of the last write; use it as `cas`. */
+  readonly modify_index: number;
+  /** The index of the write that created the key. */
+  readonly create_index: number;
+  /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+  readonly flags: number;
+  /** The fencing token of the key's lock, if it was ever acquired. */
+  readonly lock_index?: number;
+  /** The ID of the session that holds the lock. */
+  readonly session?: string;
+}
+
+/** The health of this server. */
+export interface Health {
+  /** `degraded`: a check warns; `unhealthy`: a check fails. */
+  readonly status: "healthy" | "degraded" | "unhealthy";
+  /** The release that it runs. */
+  readonly version: string;
+  /** The commit that it was built from. */
+  readonly commit: string;
+  /** The age of its process. */
+  readonly uptime_seconds: number;
+  /** When it started; a change means a restart. */
+  readonly started_at: string;
+  /** By name: `storage`, `leader`, `quorum`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`. */
+  readonly checks: Readonly<Record<string, {
+    /** Its result. */
+    readonly status: "pass" | "warn" | "fail";
+    /** The details. */
+    readonly message: string;
+  }>>;
+  /** The catalog. */
+  readonly services: {
+    /** The number of service instances. */
+    readonly instances: number;
+    /** The number of passing ones. */
+    readonly passing: number;
+  };
+  /** The key-value store. */
+  readonly kv_store: {
+    /** The number of keys. */
+    readonly keys: number;
+    /** The size of the state, which `limits.max_state_bytes` limits. */
+    readonly state_bytes: number;
+  };
+  /** Its Raft state. */
+  readonly raft: {
+    /** Its role. */
+    readonly role: "leader" | "follower" | "pre-candidate" | "candidate" | "learner" | "removed";
+    /** The Raft term. */
+    readonly term: number;
+    /** The last committed index. */
+    readonly commit_index: number;
+    /** The last applied index. */
+    readonly applied_index: number;
+  };
+}
+
+/** The TTL was renewed. */
+export interface HeartbeatReceived {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the service. */
+  readonly name: string;
+  /** The ID of the instance. */
+  readonly id: string;
+  /** The status of the instance's own check. */
+  readonly status: "passing" | "warning" | "critical";
+}
+
+/** With `history`: the past values were erased. */
+export interface HistoryErased {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The key or prefix. */
+  readonly key: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+  /** A current value still exists; it was not erased. */
+  readonly current: boolean;
+}
+
+/** The matches. */
+export interface InstanceSearch {
+  /** The first 50, exact matches first. */
+  readonly instances: ReadonlyArray<{
+    /** The name of the service. */
+    readonly service: string;
+    /** The ID of the instance. */
+    readonly id: string;
+    /** Its address and port. */
+    readonly address: string;
+    /** The worst status of its checks. */
+    readonly status: "passing" | "warning" | "critical";
+  }>;
+  /** The number of all matches. */
+  readonly count: number;
+}
+
+/** The key was deleted. */
+export interface KeyDeleted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The key. */
+  readonly key: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** A key with its value. */
+export interface KeyEntry {
+  /** The key. */
+  readonly key: string;
+  /** The value, if it is valid UTF-8. */
+  readonly value?: string;
+  /** Otherwise the value as base64. */
+  readonly value_base64?: string;
+  /** The index of the last write; use it as `cas`. */
+  readonly modify_index: number;
+  /** The index of the write that created the key. */
+  readonly create_index: number;
+  /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+  readonly flags: number;
+  /** The fencing token of the key's lock, if it was ever acquired. */
+  readonly lock_index?: number;
+  /** The ID of the session that holds the lock. */
+  readonly session?: string;
+  /** The earliest time at which the key expires; null: not known. */
+  readonly expires?: string | null;
+  /** The key's own TTL, such as `1m`. */
+  readonly ttl?: string;
+  /** The key is attached to an etcd lease. */
+  readonly leased?: boolean;
+}
+
+/** With `keys`: a page of keys without values. */
+export interface KeyNamePage {
+  /** In byte order. */
+  readonly keys: ReadonlyArray<string>;
+  /** Pass it as `after` for the next page; absent on the last page. */
+  readonly next?: string;
+  /** With `at`: the index that the page reflects; pass it as `at` for the next page. */
+  readonly at?: number;
+}
+
+/** A page of keys with their values. */
+export interface KeyPage {
+  /** In byte order of the keys. */
+  readonly entries: ReadonlyArray<KeyEntry | ErasedKey>;
+  /** Pass it as `after` for the next page; absent on the last page. */
+  readonly next?: string;
+  /** With `at`: the index that the page reflects; pass it as `at` for the next page. */
+  readonly at?: number;
+}
+
+/** A key with an excerpt of its value. */
+export interface KeyPreview {
+  /** The key. */
+  readonly key: string;
+  /** The size of the value in bytes. */
+  readonly size: number;
+  /** The excerpt; null: the value is binary. */
+  readonly text: string | null;
+  /** The index of the last write; use it as `cas`. */
+  readonly modify_index: number;
+  /** The ID of the session that holds the lock. */
+  readonly session?: string;
+  /** With `search`: where the text was found. */
+  readonly found_in?: "name" | "value";
+  /** The earliest time at which the key expires; null: not known. */
+  readonly expires?: string | null;
+  /** The key's own TTL, such as `1m`. */
+  readonly ttl?: string;
+  /** The key is attached to an etcd lease. */
+  readonly leased?: boolean;
+}
+
+/** With `rows` or `ending`: a page of previews. */
+export interface KeyPreviewPage {
+  /** The number of keys on all pages. */
+  readonly total: number;
+  /** With `rows`: the position of the first row. */
+  readonly offset?: number;
+  /** In byte order, or with `ending` by expiry. */
+  readonly rows: ReadonlyArray<KeyPreview>;
+}
+
+/** With `revert`: the key was reverted, or would be in a dry run. */
+export interface KeyReverted {
+  /** The key. */
+  readonly key: string;
+  /** The Raft index of this write; absent in a dry run. */
+  readonly modify_index?: number;
+  /** The TTL that the key has again. */
+  readonly ttl?: string;
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The index that was reverted to. */
+  readonly to: number;
+  /** The time that was reverted to, if the request named a time. */
+  readonly to_time?: string;
+  /** The sum of `created`, `changed` and `deleted`. */
+  readonly reverted: number;
+  /** The number of keys that were recreated. */
+  readonly created: number;
+  /** The number of keys that got their earlier value. */
+  readonly changed: number;
+  /** The number of keys that were deleted. */
+  readonly deleted: number;
+  /** The parameters that undo this revert; absent if nothing was written. */
+  readonly undo?: RevertUndo;
+}
+
+/** With `search`: the matches. */
+export interface KeySearch {
+  /** Matches by name, then matches by value. */
+  readonly rows: ReadonlyArray<KeyPreview>;
+  /** The number of matches by name. */
+  readonly by_name: number;
+  /** The number of matches by value. */
+  readonly by_value: number;
+  /** The number of keys searched so far. */
+  readonly searched: number;
+  /** The number of keys under the prefix. */
+  readonly total: number;
+  /** There were more matches than `limit`. */
+  readonly truncated: boolean;
+  /** The search ran out of time: pass it as `after` to continue. */
+  readonly next?: string;
+}
+
+/** With `folders`: the next level below the prefix. */
+export interface KeyTreeLevel {
+  /** The number of keys under the prefix. */
+  readonly keys: number;
+  /** The prefixes up to the next slash. */
+  readonly folders: ReadonlyArray<PrefixCount>;
+  /** The first 200 keys that have no further slash. */
+  readonly names: ReadonlyArray<string>;
+}
+
+/** A version of a key; it has no value if deleted, erased or `brief`. */
+export interface KeyVersion {
+  /** The index of the last write; use it as `cas`. */
+  readonly modify_index: number;
+  /** What the change did. */
+  readonly kind: "set" | "delete" | "lock" | "unlock";
+  /** The time of the change; null: not known. */
+  readonly time: string | null;
+  /** If `time` is null: an upper bound for it, where one is known. */
+  readonly before?: string | null;
+  /** The accessor ID of the token that made the change; null: none is known. */
+  readonly by: string | null;
+  /** The description of that token. */
+  readonly by_name?: string;
+  /** The key. */
+  readonly key?: string;
+  /** The value, if it is valid UTF-8. */
+  readonly value?: string;
+  /** Otherwise the value as base64. */
+  readonly value_base64?: string;
+  /** The index of the write that created the key. */
+  readonly create_index?: number;
+  /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+  readonly flags?: number;
+  /** The fencing token of the key's lock, if it was ever acquired. */
+  readonly lock_index?: number;
+  /** The ID of the session that holds the lock. */
+  readonly session?: string;
+  /** With `brief`: the first removed line; null: the key did not exist. */
+  readonly was?: string | null;
+  /** With `brief`: the first added line; null: the key was deleted. */
+  readonly now?: string | null;
+  /** With `brief`: the number of lines that differ. */
+  readonly lines?: number;
+  /** With `brief`: one of the values is not text. */
+  readonly binary?: boolean;
+  /** A value was erased from the history. */
+  readonly erased?: boolean;
+}
+
+/** With `versions`: the history of the key. */
+export interface KeyVersions {
+  /** The key. */
+  readonly key: string;
+  /** Newest first. */
+  readonly versions: ReadonlyArray<KeyVersion>;
+  /** `limit` left out older versions. */
+  readonly more: boolean;
+  /** False: the key may have had versions that the history does not retain. */
+  readonly complete: boolean;
+}
+
+/** The value was stored. */
+export interface KeyWritten {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The key. */
+  readonly key: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+  /** Advice, if the body looks like JSON that was sent without its content type. */
+  readonly hint?: string;
+}
+
+/** The leader. */
+export interface Leader {
+  /** The node ID. */
+  readonly id: string;
+  /** The node name. */
+  readonly name: string;
+  /** The address of its peer port. */
+  readonly address: string;
+  /** The address of its HTTP API. */
+  readonly http_address: string;
+}
+
+/** Leadership was transferred, or the target has it already. */
+export interface LeadershipTransferred {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+}
+
+/** The process is running. */
+export interface Liveness {
+  /** Always `live`. */
+  readonly status: "live";
+  /** The agent's time; absent while it starts. */
+  readonly time?: string;
+}
+
+/** With `acquire` or `release`: the lock changed, and the value was stored. */
+export interface LockWritten {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The key. */
+  readonly key: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+  /** The fencing token: it increases with each new holder. */
+  readonly lock_index: number;
+}
+
+/** The machine. */
+export interface Machine {
+  /** The node name. */
+  readonly name: string;
+  /** The node ID. */
+  readonly id: string;
+  /** Its address in the catalog. */
+  readonly address: string;
+  /** In this order: connected, disconnected, restarting, suspected partition, unreachable, not known. */
+  readonly state: "here" | "absent" | "away" | "held" | "critical" | "unknown";
+  /** The node ID of the server that its agent is connected to; null: none. */
+  readonly server: string | null;
+  /** The release of its agent; null: not known. */
+  readonly version: string | null;
+  /** Since when it is in this state; null: not known. */
+  readonly since: string | null;
+  /** Its redundancy zone; null: none. */
+  readonly zone: string | null;
+  /** The reason for its maintenance; null: it is not in maintenance. */
+  readonly maintenance: string | null;
+  /** It has a client agent. */
+  readonly has_agent: boolean;
+  /** The checks that belong to no service. */
+  readonly checks: ReadonlyArray<{
+    /** The ID of the check. */
+    readonly id: string;
+    /** Its name. */
+    readonly name: string;
+    /** Its last result. */
+    readonly status: "passing" | "warning" | "critical";
+    /** The output of its last result. */
+    readonly output: string;
+  }>;
+  /** Those that the token may read, as with `detail`. */
+  readonly instances: ReadonlyArray<{
+    /** The name of the service. */
+    readonly service: string;
+    /** The ID of the instance. */
+    readonly id: string;
+    /** Its host name or IP address. */
+    readonly address: string;
+    /** Its port. */
+    readonly port: number;
+    /** Its tags. */
+    readonly tags: ReadonlyArray<string>;
+    /** Its metadata. */
+    readonly meta: Readonly<Record<string, string>>;
+    /** Its weight for load balancing. */
+    readonly weight: number;
+    /** It is critical after this duration without a heartbeat; null: it needs none. */
+    readonly ttl: string | null;
+    /** The worst status of its checks; `maintenance` only with `detail`, otherwise `critical`. */
+    readonly status: "passing" | "warning" | "critical" | "maintenance";
+    /** Its health checks. */
+    readonly checks: ReadonlyArray<Check>;
+    /** The index of its first registration. */
+    readonly create_index: number;
+    /** The index of its last change; use it as `cas`. */
+    readonly modify_index: number;
+    /** With `detail`: since when it has this status; null: not known. */
+    readonly since?: string | null;
+    /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
+    readonly day?: Timeline;
+    /** With `detail`: the node that it is registered on. */
+    readonly machine?: string;
+  }>;
+  /** The last 50, newest first. */
+  readonly events: ReadonlyArray<{
+    /** The name of the service. */
+    readonly service: string;
+    /** The time of the change. */
+    readonly time: string;
+    /** The ID of the instance. */
+    readonly instance: string;
+    /** The status before. */
+    readonly from: "passing" | "warning" | "critical" | "maintenance";
+    /** The status after. */
+    readonly to: "passing" | "warning" | "critical" | "maintenance";
+    /** The first line of the check's output. */
+    readonly output: string;
+  }>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
+/** The machines that have a client agent. */
+export interface MachineList {
+  /** Sorted by name. */
+  readonly machines: ReadonlyArray<{
+    /** The node name. */
+    readonly name: string;
+    /** The node ID. */
+    readonly id: string;
+    /** Its address in the catalog. */
+    readonly address: string;
+    /** In this order: connected, disconnected, restarting, suspected partition, unreachable, not known. */
+    readonly state: "here" | "absent" | "away" | "held" | "critical" | "unknown";
+    /** The node ID of the server that its agent is connected to; null: none. */
+    readonly server: string | null;
+    /** The release of its agent; null: not known. */
+    readonly version: string | null;
+    /** Since when it is in this state; null: not known. */
+    readonly since: string | null;
+    /** Its redundancy zone; null: none. */
+    readonly zone: string | null;
+    /** The reason for its maintenance; null: it is not in maintenance. */
+    readonly maintenance: string | null;
+    /** The number of its service instances. */
+    readonly instances: number;
+    /** The names of its services that the token may read. */
+    readonly services: ReadonlyArray<string>;
+  }>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
+/** The machine was removed. */
+export interface MachineRemoved {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The node name. */
+  readonly name: string;
+}
+
+/** Maintenance mode was enabled or disabled. */
+export interface MaintenanceSet {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the service. */
+  readonly name: string;
+  /** The ID of the instance. */
+  readonly id: string;
+}
+
+/** The role of the server was changed. */
+export interface MemberChanged {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The node ID. */
+  readonly node_id: string;
+  /** Its new role. */
+  readonly status: "learner" | "voter";
+}
+
+/** The server is a member. */
+export interface MemberJoined {
+  /** The node ID. */
+  readonly node_id: string;
+  /** The address of its peer port. */
+  readonly address: string;
+  /** Its role. */
+  readonly status: "learner" | "voter";
+}
+
+/** The node was removed from the cluster. */
+export interface MemberRemoved {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The node ID. */
+  readonly node_id: string;
+}
+
+/** An operation that failed a transaction. */
+export interface OperationError {
+  /** Its position in the request, from 0. */
+  readonly operation: number;
+  /** Why it failed. */
+  readonly error: "not_found" | "cas_conflict";
+  /** The cause, for operators. */
+  readonly message: string;
+  /** With `cas_conflict`: the key's current index. */
+  readonly modify_index?: number;
+}
+
+/** The servers. */
+export interface PeerList {
+  /** All members. */
+  readonly peers: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** The node name. */
+    readonly name: string;
+    /** The address of its peer port. */
+    readonly address: string;
+    /** The address of its HTTP API. */
+    readonly http_address: string;
+    /** Its role, if it is reachable. */
+    readonly state: "leader" | "follower" | "candidate" | "learner" | "unreachable" | "removed";
+    /** It counts towards the quorum. */
+    readonly voter: boolean;
+    /** Its redundancy zone; null: none. */
+    readonly zone: string | null;
+    /** The release that it runs. */
+    readonly version: string;
+  }>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
+/** The permissions of the token. */
+export interface Permissions {
+  /** False: ACLs are disabled, and there are no other fields. */
+  readonly enabled: boolean;
+  /** The token. */
+  readonly token?: {
+    /** The public ID of the token. */
+    readonly accessor_id: string;
+    /** Its description. */
+    readonly description: string;
+  };
+  /** By capability, such as `read`. */
+  readonly may?: Readonly<Record<string, {
+    /** The token has it. */
+    readonly allowed: boolean;
+    /** The policy that decides; null: no rule matches. */
+    readonly policy: string | null;
+    /** The rule that decides. */
+    readonly rule: string | null;
+    /** If denied: longer names with this prefix for which it is allowed. */
+    readonly below?: ReadonlyArray<string>;
+  }>>;
+}
+
+/** An ACL policy. */
+export interface Policy {
+  /** The name of the policy. */
+  readonly name: string;
+  /** Its description. */
+  readonly description: string;
+  /** Its rules. */
+  readonly rules: ReadonlyArray<{
+    /** The kind of resource. */
+    readonly resource: "kv" | "service" | "health" | "session" | "cluster" | "acl";
+    /** Matches names that start with it. */
+    readonly prefix?: string;
+    /** Matches this name. */
+    readonly exact?: string;
+    /** Matches names by this pattern. */
+    readonly glob?: string;
+    /** What it allows, or `deny`. */
+    readonly capabilities: ReadonlyArray<string>;
+  }>;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+}
+
+/** The policy was stored or deleted. */
+export interface PolicyChanged {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the policy. */
+  readonly name: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The policies. */
+export interface PolicyList {
+  /** All policies. */
+  readonly policies: ReadonlyArray<Policy>;
+}
+
+/** What the rules would make readable. */
+export interface PolicyPreview {
+  /** The keys. */
+  readonly keys: {
+    /** The number of readable keys. */
+    readonly open: number;
+    /** The number of all keys. */
+    readonly total: number;
+    /** The first 20 prefixes with readable keys. */
+    readonly folders: ReadonlyArray<PrefixCount>;
+  };
+  /** The services. */
+  readonly services: {
+    /** The number of readable services. */
+    readonly open: number;
+    /** The number of all services. */
+    readonly total: number;
+  };
+}
+
+/** A prefix with the number of its keys. */
+export interface PrefixCount {
+  /** The full prefix. */
+  readonly prefix: string;
+  /** The number of keys under it, at any depth. */
+  readonly keys: number;
+}
+
+/** With `recurse`: the keys were deleted. */
+export interface PrefixDeleted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The number of deleted keys. */
+  readonly deleted: number;
+  /** Keys remain under the prefix: repeat the request. */
+  readonly more: boolean;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The keys were reverted, or would be in a dry run. */
+export interface PrefixReverted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The index that was reverted to. */
+  readonly to: number;
+  /** The time that was reverted to, if the request named a time. */
+  readonly to_time?: string;
+  /** The sum of `created`, `changed` and `deleted`. */
+  readonly reverted: number;
+  /** The number of keys that were recreated. */
+  readonly created: number;
+  /** The number of keys that got their earlier value. */
+  readonly changed: number;
+  /** The number of keys that were deleted. */
+  readonly deleted: number;
+  /** The parameters that undo this revert; absent if nothing was written. */
+  readonly undo?: RevertUndo;
+  /** The keys that were left as they are. */
+  readonly skipped: ReadonlyArray<{
+    /** The key. */
+    readonly key: string;
+    /** A lock is involved, the version's lease has expired, the key changed meanwhile, or the version was erased. */
+    readonly reason: "locked" | "leased" | "changed" | "erased";
+  }>;
+  /** The keys of `skipped`. */
+  readonly left: ReadonlyArray<string>;
+  /** `limit` was reached: pass it as `from` to continue. */
+  readonly next?: string;
+}
+
+/** A key was written. */
+export interface PutEvent {
+  /** The type of the event. */
+  readonly event: "put";
+  /** The position in the stream; pass it as `Last-Event-ID` to resume. */
+  readonly id: string;
+  /** The key with its new value. */
+  readonly data: {
+    /** The key. */
+    readonly key: string;
+    /** The value, if it is valid UTF-8. */
+    readonly value?: string;
+    /** Otherwise the value as base64. */
+    readonly value_base64?: string;
+    /** The index of the last write; use it as `cas`. */
+    readonly modify_index: number;
+    /** The index of the write that created the key. */
+    readonly create_index: number;
+    /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+    readonly flags: number;
+    /** The fencing token of the key's lock, if it was ever acquired. */
+    readonly lock_index?: number;
+    /** The ID of the session that holds the lock. */
+    readonly session?: string;
+  };
+}
+
+/** The current Raft membership. */
+export interface RaftConfiguration {
+  /** The index of its log entry. */
+  readonly index: number;
+  /** The node IDs of the voters. */
+  readonly voters: ReadonlyArray<string>;
+  /** During joint consensus: those of the old voters. */
+  readonly outgoing: ReadonlyArray<string>;
+  /** Those of the members that do not vote. */
+  readonly learners: ReadonlyArray<string>;
+  /** The cluster version. */
+  readonly cluster_version: number;
+  /** It changes with each disaster recovery. */
+  readonly epoch: {
+    /** The number of recoveries. */
+    readonly counter: number;
+    /** Distinguishes recoveries with the same counter. */
+    readonly random: string;
+  };
+}
+
+/** Whether the agent can serve requests. */
+export interface Readiness {
+  /** `not ready` has status 503. */
+  readonly status: "ready" | "not ready";
+  /** Why it is not ready. */
+  readonly reason?: string;
+}
+
+/** The instance was registered. */
+export interface Registered {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The name of the service. */
+  readonly name: string;
+  /** The ID of the instance. */
+  readonly id: string;
+  /** The index of the instance's last change. */
+  readonly modify_index: number;
+}
+
+/** Changes were missed: read the keys again. */
+export interface ResetEvent {
+  /** The type of the event. */
+  readonly event: "reset";
+  /** The position in the stream; pass it as `Last-Event-ID` to resume. */
+  readonly id: string;
+  /** Where the stream continues. */
+  readonly data: {
+    /** Later events follow this index. */
+    readonly index: number;
+  };
+}
+
+/** With `check`: the backup is intact, and nothing was changed. */
+export interface RestorePreview {
+  /** When the backup was taken. */
+  readonly taken_at: string;
+  /** The index of its state. */
+  readonly index: number;
+  /** The cluster that it was taken from. */
+  readonly cluster_id: string;
+  /** The release that wrote it. */
+  readonly version: string;
+  /** The size of the state. */
+  readonly before: StateCounts;
+  /** The size of the state. */
+  readonly after: StateCounts;
+  /** The number of keys that a restore would create or change. */
+  readonly returning: number;
+  /** The number of keys that it would delete. */
+  readonly vanishing: number;
+  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. */
+  readonly left_out: Readonly<Record<string, {
+    /** How many. */
+    readonly count: number;
+    /** The first names. */
+    readonly names: ReadonlyArray<string>;
+  }>>;
+  /** The token of this request is still valid after the restore. */
+  readonly token_stays: boolean;
+}
+
+/** The backup was restored. */
+export interface Restored {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+  /** The number of keys. */
+  readonly keys: number;
+  /** The number of service instances. */
+  readonly services: number;
+  /** The number of ACL tokens. */
+  readonly tokens: number;
+  /** The number of ACL policies. */
+  readonly policies: number;
+  /** What is not restored, by kind: `sessions`, `locks`, `session_keys`, `expiring_keys`. */
+  readonly left_out: Readonly<Record<string, {
+    /** How many. */
+    readonly count: number;
+    /** The first names. */
+    readonly names: ReadonlyArray<string>;
+  }>>;
+  /** The token of this request is still valid after the restore. */
+  readonly token_stays: boolean;
+}
+
+/** The parameters that undo this revert; absent if nothing was written. */
+export interface RevertUndo {
+  /** Pass it as `revert`. */
+  readonly to: number;
+  /** Pass it as `until`. */
+  readonly until: number;
+  /** The number of log entries that the revert wrote. */
+  readonly writes: number;
+}
+
+/** Autopilot's view of a server. */
+export interface ServerHealth {
+  /** The node ID. */
+  readonly id: string;
+  /** `staging`: it becomes a voter once it is stable. */
+  readonly state: "leader" | "voter" | "non-voter" | "staging";
+  /** It meets autopilot's thresholds. */
+  readonly healthy: boolean;
+  /** Why it is not healthy. */
+  readonly reasons: ReadonlyArray<string>;
+  /** When `healthy` last changed. */
+  readonly stable_since: string;
+  /** Milliseconds since the last contact; null: there was none. */
+  readonly last_contact_ms: number | null;
+  /** The last index in its log. */
+  readonly last_index: number;
+}
+
+/** The instances of the service. */
+export interface Service {
+  /** The name of the service. */
+  readonly name: string;
+  /** The instances that match the filters. */
+  readonly instances: ReadonlyArray<ServiceInstance>;
+  /** With `detail`: the last 50, newest first. */
+  readonly events?: ReadonlyArray<{
+    /** The time of the change. */
+    readonly time: string;
+    /** The ID of the instance. */
+    readonly instance: string;
+    /** The status before. */
+    readonly from: "passing" | "warning" | "critical" | "maintenance";
+    /** The status after. */
+    readonly to: "passing" | "warning" | "critical" | "maintenance";
+    /** The first line of the check's output. */
+    readonly output: string;
+  }>;
+}
+
+/** The instances of the service, and their checks. */
+export interface ServiceHealth {
+  /** The name of the service. */
+  readonly name: string;
+  /** The instances that match the filters. */
+  readonly instances: ReadonlyArray<ServiceInstance>;
+  /** The checks of these instances. */
+  readonly checks: ReadonlyArray<Check>;
+}
+
+/** An instance of a service. */
+export interface ServiceInstance {
+  /** The ID of the instance. */
+  readonly id: string;
+  /** Its host name or IP address. */
+  readonly address: string;
+  /** Its port. */
+  readonly port: number;
+  /** Its tags. */
+  readonly tags: ReadonlyArray<string>;
+  /** Its metadata. */
+  readonly meta: Readonly<Record<string, string>>;
+  /** Its weight for load balancing. */
+  readonly weight: number;
+  /** It is critical after this duration without a heartbeat; null: it needs none. */
+  readonly ttl: string | null;
+  /** The worst status of its checks; `maintenance` only with `detail`, otherwise `critical`. */
+  readonly status: "passing" | "warning" | "critical" | "maintenance";
+  /** Its health checks. */
+  readonly checks: ReadonlyArray<Check>;
+  /** The index of its first registration. */
+  readonly create_index: number;
+  /** The index of its last change; use it as `cas`. */
+  readonly modify_index: number;
+  /** With `detail`: since when it has this status; null: not known. */
+  readonly since?: string | null;
+  /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
+  readonly day?: Timeline;
+  /** With `detail`: the node that it is registered on. */
+  readonly machine?: string;
+}
+
+/** The services. */
+export interface ServiceList {
+  /** Sorted by name. */
+  readonly services: ReadonlyArray<ServiceSummary>;
+}
+
+/** A service with the number of its instances. */
+export interface ServiceSummary {
+  /** The name of the service. */
+  readonly name: string;
+  /** The number of instances. */
+  readonly instances: number;
+  /** The number of passing instances. */
+  readonly passing: number;
+  /** The tags of all instances. */
+  readonly tags: ReadonlyArray<string>;
+  /** With `detail`: the worst status of its instances. */
+  readonly status?: "passing" | "warning" | "critical" | "maintenance";
+  /** With `detail`: as `status`, but `critical` is `hurt` (degraded) or `down` (no usable instance). */
+  readonly state?: "passing" | "warning" | "maintenance" | "hurt" | "down";
+  /** With `detail`: since when it has this status; null: no change is known. */
+  readonly since?: string | null;
+  /** With `detail`: the first line of the worst check's output. */
+  readonly output?: string;
+  /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
+  readonly day?: Timeline;
+}
+
+/** A session. */
+export interface Session {
+  /** The ID of the session. */
+  readonly id: string;
+  /** The name that the client gave it. */
+  readonly name: string;
+  /** It expires unless renewed within this duration; null: never. */
+  readonly ttl: string | null;
+  /** What happens to its locked keys when it ends. */
+  readonly behavior: "release" | "delete";
+  /** How long its locks cannot be acquired after it ends. */
+  readonly lock_delay: string;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The keys whose locks it holds, as far as the token may list or read them. */
+  readonly keys: ReadonlyArray<string>;
+}
+
+/** The session was destroyed. */
+export interface SessionDestroyed {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The ID of the session. */
+  readonly id: string;
+  /** The number of locks that it held. */
+  readonly locks: number;
+}
+
+/** The sessions. */
+export interface SessionList {
+  /** All sessions. */
+  readonly sessions: ReadonlyArray<Session>;
+}
+
+/** The key was written. */
+export interface SetResult {
+  /** The operation. */
+  readonly op: "set";
+  /** The key. */
+  readonly key: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The Raft snapshot. */
+export interface SnapshotTaken {
+  /** The ID of the snapshot. */
+  readonly id: string;
+  /** The last index that it includes. */
+  readonly index: number;
+  /** The Raft term. */
+  readonly term: number;
+  /** Its size. */
+  readonly size_bytes: number;
+  /** How long it took; 0: the previous snapshot was up to date. */
+  readonly duration_ms: number;
+}
+
+/** The size of the state. */
+export interface StateCounts {
+  /** The number of keys. */
+  readonly keys: number;
+  /** The number of service instances. */
+  readonly services: number;
+  /** The number of ACL tokens. */
+  readonly tokens: number;
+  /** The number of ACL policies. */
+  readonly policies: number;
+  /** The number of sessions. */
+  readonly sessions: number;
+}
+
+/** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
+export type Timeline = ReadonlyArray<ReadonlyArray<string | number | null>>;
+
+/** An ACL token, without its secret. */
+export interface Token {
+  /** The public ID of the token. */
+  readonly accessor_id: string;
+  /** Its description. */
+  readonly description: string;
+  /** The names of its policies. */
+  readonly policies: ReadonlyArray<string>;
+  /** When it expires; null: never. */
+  readonly expires_at: string | null;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+}
+
+/** The token was updated or deleted. */
+export interface TokenChanged {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The public ID of the token. */
+  readonly accessor_id: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
+/** The new token. */
+export interface TokenCreated {
+  /** The public ID of the token. */
+  readonly accessor_id: string;
+  /** Its description. */
+  readonly description: string;
+  /** The names of its policies. */
+  readonly policies: ReadonlyArray<string>;
+  /** When it expires; null: never. */
+  readonly expires_at: string | null;
+  /** The index of the write that created it. */
+  readonly create_index: number;
+  /** The index of its last change. */
+  readonly modify_index: number;
+  /** The secret; no later response contains it. */
+  readonly secret: string;
+}
+
+/** The tokens. */
+export interface TokenList {
+  /** All tokens. */
+  readonly tokens: ReadonlyArray<Token>;
+}
+
+/** With `dry_run`: nothing was written. */
+export interface TransactionPreview {
+  /** In the order of the operations. */
+  readonly results: ReadonlyArray<{
+    /** The operation. */
+    readonly op: "set" | "delete";
+    /** The key. */
+    readonly key: string;
+    /** What would happen to the key. */
+    readonly effect: "created" | "changed" | "unchanged" | "deleted";
+    /** A session holds the key's lock. */
+    readonly locked?: boolean;
+    /** The key is attached to an etcd lease. */
+    readonly leased?: boolean;
+  }>;
+}
+
+/** All operations were applied. */
+export interface TransactionResult {
+  /** The Raft index of the transaction. */
+  readonly modify_index: number;
+  /** In the order of the operations. */
+  readonly results: ReadonlyArray<SetResult | DeleteResult | GetResult | CheckIndexResult>;
+}
+
+/** The cluster version was raised, or is the highest already. */
+export interface UpgradeFinalized {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The cluster version. */
+  readonly cluster_version: number;
+}
+
+/** The versions. */
+export interface UpgradeStatus {
+  /** The cluster version. */
+  readonly cluster_version: number;
+  /** The version that finalizing would set; null: no higher one is supported by all. */
+  readonly next_version: number | null;
+  /** A line for each server that supports less than others do. */
+  readonly behind: ReadonlyArray<string>;
+  /** All members. */
+  readonly members: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** The release that it runs. */
+    readonly version: string;
+    /** It counts towards the quorum. */
+    readonly voter: boolean;
+    /** The cluster versions that it supports. */
+    readonly cluster_versions: {
+      /** The lowest. */
+      readonly min: number;
+      /** The highest. */
+      readonly max: number;
+    };
+  }>;
+}
+
+/** A server-sent event, by its lines; `data` is JSON on one line. */
+export type WatchEvent = PutEvent | DeleteEvent | ResetEvent | EndEvent;
