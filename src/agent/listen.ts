@@ -1,6 +1,7 @@
 import { startEtcdServer } from "../api/etcd/index.ts";
 import { startHttpServer, STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
+import { certificateTokens } from "./certificate-tokens.ts";
 import { httpTls, type CertificateFiles } from "./certificates.ts";
 import { composeStarting } from "./compose-http.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -11,15 +12,15 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
   const servers: HttpServer[] = [];
   const isPlain = tls.isEnabled && tls.plainPort !== 0;
   const plainHosts = !isPlain ? [] : tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
+  const etcdOptions = { ...options, certificateToken: certificateTokens(options) };
+  const startEtcd: typeof startHttpServer = (app, listening) => startEtcdServer(app, listening, etcdOptions);
   const addresses = [
     ...hosts.flatMap((host) => [
       { host, port, secure: httpTls(options, files.http), start: startHttpServer },
       ...(consul.port === 0
         ? []
         : [{ host, port: consul.port, secure: httpTls(options, files.http), start: startHttpServer }]),
-      ...(etcd.port === 0
-        ? []
-        : [{ host, port: etcd.port, secure: httpTls(options, files.http), start: startEtcdServer }]),
+      ...(etcd.port === 0 ? [] : [{ host, port: etcd.port, secure: httpTls(options, files.http), start: startEtcd }]),
     ]),
     ...plainHosts.map((host) => ({ host, port: tls.plainPort, secure: {}, start: startHttpServer })),
   ];

@@ -51,6 +51,7 @@ export function contradictions(
   };
   checkNode(config, add);
   checkCertificates(config, add);
+  checkCertificateTokens(config, add);
   checkApi(config, add);
   // A settings file may be judged on another machine than the one that has the tokens.
   if (!isFileAlone) checkTokenFiles(config, add);
@@ -125,6 +126,17 @@ function checkCertificates(config: Config, add: Add): void {
       else if (!existsSync(path)) add(`${key}.${name}`, `there is no file ${path}`);
     }
   }
+}
+
+/** The files may be missing, as their tokens can be created only once the cluster runs. */
+function checkCertificateTokens({ etcd, tls }: Config, add: Add): void {
+  const files = Object.entries(etcd.certificateTokenFiles);
+  if (files.length > 0 && !(etcd.port !== 0 && tls.isEnabled && tls.areClientsChecked)) {
+    const needed = ["etcd.port", "tls.enabled", "tls.client_auth"];
+    add("etcd.certificate_tokens", "needs etcd.port, tls.enabled, and tls.client_auth set to require", needed);
+  }
+  for (const [name] of files.filter(([, file]) => file === ""))
+    add("etcd.certificate_tokens", `names no file for ${name}`);
 }
 
 function checkTokenFiles({ acl, raft, agents, isClient }: Config, add: Add): void {

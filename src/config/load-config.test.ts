@@ -139,6 +139,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "checks.commands": '["/bin/true"]',
   "consul.port": "8500",
   "etcd.port": "2379",
+  "etcd.certificate_tokens": "app=app.token",
   "dns.port": "0",
   "dns.host": "127.0.0.2",
   "dns.domain": "example.com.",
@@ -167,6 +168,12 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "machine.services": OF_CLIENT,
   "raft.tls.enabled": prefixed("KONSUL_RAFT_TLS"),
   "tls.enabled": prefixed("KONSUL_TLS"),
+  "etcd.certificate_tokens": {
+    ...prefixed("KONSUL_TLS"),
+    KONSUL_TLS_ENABLED: "true",
+    KONSUL_TLS_CLIENT_AUTH: "require",
+    KONSUL_ETCD_PORT: "2379",
+  },
 };
 
 describe("loadConfig()", () => {

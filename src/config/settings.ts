@@ -195,6 +195,10 @@ export const ENTRIES = {
       max: 65_535,
       help: "port of etcd's API, for its clients, which expect 2379; the same on all servers; 0: off",
     }),
+    certificateTokenFiles: pairs({
+      key: "etcd.certificate_tokens",
+      help: "NAME=FILE: on etcd.port, a client certificate with this common name stands for the token in this file",
+    }),
   },
   dns: DNS,
   isClient: IS_CLIENT,

@@ -157,3 +157,16 @@ test("a silent client gets pings, and is disconnected when it does not respond t
   }
   expect([alive.errors, vanished.errors, vanished.isDestroyed]).toEqual([[], ["no response to a ping"], true]);
 });
+
+test("a withheld preface is sent with the first response, or when the server is ready", async () => {
+  const server = new TestServer(testHandler);
+  server.server.withholdPreface(true);
+  const [waiting, eager] = [server.connect(), server.connect()];
+  await server.clock.settle();
+  eager.send(request(1, "/echo"));
+  await server.clock.settle();
+  expect([waiting.frames, eager.frames[0].type, eager.isComplete(1)]).toEqual([[], FRAME.settings, true]);
+  server.server.withholdPreface(false);
+  await server.clock.settle();
+  expect(waiting.frames[0].type).toBe(FRAME.settings);
+});

@@ -25,6 +25,7 @@ export interface ConnectionOptions {
   readonly handler: StreamHandler;
   /** Says why the server closes the connection, except at a shutdown. */
   readonly onError: (reason: string) => void;
+  readonly isPrefaceWithheld: () => boolean;
   /** Asks for a call of `flush` at the end of this turn of the event loop. */
   readonly requestFlush: (connection: Connection) => void;
   readonly onClosed: (connection: Connection) => void;
@@ -44,6 +45,7 @@ export class Connection {
   /** The next deadline: of the preface, the keep-alive or the linger time. */
   #timer: Timer;
   #hasSettings = false;
+  #hasSentPreface = false;
   #receivedAt = 0;
   #isFlushScheduled = false;
   #isSocketFull = false;
@@ -83,8 +85,10 @@ export class Connection {
   }
 
   flush(): void {
-    const { outflow } = this.#streams;
-    if (this.#state !== "closed" && !this.#isSocketFull) {
+    const { outflow, lastId } = this.#streams;
+    const isWithheld = !this.#hasSentPreface && lastId === 0 && this.#options.isPrefaceWithheld();
+    if (this.#state !== "closed" && !this.#isSocketFull && !isWithheld) {
+      this.#hasSentPreface = true;
       outflow.sendQueued();
       if (this.#writer.unsentBytes > 0) this.#isSocketFull = !this.#socket.write(this.#writer.take());
     }

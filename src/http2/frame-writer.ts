@@ -8,15 +8,15 @@ const EMPTY_TABLE = Uint8Array.of(0x20);
 
 /** Collects frames in one buffer, for a single write to the socket. */
 export class FrameWriter {
-  readonly #onFirstFrame: () => void;
+  readonly #onFrame: () => void;
   #buffer: Buffer = NO_BYTES;
   #start = 0;
   #end = 0;
   #isTableUpdateDue = false;
   #responseFrameCount = 0;
 
-  constructor(onFirstFrame: () => void) {
-    this.#onFirstFrame = onFirstFrame;
+  constructor(onFrame: () => void) {
+    this.#onFrame = onFrame;
   }
 
   get unsentBytes(): number {
@@ -91,7 +91,7 @@ export class FrameWriter {
   }
 
   #frame(type: number, flags: number, id: number, payload: Uint8Array): void {
-    if (this.unsentBytes === 0) this.#onFirstFrame();
+    this.#onFrame();
     const size = FRAME_HEADER_BYTES + payload.length;
     if (this.#end + size > this.#buffer.length) this.#grow(size);
     const buffer = this.#buffer;

@@ -8,6 +8,7 @@ export class Http2Server {
   readonly #limits: Http2Limits;
   readonly #connections = new Set<Connection>();
   #unflushed: Connection[] = [];
+  #isPrefaceWithheld = false;
   #shutdown: PromiseWithResolvers<void> | undefined;
 
   constructor(clock: Clock, limits = HTTP2_LIMITS) {
@@ -22,11 +23,21 @@ export class Http2Server {
       limits: this.#limits,
       handler,
       onError,
+      isPrefaceWithheld: () => this.#isPrefaceWithheld,
       requestFlush: this.#requestFlush,
       onClosed: this.#onClosed,
     });
     this.#connections.add(connection);
     if (this.#shutdown !== undefined) connection.shutDown();
+  }
+
+  /**
+   * While this is set, a new connection gets the server's preface only with the response to its first request. Clients
+   * that wait for the preface, as gRPC's do, regard the server as not ready.
+   */
+  withholdPreface(isWithheld: boolean): void {
+    this.#isPrefaceWithheld = isWithheld;
+    for (const connection of this.#connections) this.#requestFlush(connection);
   }
 
   /** Sends GOAWAY to all clients. Resolves when their streams have ended and their sockets are closed. */

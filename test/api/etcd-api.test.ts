@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
+import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { composeStarting } from "../../src/agent/compose-http.ts";
 import { startEtcdServer } from "../../src/api/etcd/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
@@ -176,6 +177,7 @@ test("keeps what every API promises: request ids, counters, a refusal of what is
   const server = startEtcdServer(
     composeStarting(() => WAITING_FOR_CLUSTER, config.value),
     { host: "127.0.0.1", port },
+    { clock: createSystemClock(), logger: console },
   );
   expect(await connect(`http://127.0.0.1:${port}`).ask("KV/Range", RANGE, key("a"))).toMatchObject({ code: 14 });
   await server.stop(true);

@@ -1,9 +1,10 @@
-import { readFailure, refuseIfUntrusted, type ServerContext, type RequestContext } from "../../app/index.ts";
+import { refuseIfUntrusted, type ServerContext, type RequestContext } from "../../app/index.ts";
 import { bearerOf, type Api, type Handler } from "../http/index.ts";
 import { isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
 import { VERSION } from "./cluster.ts";
 import { CODE, toEtcdError } from "./errors.ts";
+import { health } from "./health.ts";
 import type { Method } from "./method.ts";
 import { METHODS } from "./methods.ts";
 import { STREAMS } from "./streams.ts";
@@ -40,15 +41,6 @@ function open(json: object): Handler<ServerContext> {
     caller.open();
     return Response.json(json);
   };
-}
-
-/** Healthy is a server that can read the latest state. */
-async function health(context: ServerContext, { caller }: RequestContext): Promise<Response> {
-  caller.open();
-  const failure = await context.replica.prepareRead({ isConsistent: true });
-  return failure === undefined
-    ? Response.json({ health: "true", reason: "" })
-    : Response.json({ health: "false", reason: readFailure(failure).message }, { status: 503 });
 }
 
 interface Answering {

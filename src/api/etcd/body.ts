@@ -1,15 +1,16 @@
 import type { RequestContext } from "../../app/index.ts";
-import { parseJson, readBytes } from "../http/index.ts";
+import { readBytes } from "../http/index.ts";
 import { CODE, EtcdError, invalid, type Code } from "./errors.ts";
 import { fromJson, toJson } from "./json.ts";
+import { parseJsonBody } from "./json-body.ts";
 import type { AnyMessage, GivenOf, Message, ValueOf } from "./message.ts";
 import { decode, encode, MalformedMessage } from "./protobuf.ts";
 
 /** etcd's own limits: for a request, and for what the transport takes. */
 const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
 export const MESSAGE_BYTES_MAX = REQUEST_BYTES_MAX + 512 * 1024;
-/** Before each message of gRPC: a zero, as nothing is compressed, and its length. */
-const HEAD_BYTES = 5;
+/** The prefix of a gRPC message: whether it is compressed, and its length. */
+export const HEAD_BYTES = 5;
 
 /** gRPC's calls come as HTTP requests with this content type. Everything else is JSON. */
 export const GRPC = "application/grpc";
@@ -21,7 +22,7 @@ export function isGrpc({ headers }: Request): boolean {
 /** Reads the one message of a request. @throws Failure */
 export async function readMessage<M extends AnyMessage>(type: M, { request }: RequestContext): Promise<ValueOf<M>> {
   const bytes = await readBytes(request, MESSAGE_BYTES_MAX * 2);
-  if (!isGrpc(request)) return fromJson(type, bytes.length === 0 ? {} : parseJson(bytes));
+  if (!isGrpc(request)) return fromJson(type, parseJsonBody(bytes));
   const [message] = takeMessages(bytes).messages;
   if (message === undefined) throw new EtcdError(CODE.internal, "the request has no message");
   return decodeRequest(type, message);
@@ -50,15 +51,26 @@ export function takeMessages(
   const messages: Uint8Array[] = [];
   let at = 0;
   while (bytes.length - at >= HEAD_BYTES) {
-    const size = new DataView(bytes.buffer, bytes.byteOffset + at + 1, 4).getUint32(0);
-    if (bytes[at] !== 0) throw new EtcdError(CODE.unimplemented, "compressed messages are not taken");
-    if (size > sizeMax)
-      throw new EtcdError(CODE.resourceExhausted, `grpc: received message larger than max (${size} vs. ${sizeMax})`);
+    const size = messageSizeAt(bytes, at);
+    if (bytes[at] !== 0) throw new EtcdError(CODE.unimplemented, "compressed messages are accepted on etcd.port only");
+    if (size > sizeMax) throw tooLarge(size);
     if (bytes.length - at - HEAD_BYTES < size) break;
     messages.push(bytes.subarray(at + HEAD_BYTES, at + HEAD_BYTES + size));
     at += HEAD_BYTES + size;
   }
   return { messages, rest: bytes.subarray(at) };
+}
+
+/** The length in the prefix at this offset. */
+export function messageSizeAt(bytes: Uint8Array, at: number): number {
+  let size = 0;
+  for (let offset = 1; offset < HEAD_BYTES; offset += 1) size = size * 256 + (bytes[at + offset] ?? 0);
+  return size;
+}
+
+export function tooLarge(size: number): EtcdError {
+  const text = `grpc: received message larger than max (${size} vs. ${MESSAGE_BYTES_MAX})`;
+  return new EtcdError(CODE.resourceExhausted, text);
 }
 
 /** The bytes of a message as the client of this request reads it. */
@@ -68,7 +80,9 @@ export function writeMessage<Value, Given>(
   value: GivenOf<Message<Value, Given>>,
 ): Uint8Array<ArrayBuffer> {
   if (!isGrpc(request)) return new TextEncoder().encode(JSON.stringify(toJson(type, value)));
-  return frame(encode(type, value));
+  const framed = encode(type, value, HEAD_BYTES);
+  for (let at = 1; at < HEAD_BYTES; at += 1) framed[at] = (framed.length - HEAD_BYTES) >>> (32 - 8 * at);
+  return framed;
 }
 
 /** A message with its head, as gRPC sends it. */
@@ -94,6 +108,6 @@ export function refuseWith(request: Request, error: EtcdError, own: Readonly<Rec
 
 /** The outcome of a call, which gRPC sends behind the answer. */
 export function statusHeaders(code: Code, message: string): Readonly<Record<string, string>> {
-  const text = encodeURI(message);
+  const text = encodeURI(message.toWellFormed());
   return { "content-type": GRPC, "grpc-status": String(code), ...(text === "" ? {} : { "grpc-message": text }) };
 }

@@ -1,6 +1,8 @@
+// Moves bodies between connections and the application, no faster than the other side takes them.
 import type { Readable, Writable } from "node:stream";
+import type { Http2Stream } from "../../http2/index.ts";
 
-/** All that comes. Undefined: it is more than `bytesMax`. The rest is dropped then, so that the client reads why. */
+/** The whole body. Undefined: it exceeds `bytesMax`. The rest is then discarded, so that the client reads the response. */
 export async function readAll(from: Readable, bytesMax: number): Promise<Uint8Array<ArrayBuffer> | undefined> {
   let parts: Uint8Array[] = [];
   let size = 0;
@@ -15,15 +17,17 @@ export async function readAll(from: Readable, bytesMax: number): Promise<Uint8Ar
     });
     from.on("end", () => resolve(new Uint8Array(Buffer.concat(parts))));
     from.on("error", reject);
-    from.on("close", () => reject(new Error("The client went away")));
+    from.on("close", () => reject(new Error("The client disconnected")));
   });
 }
 
-/** Sends a body no faster than the client takes it. A client that goes away ends the body. */
-export async function sendAll(body: ReadableStream<Uint8Array>, to: Writable): Promise<void> {
-  for await (const part of body) {
-    if (to.destroyed) break;
-    if (to.write(part)) continue;
+export async function sendToWritable(
+  body: ReadableStream<Uint8Array>,
+  to: Writable,
+  signal: AbortSignal,
+): Promise<void> {
+  await forEachChunk(body, signal, async (chunk) => {
+    if (to.destroyed || to.write(chunk)) return;
     await new Promise<void>((resolve) => {
       const goOn = (): void => {
         to.off("drain", goOn).off("close", goOn);
@@ -31,6 +35,31 @@ export async function sendAll(body: ReadableStream<Uint8Array>, to: Writable): P
       };
       to.on("drain", goOn).on("close", goOn);
     });
+  });
+}
+
+export async function sendToStream(
+  body: ReadableStream<Uint8Array>,
+  to: Http2Stream,
+  signal: AbortSignal,
+): Promise<void> {
+  await forEachChunk(body, signal, (chunk) => (chunk.length === 0 || to.write(chunk) ? undefined : to.untilDrained()));
+}
+
+/** Cancels the body when the signal is aborted. @throws the error with which the body fails */
+async function forEachChunk(
+  body: ReadableStream<Uint8Array>,
+  signal: AbortSignal,
+  send: (chunk: Uint8Array) => Promise<void> | undefined,
+): Promise<void> {
+  const reader = body.getReader();
+  const cancel = (): void => void reader.cancel().catch(() => undefined);
+  if (signal.aborted) cancel();
+  else signal.addEventListener("abort", cancel);
+  for (;;) {
+    const { value } = await reader.read();
+    if (value === undefined || signal.aborted) break;
+    await send(value);
   }
-  if (!to.destroyed) to.end();
+  signal.removeEventListener("abort", cancel);
 }

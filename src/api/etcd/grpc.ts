@@ -1,117 +1,147 @@
-import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
-import type { App } from "../http/index.ts";
-import { GRPC, MESSAGE_BYTES_MAX } from "./body.ts";
+import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
+import { GRPC } from "./body.ts";
+import type { Client } from "./client.ts";
 import { CODE, EtcdError } from "./errors.ts";
-import { readAll, sendAll } from "./flow.ts";
-import { METHODS } from "./methods.ts";
-import { STREAMS } from "./streams.ts";
+import { sendToStream } from "./flow.ts";
+import { readOnlyMessage, streamMessages } from "./grpc-messages.ts";
+import { GRPC_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
 
-const SERVICE = /^\/(?:etcdserverpb|v3lockpb|v3electionpb)\.(.+)$/;
-/** What a message has before it. */
-const HEAD_BYTES = 5;
+const HEADER_FIELDS = [
+  [":status", "200"],
+  ["content-type", GRPC],
+] as const;
+const HEADERS = encodeHeaders(HEADER_FIELDS);
+const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
+/** Clients reject larger trailers. */
+const STATUS_MESSAGE_MAX = 4096;
 
-/** Where the application answers each call. */
-const PATHS = new Map([
-  ...METHODS.map(({ name, paths: [path] }) => [name, path] as const),
-  ...STREAMS.map(({ name, path }) => [name, path] as const),
-]);
+const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
+const DEADLINE_EXCEEDED = new EtcdError(CODE.deadlineExceeded, "grpc: the deadline was exceeded");
+const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
-const STREAMED = new Set(STREAMS.map(({ name }) => name));
+/** The metadata that concerns the application. */
+const FORWARDED_METADATA = ["origin", "hasleader", "traceparent", "x-request-id"];
 
-/** Makes an HTTP request of a call, and sends the answer with the outcome behind it. */
-export async function answerGrpc(
-  stream: ServerHttp2Stream,
-  headers: IncomingHttpHeaders,
-  fetch: (...asked: Parameters<App["fetch"]>) => Promise<Response>,
-): Promise<void> {
-  // A client that goes away needs no answer.
-  stream.on("error", () => undefined);
-  const name = SERVICE.exec(String(headers[":path"]))?.[1] ?? "";
-  const path = PATHS.get(name);
-  if (path === undefined) {
-    const [, service, method] = String(headers[":path"]).split("/");
-    return refuse(stream, CODE.unimplemented, `unknown method ${method} for service ${service}`);
+/** Serves one gRPC call as a request to the application. A cancellation or the deadline aborts that request. */
+export async function serveGrpc(stream: Http2Stream, client: Client): Promise<void> {
+  const call = new GrpcCall(stream, client);
+  const route = GRPC_ROUTES.get(stream.head.path);
+  if (route === undefined) {
+    const [, service, method] = stream.head.path.split("/");
+    return call.fail(new EtcdError(CODE.unimplemented, `grpc: unknown method ${method} for service ${service}`));
   }
-  const isStream = STREAMED.has(name);
-  const body = isStream ? bodyOf(stream) : await readAll(stream, MESSAGE_BYTES_MAX + HEAD_BYTES);
-  if (body === undefined) return refuse(stream, CODE.resourceExhausted, "grpc: received message larger than max");
-  const gone = new AbortController();
-  const leave = (): void => gone.abort();
-  stream.on("close", leave);
-  const request = new Request(`http://localhost/v3/${path}`, {
-    method: "POST",
-    headers: requestHeaders(headers, body),
-    body,
-    signal: gone.signal,
-  });
-  const requestIP = (): { address: string } => ({ address: stream.session?.socket.remoteAddress ?? "" });
-  await send(stream, await fetch(request, { requestIP }), isStream);
-  // Nothing is left to give up.
-  stream.off("close", leave);
-}
-
-/** The client's token, and what else concerns the request. */
-function requestHeaders(headers: IncomingHttpHeaders, body: Uint8Array | ReadableStream): Headers {
-  const sent = new Headers({ "content-type": GRPC });
-  if (body instanceof Uint8Array) sent.set("content-length", String(body.length));
-  // A machine's agent hands it on while it comes.
-  else sent.set("transfer-encoding", "chunked");
-  const { token, origin, hasleader, traceparent } = headers;
-  for (const [name, value] of Object.entries({ authorization: token, origin, hasleader, traceparent }))
-    if (typeof value === "string") sent.set(name, value);
-  return sent;
-}
-
-function bodyOf(stream: ServerHttp2Stream): ReadableStream<Uint8Array> {
-  let isWanted = true;
-  return new ReadableStream({
-    start: (controller) => {
-      stream.on("data", (part: Uint8Array) => {
-        if (!isWanted) return;
-        controller.enqueue(new Uint8Array(part));
-        if ((controller.desiredSize ?? 0) <= 0) stream.pause();
-      });
-      stream.on("end", () => {
-        if (isWanted) controller.close();
-      });
-    },
-    pull: () => void stream.resume(),
-    // The call was refused, and its client may still ask on.
-    cancel: () => {
-      isWanted = false;
-      stream.resume();
-    },
-  });
-}
-
-function refuse(stream: ServerHttp2Stream, code: number, message: string): void {
-  if (stream.destroyed) return;
-  const status = { "grpc-status": String(code), "grpc-message": encodeURI(message) };
-  stream.respond({ ":status": 200, "content-type": GRPC, ...status }, { endStream: true });
-}
-
-async function send(stream: ServerHttp2Stream, response: Response, isStream: boolean): Promise<void> {
-  const { headers } = response;
-  const status = { "grpc-status": headers.get("grpc-status") ?? String(CODE.internal) };
-  const message = headers.get("grpc-message");
-  let outcome: Record<string, string> = { ...status, ...(message === null ? {} : { "grpc-message": message }) };
-  const body = isStream ? response.body : await response.bytes();
-  if (stream.destroyed) {
-    if (body instanceof ReadableStream) await body.cancel();
-    return;
-  }
-  // A refusal.
-  if (body === null || (body instanceof Uint8Array && body.length === 0))
-    return stream.respond({ ":status": 200, "content-type": GRPC, ...outcome }, { endStream: true });
-  stream.respond({ ":status": 200, "content-type": GRPC }, { waitForTrailers: true });
-  stream.on("wantTrailers", () => stream.sendTrailers(outcome));
-  if (body instanceof Uint8Array) return void stream.end(body);
+  const { clock, waiting } = client;
+  const timeoutMs = timeoutMsOf(stream.header("grpc-timeout"));
+  const timer =
+    timeoutMs === undefined ? undefined : clock.at(clock.now() + timeoutMs, () => call.fail(DEADLINE_EXCEEDED));
+  const forget = route.waits ? waiting.add(() => call.fail(STOPPED)) : undefined;
   try {
-    await sendAll(body, stream);
+    await (route.isStream ? call.serveStream(route) : call.serveUnary(route));
   } catch (cause) {
-    // The reason why a stream of answers ends comes behind them.
-    const [code, text] = cause instanceof EtcdError ? [cause.code, cause.message] : [CODE.internal, String(cause)];
-    outcome = { "grpc-status": String(code), "grpc-message": encodeURI(text) };
-    stream.end();
+    call.fail(cause);
   }
+  timer?.cancel();
+  forget?.();
+}
+
+class GrpcCall {
+  readonly #stream: Http2Stream;
+  readonly #client: Client;
+  readonly #abort = new AbortController();
+  #hasResponded = false;
+  #isEnded = false;
+
+  constructor(stream: Http2Stream, client: Client) {
+    this.#stream = stream;
+    this.#client = client;
+    stream.onCancel = () => this.#abort.abort();
+  }
+
+  async serveUnary(route: GrpcRoute): Promise<void> {
+    const message = await readOnlyMessage(this.#stream);
+    if (this.#abort.signal.aborted) return;
+    const response = await this.#fetch(route, message);
+    const body = await response.bytes();
+    if (body.length > 0 && this.#respond()) this.#stream.write(body);
+    this.#endAs(response);
+  }
+
+  async serveStream(route: GrpcRoute): Promise<void> {
+    const response = await this.#fetch(
+      route,
+      streamMessages(this.#stream, (cause) => this.fail(cause)),
+    );
+    if (response.body !== null) {
+      if (response.ok) this.#respond();
+      await sendToStream(response.body, this.#stream, this.#abort.signal);
+    }
+    this.#endAs(response);
+  }
+
+  /** Ends the call now, whatever the application still does. */
+  fail(cause: unknown): void {
+    const { code, message } = cause instanceof EtcdError ? cause : { code: CODE.internal, message: String(cause) };
+    this.#end(String(code), encodeURI(message.toWellFormed()));
+    this.#abort.abort();
+  }
+
+  #fetch({ path }: GrpcRoute, body: Uint8Array<ArrayBuffer> | ReadableStream): Response | Promise<Response> {
+    const stream = this.#stream;
+    const headers = new Headers({ "content-type": GRPC });
+    if (body instanceof Uint8Array) headers.set("content-length", String(body.length));
+    // A client agent forwards such a body while it arrives.
+    else headers.set("transfer-encoding", "chunked");
+    const token = stream.header("token") ?? stream.header("authorization") ?? this.#client.defaultAuthorization();
+    if (token !== undefined) headers.set("authorization", token);
+    for (const name of FORWARDED_METADATA) {
+      const value = stream.header(name);
+      if (value !== undefined) headers.set(name, value);
+    }
+    const { signal } = this.#abort;
+    return this.#client.fetch(new Request(`http://localhost${path}`, { method: "POST", headers, body, signal }));
+  }
+
+  /** False: the call has ended. */
+  #respond(): boolean {
+    if (this.#isEnded) return false;
+    this.#hasResponded = true;
+    this.#stream.respond(HEADERS);
+    return true;
+  }
+
+  #endAs({ headers }: Response): void {
+    const status = headers.get("grpc-status") ?? String(CODE.internal);
+    const message = status === "0" ? "" : (headers.get("grpc-message") ?? "");
+    // Clients never retry a failed write, but they do retry a refused stream, at another server.
+    if (!this.#isEnded && !this.#hasResponded && message === encodeURI(STOPPED.message)) {
+      this.#isEnded = true;
+      this.#stream.refuse();
+    } else this.#end(status, message);
+  }
+
+  /** `message` is percent-encoded. */
+  #end(status: string, message: string): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.#stream.end(this.#hasResponded && status === "0" ? SUCCESS : this.#trailersOf(status, message));
+  }
+
+  #trailersOf(status: string, message: string): HeaderBlock {
+    const shortened =
+      message.length > STATUS_MESSAGE_MAX
+        ? message.slice(0, STATUS_MESSAGE_MAX).replace(/(?:%\w{0,2})+$/, "")
+        : message;
+    return encodeHeaders([
+      ...(this.#hasResponded ? [] : HEADER_FIELDS),
+      ["grpc-status", status],
+      ["grpc-message", shortened],
+    ]);
+  }
+}
+
+/** Undefined: there is no valid `grpc-timeout`. */
+function timeoutMsOf(header: string | undefined): number | undefined {
+  if (header === undefined) return undefined;
+  const ms = Number(header.slice(0, -1)) * (TIMEOUT_UNITS_MS[header.slice(-1)] ?? Number.NaN);
+  return ms >= 0 ? ms : undefined;
 }

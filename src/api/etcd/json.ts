@@ -1,6 +1,6 @@
 import { isBase64, isObject } from "../../base/index.ts";
 import { invalid } from "./errors.ts";
-import type { AnyField, AnyMessage, Kind, ValueOf } from "./message.ts";
+import { fromInt64, type AnyField, type AnyMessage, type Kind, type ValueOf } from "./message.ts";
 import { decode, emptyOf } from "./protobuf.ts";
 
 /** Reads a message as etcd's JSON has it. Names may be written as `range_end` or as `rangeEnd`. @throws EtcdError */
@@ -26,19 +26,25 @@ function readValue(kind: Kind, given: unknown, name: string): unknown {
   if (typeof kind === "object") {
     if ("message" in kind) return read(kind.message(), given, name);
     const place = typeof given === "string" ? kind.names.indexOf(given) : -1;
-    return place >= 0 ? place : readNumber(given, name);
+    return place >= 0 ? place : readInteger("number", given, name);
   }
   if (kind === "flag" && typeof given === "boolean") return given;
   if (kind === "text" && typeof given === "string") return given;
   if (kind === "bytes" && typeof given === "string") return readBytes(given, name);
-  if (kind === "long" && isWhole(given)) return BigInt.asIntN(64, BigInt(given));
-  if (kind === "number") return readNumber(given, name);
+  if (isInteger(kind)) return readInteger(kind, given, name);
   throw invalid(`${name} has a value of the wrong kind: ${JSON.stringify(given)}`);
 }
 
-function readNumber(given: unknown, name: string): number {
-  if (isWhole(given)) return Number(given);
-  throw invalid(`${name} must be a whole number: it is ${JSON.stringify(given)}`);
+function isInteger(kind: Kind): boolean {
+  return kind === "number" || kind === "id" || kind === "long";
+}
+
+/** etcd declares the IDs of members as unsigned, so a `long` may have that form. */
+function readInteger(kind: Kind, given: unknown, name: string): number | bigint {
+  const value = isWhole(given) ? BigInt(given) : undefined;
+  if (value === undefined || value < -(2n ** 63n) || value >= 2n ** (kind === "long" ? 64n : 63n))
+    throw invalid(`${name} must be a whole number of 64 bits: it is ${JSON.stringify(given)}`);
+  return fromInt64(kind, BigInt.asIntN(64, value));
 }
 
 function isWhole(given: unknown): given is string | number {
@@ -78,7 +84,7 @@ function writeValue({ kind }: AnyField, value: unknown): unknown {
     return toJson(type, value instanceof Uint8Array ? decode(type, value) : value);
   }
   if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
-  return kind === "number" || kind === "long" ? String(value) : value;
+  return isInteger(kind) ? String(value) : value;
 }
 
 function camelCase(name: string): string {

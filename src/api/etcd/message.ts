@@ -11,8 +11,8 @@ export interface Field<Value, Given = Value> {
   readonly given?: Given;
 }
 
-/** `long` is a bigint; `number` an integer that is exact up to 2^53, as revisions and counts are. */
-export type Kind = "number" | "long" | "flag" | "bytes" | "text" | { readonly names: readonly string[] } | Inner;
+/** `number`, `id` and `long` are all 64-bit integers: see `fromInt64`. */
+export type Kind = "number" | "id" | "long" | "flag" | "bytes" | "text" | { readonly names: readonly string[] } | Inner;
 interface Inner {
   readonly message: () => AnyMessage;
 }
@@ -38,10 +38,24 @@ export function message<const F extends Fields>(fields: F): Message<Decoded<F>, 
   return { fields };
 }
 
+const SAFE_MAX = BigInt(Number.MAX_SAFE_INTEGER);
+
+/**
+ * A `long` is a bigint. An `id` is a bigint only beyond 2^53. A `number` saturates there: no revision, count or TTL gets
+ * that far, so comparisons with it give the results of the exact value.
+ */
+export function fromInt64(kind: Kind | "message", value: bigint): number | bigint {
+  if (kind === "long") return value;
+  if (value <= SAFE_MAX && value >= -SAFE_MAX) return Number(value);
+  if (kind === "id") return value;
+  return value > 0n ? Number.MAX_SAFE_INTEGER : -Number.MAX_SAFE_INTEGER;
+}
+
 function plain<Value, Given = Value>(at: number, kind: Kind): Field<Value, Given> {
   return { number: at, kind, isList: false };
 }
 export const number = (at: number): Field<number> => plain(at, "number");
+export const id = (at: number): Field<number | bigint> => plain(at, "id");
 export const long = (at: number): Field<bigint> => plain(at, "long");
 export const flag = (at: number): Field<boolean> => plain(at, "flag");
 export const bytes = (at: number): Field<Uint8Array> => plain(at, "bytes");

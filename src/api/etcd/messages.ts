@@ -2,6 +2,7 @@
 import {
   bytes,
   flag,
+  id,
   inner,
   list,
   long,
@@ -141,17 +142,17 @@ export const WatchCreate = message({
   progress_notify: flag(4),
   filters: list(named(5, ["NOPUT", "NODELETE"])),
   prev_kv: flag(6),
-  watch_id: number(7),
+  watch_id: id(7),
   fragment: flag(8),
 });
 export const WatchRequest = message({
   create_request: inner(1, () => WatchCreate),
-  cancel_request: inner(2, () => message({ watch_id: number(1) })),
+  cancel_request: inner(2, () => message({ watch_id: id(1) })),
   progress_request: inner(3, () => Empty),
 });
 export const WatchResponse = message({
   header,
-  watch_id: number(2),
+  watch_id: id(2),
   created: flag(3),
   canceled: flag(4),
   compact_revision: number(5),
@@ -204,6 +205,9 @@ export const HashKVResponse = message({
   compact_revision: number(3),
   hash_revision: number(4),
 });
+
+export const HealthCheckRequest = message({ service: text(1) });
+export const HealthCheckResponse = message({ status: named(1, ["UNKNOWN", "SERVING", "NOT_SERVING"]) });
 
 export const AuthenticateRequest = message({ name: text(1), password: text(2) });
 export const AuthenticateResponse = message({ header, token: text(2) });

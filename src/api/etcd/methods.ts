@@ -1,5 +1,6 @@
 import { authenticate, authStatus } from "./authentication.ts";
 import { alarms, hashOfKeys, listMembers, nothing, status } from "./cluster.ts";
+import { checkHealth } from "./health.ts";
 import { compact } from "./compaction.ts";
 import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.ts";
 import { CODE, EtcdError } from "./errors.ts";
@@ -132,10 +133,16 @@ export const METHODS: readonly Method[] = [
     answer: nothing,
     effect: "read",
   }),
-  method("Maintenance/HashKV", ["maintenance/hash"], {
+  method("Maintenance/HashKV", ["maintenance/hash", "maintenance/hashkv"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
     answer: hashOfKeys,
+    effect: "read",
+  }),
+  method("Health/Check", ["health/check"], {
+    request: M.HealthCheckRequest,
+    response: M.HealthCheckResponse,
+    answer: checkHealth,
     effect: "read",
   }),
   method("Auth/Authenticate", ["auth/authenticate"], {

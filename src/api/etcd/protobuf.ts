@@ -1,23 +1,88 @@
 import { isObject } from "../../base/index.ts";
-import type { AnyField, AnyMessage, GivenOf, Kind, Message, ValueOf } from "./message.ts";
+import {
+  fromInt64,
+  type AnyField,
+  type AnyMessage,
+  type GivenOf,
+  type Kind,
+  type Message,
+  type ValueOf,
+} from "./message.ts";
 
 /** Bytes that are no message of the expected kind. */
 export class MalformedMessage extends Error {
   override readonly name = "MalformedMessage";
 }
 
-/** Messages within messages. A transaction takes two for each transaction within it. */
+/** Of nested messages. Each nested transaction takes two levels. */
 const DEPTH_MAX = 32;
 const VARINT_BYTES_MAX = 10;
 const WIRE = { varint: 0, fixed64: 1, sized: 2, fixed32: 5 } as const;
+const NO_BYTES = new Uint8Array();
 
-/** The fields of a message by their number, made at its first use. */
-const byNumber = new WeakMap<AnyMessage, ReadonlyMap<number, readonly [name: string, field: AnyField]>>();
+/** A field in the form that the codec's loops need. All have one shape, which keeps those loops fast. */
+interface PlannedField {
+  readonly name: string;
+  readonly number: number;
+  readonly isList: boolean;
+  readonly kind: Extract<Kind, string> | "message";
+  readonly isNumeric: boolean;
+  readonly inner: (() => AnyMessage) | undefined;
+}
 
-/** Reads a message. Bytes in it are views of the source. Unknown fields are passed over. @throws MalformedMessage */
+interface Plan {
+  readonly lastFirst: readonly PlannedField[];
+  readonly byNumber: readonly (PlannedField | undefined)[];
+  readonly listNames: readonly string[];
+  readonly empty: Readonly<Record<string, unknown>>;
+}
+
+const plans = new WeakMap<AnyMessage, Plan>();
+
+/** Reads a message. Bytes in it are views of the source. Unknown fields are skipped. @throws MalformedMessage */
 export function decode<M extends AnyMessage>(type: M, source: Uint8Array): ValueOf<M> {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the declaration of the message gives these fields
   return new Reader(source).message(type, source.length, 0) as ValueOf<M>;
+}
+
+/** The bytes of a message, after `prefixBytes` zeros for the caller. Zero values are omitted. */
+export function encode<Value, Given>(
+  type: Message<Value, Given>,
+  value: GivenOf<Message<Value, Given>>,
+  prefixBytes = 0,
+): Uint8Array<ArrayBuffer> {
+  const writer = new Writer();
+  writer.message(type, value);
+  return writer.finish(prefixBytes);
+}
+
+/** A message in which every field has its zero value. */
+export function emptyOf(type: AnyMessage): Record<string, unknown> {
+  const { empty, listNames } = planOf(type);
+  const value = { ...empty };
+  for (const name of listNames) value[name] = [];
+  return value;
+}
+
+function planOf(type: AnyMessage): Plan {
+  const known = plans.get(type);
+  if (known !== undefined) return known;
+  const fields = Object.entries(type.fields).map(([name, field]) => planField(name, field));
+  const byNumber: PlannedField[] = [];
+  for (const field of fields) byNumber[field.number] = field;
+  const listNames = fields.filter(({ isList }) => isList).map(({ name }) => name);
+  const empty = Object.fromEntries(fields.map(({ name, kind }) => [name, ZERO_VALUES[kind]]));
+  const plan = { lastFirst: fields.toReversed(), byNumber, listNames, empty };
+  plans.set(type, plan);
+  return plan;
+}
+
+const ZERO_VALUES = { number: 0, id: 0, long: 0n, flag: false, bytes: NO_BYTES, text: "", message: undefined };
+
+function planField(name: string, { number, isList, kind: declared }: AnyField): PlannedField {
+  const inner = typeof declared === "object" && "message" in declared ? declared.message : undefined;
+  const kind = typeof declared === "string" ? declared : inner === undefined ? "number" : "message";
+  return { name, number, isList, kind, isNumeric: kind !== "bytes" && kind !== "text" && kind !== "message", inner };
 }
 
 class Reader {
@@ -29,166 +94,115 @@ class Reader {
   }
 
   message(type: AnyMessage, end: number, depth: number): Readonly<Record<string, unknown>> {
-    if (depth > DEPTH_MAX) throw new MalformedMessage("too many messages within each other");
+    if (depth > DEPTH_MAX) throw new MalformedMessage("messages are nested too deeply");
     const value = emptyOf(type);
-    const fields = fieldsOf(type);
+    const { byNumber } = planOf(type);
     while (this.#at < end) {
-      const tag = this.#varint(end);
-      const [name, field] = fields.get(Math.floor(tag / 8)) ?? [];
+      const tag = this.#unsigned(end);
+      const field = byNumber[Math.floor(tag / 8)];
       const wire = tag % 8;
-      if (name === undefined || field === undefined) {
+      if (field === undefined) {
         this.#skip(wire, end);
         continue;
       }
-      const stop = wire === WIRE.sized ? this.#sized(end) : end;
-      if (wire !== WIRE.sized && wire !== WIRE.varint) throw new MalformedMessage(`${name} has the wrong wire type`);
-      const all = value[name];
-      if (!field.isList || !Array.isArray(all)) value[name] = this.#value(field.kind, wire, stop, depth);
-      else if (wire === WIRE.sized && isNumeric(field.kind))
-        while (this.#at < stop) all.push(this.#value(field.kind, wire, stop, depth));
-      else all.push(this.#value(field.kind, wire, stop, depth));
+      const isPacked = field.isNumeric && field.isList && wire === WIRE.sized;
+      if (!isPacked && wire !== (field.isNumeric ? WIRE.varint : WIRE.sized))
+        throw new MalformedMessage(`${field.name} has the wrong wire type`);
+      const stop = wire === WIRE.sized ? this.#endOfSized(end) : end;
+      const list = field.isList ? value[field.name] : undefined;
+      if (!Array.isArray(list)) value[field.name] = this.#value(field, stop, depth);
+      else if (!isPacked) list.push(this.#value(field, stop, depth));
+      else while (this.#at < stop) list.push(this.#value(field, stop, depth));
     }
-    if (this.#at !== end) throw new MalformedMessage("a field is cut short");
+    if (this.#at !== end) throw new MalformedMessage("a field is truncated");
     return value;
   }
 
-  #value(kind: Kind, wire: number, end: number, depth: number): unknown {
-    if (isNumeric(kind)) {
-      if (kind === "long") return BigInt.asIntN(64, this.#long(end));
-      const number = this.#varint(end);
-      return kind === "flag" ? number !== 0 : number;
+  #value({ kind, inner }: PlannedField, end: number, depth: number): unknown {
+    if (inner !== undefined) return this.message(inner(), end, depth + 1);
+    const start = this.#at;
+    if (kind === "bytes" || kind === "text") {
+      this.#at = end;
+      const bytes = this.#source.subarray(start, end);
+      return kind === "bytes" ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
     }
-    if (wire !== WIRE.sized) throw new MalformedMessage("a field has the wrong wire type");
-    if (typeof kind === "object" && "message" in kind) return this.message(kind.message(), end, depth + 1);
-    const bytes = this.#source.subarray(this.#at, end);
-    this.#at = end;
-    return kind === "text" ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : bytes;
+    const number = this.#unsigned(end);
+    if (kind === "flag") return number !== 0;
+    if (number <= Number.MAX_SAFE_INTEGER) return kind === "long" ? BigInt(number) : number;
+    let exact = 0n;
+    for (let at = this.#at - 1; at >= start; at -= 1) exact = (exact << 7n) | BigInt((this.#source[at] ?? 0) & 0x7f);
+    return fromInt64(kind, BigInt.asIntN(64, exact));
   }
 
-  /** Where the next field ends, which begins with its length. */
-  #sized(end: number): number {
-    const size = this.#varint(end);
-    if (size < 0 || size > end - this.#at) throw new MalformedMessage("a field is cut short");
+  /** Reads the length of a field, and returns where the field ends. */
+  #endOfSized(end: number): number {
+    const size = this.#unsigned(end);
+    if (size > end - this.#at) throw new MalformedMessage("a field is truncated");
     return this.#at + size;
   }
 
-  #varint(end: number): number {
-    const start = this.#at;
-    let [result, factor] = [0, 1];
-    for (;;) {
-      const byte = this.#byte(end);
-      result += (byte & 0x7f) * factor;
-      if (byte < 0x80) break;
-      factor *= 0x80;
-      if (this.#at - start >= VARINT_BYTES_MAX) throw new MalformedMessage("a number is too long");
-    }
-    if (result <= Number.MAX_SAFE_INTEGER) return result;
-    // A negative number, or one that no revision or size can be.
-    this.#at = start;
-    return Number(BigInt.asIntN(64, this.#long(end)));
-  }
-
-  #long(end: number): bigint {
-    let [result, shift] = [0n, 0n];
+  /** A varint, rounded above 2^53. */
+  #unsigned(end: number): number {
+    let result = 0;
+    let factor = 1;
     for (let count = 0; count < VARINT_BYTES_MAX; count += 1) {
-      const byte = this.#byte(end);
-      result |= BigInt(byte & 0x7f) << shift;
+      if (this.#at >= end) throw new MalformedMessage("a field is truncated");
+      const byte = this.#source[this.#at] ?? 0;
+      this.#at += 1;
+      result += (byte & 0x7f) * factor;
       if (byte < 0x80) return result;
-      shift += 7n;
+      factor *= 0x80;
     }
     throw new MalformedMessage("a number is too long");
   }
 
-  #byte(end: number): number {
-    if (this.#at >= end) throw new MalformedMessage("a field is cut short");
-    const byte = this.#source[this.#at] ?? 0;
-    this.#at += 1;
-    return byte;
-  }
-
   #skip(wire: number, end: number): void {
-    if (wire === WIRE.varint) this.#long(end);
-    else if (wire === WIRE.sized) this.#at = this.#sized(end);
+    if (wire === WIRE.varint) this.#unsigned(end);
+    else if (wire === WIRE.sized) this.#at = this.#endOfSized(end);
     else if (wire === WIRE.fixed64) this.#at += 8;
     else if (wire === WIRE.fixed32) this.#at += 4;
     else throw new MalformedMessage(`a field has the wire type ${wire}`);
   }
 }
 
-function isNumeric(kind: Kind): boolean {
-  return kind === "number" || kind === "long" || kind === "flag" || (typeof kind === "object" && "names" in kind);
-}
+/** Shared by all writers, as each finishes before the next begins. */
+const SCRATCH = new Uint8Array(64 * 1024);
+/** Splits a bigint into two 32-bit halves, which is much faster than arithmetic on it. */
+const HALVES = new DataView(new ArrayBuffer(8));
+const VARINT = new Uint8Array(VARINT_BYTES_MAX);
 
-function fieldsOf(type: AnyMessage): ReadonlyMap<number, readonly [string, AnyField]> {
-  const known = byNumber.get(type);
-  if (known !== undefined) return known;
-  const fields = new Map(Object.entries(type.fields).map((entry) => [entry[1].number, entry] as const));
-  byNumber.set(type, fields);
-  return fields;
-}
-
-/** A message in which every field has its zero value. */
-export function emptyOf(type: AnyMessage): Record<string, unknown> {
-  const value: Record<string, unknown> = {};
-  for (const name in type.fields) {
-    const { kind, isList } = type.fields[name] ?? { kind: "number", isList: false };
-    value[name] = isList ? [] : zeroOf(kind);
-  }
-  return value;
-}
-
-const NO_BYTES = new Uint8Array();
-
-function zeroOf(kind: Kind): unknown {
-  if (kind === "long") return 0n;
-  if (kind === "flag") return false;
-  if (kind === "bytes") return NO_BYTES;
-  if (kind === "text") return "";
-  return typeof kind === "object" && "message" in kind ? undefined : 0;
-}
-
-/** The bytes of a message. Zero values are left out. */
-export function encode<Value, Given>(type: Message<Value, Given>, value: GivenOf<Message<Value, Given>>): Buffer {
-  const writer = new Writer();
-  writer.message(type, value);
-  return writer.finish();
-}
-
-const ROOM = 1024;
-
-/** Writes from the end to the front: so the length of a part is known when it must be written before the part. */
+/** Writes from back to front, so that the length of a field is known when it must be written. */
 class Writer {
-  #buffer = Buffer.allocUnsafe(ROOM);
-  #at = ROOM;
+  #buffer = SCRATCH;
+  #at = SCRATCH.length;
 
-  finish(): Buffer {
-    return this.#buffer.subarray(this.#at);
+  finish(prefixBytes: number): Uint8Array<ArrayBuffer> {
+    this.#reserve(prefixBytes);
+    this.#buffer.fill(0, this.#at, this.#at + prefixBytes);
+    // oxlint-disable-next-line typescript/no-deprecated -- it is no Buffer, so this copies
+    return this.#buffer.slice(this.#at);
   }
 
   message(type: AnyMessage, value: unknown): void {
-    const given = isObject(value) ? value : {};
-    const fields = [...fieldsOf(type).values()];
-    for (let at = fields.length - 1; at >= 0; at -= 1) {
-      const [name, field] = fields[at] ?? [];
-      const one = name === undefined ? undefined : given[name];
-      if (one === undefined || field === undefined) continue;
+    if (!isObject(value)) return;
+    for (const field of planOf(type).lastFirst) {
+      const one = value[field.name];
       if (field.isList && Array.isArray(one)) for (let i = one.length - 1; i >= 0; i -= 1) this.#field(field, one[i]);
       else if (!isZero(one)) this.#field(field, one);
     }
   }
 
-  #field({ number, kind }: AnyField, value: unknown): void {
-    if (isNumeric(kind)) {
-      if (typeof value === "bigint") this.#long(BigInt.asUintN(64, value));
-      else this.#varint(Number(value));
-      return this.#varint(number * 8 + WIRE.varint);
+  #field({ number, isNumeric, inner }: PlannedField, value: unknown): void {
+    if (isNumeric) {
+      this.#integer(typeof value === "bigint" ? value : Number(value));
+      return this.#integer(number * 8 + WIRE.varint);
     }
-    const end = this.#buffer.length - this.#at;
+    const written = this.#buffer.length - this.#at;
     if (value instanceof Uint8Array) this.#raw(value);
     else if (typeof value === "string") this.#raw(Buffer.from(value));
-    else if (typeof kind === "object" && "message" in kind) this.message(kind.message(), value);
-    this.#varint(this.#buffer.length - this.#at - end);
-    this.#varint(number * 8 + WIRE.sized);
+    else if (inner !== undefined) this.message(inner(), value);
+    this.#integer(this.#buffer.length - this.#at - written);
+    this.#integer(number * 8 + WIRE.sized);
   }
 
   #raw(bytes: Uint8Array): void {
@@ -196,31 +210,37 @@ class Writer {
     this.#buffer.set(bytes, this.#at);
   }
 
-  #varint(value: number): void {
-    if (value < 0) return this.#long(BigInt.asUintN(64, BigInt(value)));
-    let size = 1;
-    for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size += 1;
-    this.#reserve(size);
-    let rest = value;
-    for (let at = this.#at; size > 0; at += 1, size -= 1) {
-      this.#buffer[at] = size === 1 ? rest : (rest % 0x80) | 0x80;
-      rest = Math.floor(rest / 0x80);
+  #integer(value: number | bigint): void {
+    if (typeof value === "bigint") {
+      HALVES.setBigUint64(0, value);
+      this.#varint(HALVES.getInt32(0), HALVES.getInt32(4));
+    } else if (value >= 0 && value < 0x80) {
+      this.#reserve(1);
+      this.#buffer[this.#at] = value;
+    } else this.#varint(Math.floor(value / 2 ** 32) | 0, value | 0);
+  }
+
+  /** Of the 64 bits in two's complement. */
+  #varint(highBits: number, lowBits: number): void {
+    let high = highBits;
+    let low = lowBits;
+    let size = 0;
+    for (; high !== 0 || low >>> 7 !== 0; size += 1) {
+      VARINT[size] = low | 0x80;
+      low = (low >>> 7) | (high << 25);
+      high >>>= 7;
     }
+    VARINT[size] = low;
+    this.#reserve(size + 1);
+    for (let at = 0; at <= size; at += 1) this.#buffer[this.#at + at] = VARINT[at] ?? 0;
   }
 
-  #long(value: bigint): void {
-    const bytes: number[] = [];
-    for (let rest = value; bytes.length === 0 || rest > 0n; rest >>= 7n)
-      bytes.push(Number(rest & 0x7fn) | (rest > 0x7fn ? 0x80 : 0));
-    this.#raw(Uint8Array.from(bytes));
-  }
-
-  /** Makes room before what is written, and moves there. */
+  /** Moves to the beginning of so many free bytes before what is written. */
   #reserve(size: number): void {
     if (this.#at < size) {
       const used = this.#buffer.length - this.#at;
-      const grown = Buffer.allocUnsafe(Math.max(this.#buffer.length * 2, used + size + ROOM));
-      this.#buffer.copy(grown, grown.length - used, this.#at);
+      const grown = new Uint8Array(Math.max(this.#buffer.length * 2, used + size + SCRATCH.length));
+      grown.set(this.#buffer.subarray(this.#at), grown.length - used);
       this.#at = grown.length - used;
       this.#buffer = grown;
     }
@@ -229,5 +249,5 @@ class Writer {
 }
 
 function isZero(value: unknown): boolean {
-  return value === 0 || value === 0n || value === false || value === "";
+  return value === undefined || value === 0 || value === false || value === "" || value === 0n;
 }

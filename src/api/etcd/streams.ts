@@ -1,10 +1,11 @@
 import { refuseIfUntrusted, type Effect, type RequestContext, type ServerContext } from "../../app/index.ts";
-import { parseJson, readBytes } from "../http/index.ts";
+import { readBytes } from "../http/index.ts";
 import { decodeRequest, isGrpc, MESSAGE_BYTES_MAX, statusHeaders, takeMessages } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
 import { observe } from "./elections.ts";
 import { CODE } from "./errors.ts";
 import { fromJson } from "./json.ts";
+import { parseJsonSequence } from "./json-body.ts";
 import { keepAlive } from "./leases.ts";
 import type { Message, ValueOf } from "./message.ts";
 import { Output, UNREAD_BYTES } from "./output.ts";
@@ -78,10 +79,10 @@ function stream<Q, QG, R, RG>(
   return { name, path, request, answer, ...traits };
 }
 
-/** In JSON there is one request. @throws Failure */
+/** @throws Failure */
 async function* requestsOf<Q, QG>(request: Request, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
   if (!isGrpc(request)) {
-    yield fromJson(type, parseJson(await readBytes(request, MESSAGE_BYTES_MAX)));
+    for (const json of parseJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX))) yield fromJson(type, json);
     return;
   }
   let kept: Uint8Array = new Uint8Array();

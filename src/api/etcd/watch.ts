@@ -34,7 +34,7 @@ interface WatchOutput {
 export class WatchSession {
   readonly #call: Call;
   readonly #out: WatchOutput;
-  readonly #watchers = new Map<number, Watcher>();
+  readonly #watchers = new Map<Watcher["id"], Watcher>();
   /**
    * Watches that are not up to date, as they began in the past, or as their client read too slowly. They read what has
    * happened since, a page each in turn. So a slow client costs no more memory than a page.

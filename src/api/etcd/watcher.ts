@@ -14,7 +14,7 @@ const EVENTS = { put: 0, delete: 1 } as const;
 
 /** One watch of a stream: which events it wants, and up to where it has got them. */
 export class Watcher {
-  readonly id: number;
+  readonly id: number | bigint;
   readonly bounds: Bounds;
   readonly wantsBefore: boolean;
   readonly wantsProgress: boolean;
@@ -30,7 +30,7 @@ export class Watcher {
   readonly isFragmented: boolean;
   readonly #filters: readonly number[];
 
-  constructor(id: number, request: ValueOf<typeof WatchCreate>, encoded: WeakMap<KeyEvent, Uint8Array>) {
+  constructor(id: number | bigint, request: ValueOf<typeof WatchCreate>, encoded: WeakMap<KeyEvent, Uint8Array>) {
     this.#encoded = encoded;
     this.id = id;
     this.idBytes = encode(WatchResponse, { watch_id: id });

@@ -9,4 +9,6 @@ export interface Listener {
 export interface App {
   /** Handles the request of a client. */
   readonly fetch: (request: Request, listener?: Listener) => Response | Promise<Response>;
+  /** It serves only probes, as the node is not running yet. */
+  readonly isStarting?: true;
 }

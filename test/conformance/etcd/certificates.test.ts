@@ -1,0 +1,58 @@
+import { afterEach, expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../../api/agent.ts";
+import { tlsSettings } from "../../api/tls-settings.ts";
+import { konsul } from "../../cli/command.ts";
+import { freePorts } from "../../e2e/free-ports.ts";
+import { requires } from "../../requires.ts";
+import { until } from "../../until.ts";
+import { goCase } from "./go-client.ts";
+
+afterEach(stopAgents);
+
+test.if(requires("go"))("a listed certificate has the permissions of its token, and no other has any", async () => {
+  const folder = temporaryFolder();
+  const [ca, tokenFile] = [join(folder, "konsul-ca.pem"), join(folder, "app.token")];
+  const settings = {
+    ...(await tlsSettings(folder)),
+    "tls.client_auth": "require",
+    "tls.ca_file": ca,
+    "etcd.port": freePorts(1)[0],
+    "etcd.certificate_tokens": [`app=${tokenFile}`, `early=${join(folder, "missing")}`],
+  };
+  for (const name of ["app", "early", "other"])
+    await konsul(["tls", "cert", "create", "--node", name], { cwd: folder });
+  // A client agent forwards every call, so the identity has to survive that.
+  const { leader, peers, token } = await startCluster({ "acl.enabled": true }, 1);
+  const agent = await startMachine(peers, settings);
+  const root = { "x-konsul-token": token };
+  const rules = [{ resource: "kv", prefix: "app/", capabilities: ["write"] }];
+  await leader.call("PUT /acl/policies/app", { rules }, root);
+  const created = (await leader.call("POST /acl/tokens", { policies: ["app"] }, root)).body;
+  writeFileSync(tokenFile, `${created.secret}\n`);
+
+  const endpoints = agent.etcd.replace("http", "https");
+  const filesOf = (name: string) => ({ ca, cert: join(folder, `${name}.pem`), key: join(folder, `${name}-key.pem`) });
+  const put = async (as: string, name: string, more = {}) =>
+    Object.keys(await goCase("put", { endpoints, ...filesOf(as), name, ...more })).join();
+  expect(await put("app", "app/1")).toBe("ok");
+  expect(await put("app", "b")).toBe("etcdserver: permission denied");
+  expect(await put("app", "b", { user: `any:${token}` })).toBe("ok");
+  for (const name of ["other", "early"]) expect(await put(name, "app/1")).toBe("etcdserver: user name is empty");
+  expect(agent.log()).toContain("Cannot read the token of a client certificate");
+
+  const tls = Object.fromEntries(
+    Object.entries(filesOf("app")).map(([name, file]) => [name, readFileSync(file, "utf8")]),
+  );
+  const body = JSON.stringify({ key: btoa("app/2") });
+  const putJson = async () => (await fetch(`${endpoints}/v3/kv/put`, { method: "POST", body, tls })).status;
+  expect(await putJson()).toBe(200);
+  await leader.call(`DELETE /acl/tokens/${created.accessor_id}`, undefined, root);
+  await until("the deleted token is rejected", putJson, { equals: 401 });
+});
+
+test("the setting is rejected where no certificate is verified", async () => {
+  const failure = await openAgent({ "etcd.port": 1, "etcd.certificate_tokens": ["a=b"] }).catch(String);
+  expect(failure).toContain("tls.client_auth set to require");
+});
