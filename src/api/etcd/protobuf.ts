@@ -1,4 +1,4 @@
-import { isObject } from "../../base/index.ts";
+import { copyBytes, isObject } from "../../base/index.ts";
 import {
   fromInt64,
   type AnyField,
@@ -179,8 +179,7 @@ class Writer {
   finish(prefixBytes: number): Uint8Array<ArrayBuffer> {
     this.#reserve(prefixBytes);
     this.#buffer.fill(0, this.#at, this.#at + prefixBytes);
-    // oxlint-disable-next-line typescript/no-deprecated -- it is no Buffer, so this copies
-    return this.#buffer.slice(this.#at);
+    return copyBytes(this.#buffer, this.#at);
   }
 
   message(type: AnyMessage, value: unknown): void {
