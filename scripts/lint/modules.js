@@ -6,7 +6,7 @@ const CORE = ["base", "raft", "fsm", "telemetry", "config", "node", "storage", "
 const UNDER_APIS = ["base", "fsm", "history", "replica", "cluster", "telemetry", "acl", "app"];
 const APIS = ["api/http", "api/native", "api/consul", "api/etcd", "api/dns", "ui"];
 const UNDER_AGENT = [...CORE, "check", "history", "acl", "app", "config/consul", ...APIS];
-const UNDER_CLI = ["base", "config", "config/consul", "app", "api/consul", "agent"];
+const UNDER_CLI = ["base", "config", "config/consul", "app", "api/consul", "api/etcd", "agent"];
 
 export const MODULES = {
   base: [],

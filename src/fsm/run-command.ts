@@ -26,6 +26,7 @@ import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts
 import { applySession } from "./sessions/session-apply.ts";
 import { moveSessions } from "./sessions/session-state.ts";
 import { applyErasure, keepingErasures } from "./settings/erasures.ts";
+import { advanceIndex } from "./settings/advance-index.ts";
 import { applySettings } from "./settings/settings-apply.ts";
 import type { RowFollower } from "./state/row-follower.ts";
 import type { StateTables } from "./state/state-tables.ts";
@@ -87,6 +88,7 @@ export class Commands {
       state.changes.forget({ table: "kv", prefix: command.key, isWhole: !command.isPrefix });
       return applyErasure(state.settings, index, command);
     }
+    if (command.kind === "settings-advance-index") return advanceIndex(state, entry.index, command.to);
     return applySettings(state.settings, index, command);
   }
 

@@ -16,11 +16,13 @@ async function startOld() {
 }
 
 beforeAll(async () => {
-  [old, next] = await Promise.all([startOld(), startAgent()]);
-  const keys = Array.from({ length: 1100 }, (_, at) => `app/${at}`);
+  [old, next] = await Promise.all([startOld(), startAgent({ "etcd.port": freePorts(1)[0] })]);
+  const keys = Array.from({ length: 1010 }, (_, at) => `app/${at}`);
   await answersOf(old.url, [
     ...keys.map((key) => ["kv/put", { key, value: key }] as const),
     ["kv/put", { key: "empty", value: "" }],
+    ["kv/put", { key: "/registry//a b%/", value: "odd" }],
+    ["kv/put", { key: "/registry/large", value: "x".repeat(1_100_000) }],
     ["kv/put", { key: "a\0b", value: "1" }],
     ["lease/grant", { ID: 9, TTL: 1000 }],
     ["kv/put", { key: "leased", value: "1", lease: 9 }],
@@ -35,21 +37,50 @@ afterAll(async () => {
 const move = async (...words: string[]) =>
   konsul(["migrate", "--from-etcd", old.url, "--json", ...words], { url: next.url });
 
-test("all keys come over but those that hang on leases, and a second run writes what has changed", async () => {
+test("all keys are copied but those with a lease, and a second run writes what has changed", async () => {
   const first = await move();
-  expect([first.code, JSON.parse(first.out).written]).toEqual([0, 1101]);
-  expect(first.problems).toContain(
-    '1 keys hang on leases and were not copied: their clients write them again: "leased"',
-  );
-  expect((await next.call("GET /kv/app/1099")).body.value).toBe("app/1099");
+  expect([first.code, JSON.parse(first.out).written]).toEqual([0, 1013]);
+  expect(first.problems).toContain('were not copied, as the copies would never expire: "leased"');
+  expect((await next.call("GET /kv/app/999")).body.value).toBe("app/999");
   expect((await next.call("GET /kv/leased")).status).toBe(404);
   await answersOf(old.url, [["kv/put", { key: "app/7", value: "new" }]]);
-  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, same: 1100 });
+  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, same: 1012, deleted: 0 });
   expect((await next.call("GET /kv/app/7")).body.value).toBe("new");
 });
 
+const post = async (url: string, path: string, body: object) =>
+  (await fetch(`${url}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).json();
+const read = async (url: string, key: string, more = {}) => post(url, "kv/range", { key: btoa(key), ...more });
+
+test("revisions continue above etcd's, and etcd's count as compacted", async () => {
+  const { revision } = (await read(old.url, "app/7")).header;
+  const [copy] = (await read(next.etcd, "/registry/large")).kvs;
+  expect(atob(copy.value)).toHaveLength(1_100_000);
+  expect(Number(copy.mod_revision)).toBeGreaterThan(Number(revision));
+  expect((await read(next.etcd, "app/7", { revision })).message).toContain("compacted");
+  const body = JSON.stringify({ create_request: { key: btoa("app/7"), start_revision: Number(revision) + 1 } });
+  let text = "";
+  for await (const part of (await fetch(`${next.etcd}/v3/watch`, { method: "POST", body })).body)
+    if ((text += Buffer.from(part).toString()).includes("canceled")) break;
+  expect(text).toContain("compact_revision");
+});
+
+test("a deletion or a new lease in etcd deletes the copy, unless that was changed in Konsul", async () => {
+  await next.call("PUT /kv/app/2", { value: "changed here" });
+  await next.call("PUT /kv/own", { value: "never in etcd" });
+  await answersOf(old.url, [
+    ...["app/1", "app/2", "/registry/large"].map((key) => ["kv/deleterange", { key }] as const),
+    ["kv/put", { key: "app/3", value: "app/3", lease: 9 }],
+  ]);
+  expect(JSON.parse((await move()).out)).toMatchObject({ written: 0, deleted: 3, failures: [] });
+  const left = ["app/1", "app/2", "app/3", "own"].map(async (key) => (await next.call(`GET /kv/${key}`)).status);
+  expect(await Promise.all(left)).toEqual([404, 200, 404, 200]);
+  await answersOf(old.url, [["kv/put", { key: "app/1", value: "again" }]]);
+  expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, deleted: 0 });
+});
+
 test("says what is wrong where there is no etcd", async () => {
-  const { code, problems } = await konsul(["migrate", "--from-etcd", next.url], { url: next.url });
-  expect([code, problems]).toEqual([1, expect.stringContaining("refuses to give its keys")]);
+  const { code, problems } = await konsul(["migrate", "--from-etcd", `${next.url}/kv`], { url: next.url });
+  expect([code, problems]).toEqual([1, expect.stringContaining("Cannot read the keys of etcd")]);
   expect((await konsul(["migrate"], { url: next.url })).problems).toContain("--from or --from-etcd is needed");
 });

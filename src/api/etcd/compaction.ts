@@ -1,17 +1,14 @@
 import type { LogIndex } from "../../base/index.ts";
-import { LAST_RESTORE, type KonsulFsm } from "../../fsm/index.ts";
+import { ETCD_COMPACTED, LAST_RESTORE, type KonsulFsm } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { CODE, COMPACTED, EtcdError } from "./errors.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
 import { future } from "./requests.ts";
 
-/** The group of settings that all servers share, with the compacted revision. */
-const GROUP = "etcd-compacted";
-
-/** Clients may not read revisions below this one; 0: none was given up. */
+/** Clients may not read revisions below this one; 0: nothing was compacted. */
 export function compactedAt(fsm: Pick<KonsulFsm, "settings">): LogIndex {
-  return Number(fsm.settings(GROUP) ?? 0);
+  return Number(fsm.settings(ETCD_COMPACTED) ?? 0);
 }
 
 /** Watches can begin at this revision. A restore gives all keys new ones, so its events alone would not do. */
@@ -21,8 +18,8 @@ export function watchableFrom(fsm: Pick<KonsulFsm, "settings" | "settingsRow">):
 }
 
 /**
- * Gives up old revisions, for etcd's clients alone: some of them rely on the errors. The history needs no compaction, as
- * it has limits of its own.
+ * Hides old revisions from etcd's clients, some of which rely on the errors. It frees no space: the history has its own
+ * retention limits.
  */
 export async function compact(
   call: Call,
@@ -33,9 +30,9 @@ export async function compact(
   const { fsm } = call.context.replica;
   if (revision <= compactedAt(fsm)) throw new EtcdError(CODE.outOfRange, COMPACTED);
   if (revision > fsm.keysChangedAt) throw future();
-  const index = fsm.settingsRow(GROUP)?.modifyIndex ?? 0;
-  const result = await call.command({ kind: "settings-swap", name: GROUP, text: String(revision), index });
-  // Somebody else was faster.
+  const index = fsm.settingsRow(ETCD_COMPACTED)?.modifyIndex ?? 0;
+  const result = await call.command({ kind: "settings-swap", name: ETCD_COMPACTED, text: String(revision), index });
+  // A concurrent compaction won.
   if (result.kind === "settings-stale") throw new EtcdError(CODE.outOfRange, COMPACTED);
   return { header: call.header() };
 }

@@ -11,6 +11,8 @@ export type PutRequest = ValueOf<typeof M.PutRequest>;
 export type DeleteRequest = ValueOf<typeof M.DeleteRangeRequest>;
 
 const OPERATIONS_MAX = 128;
+/** `limits.max_value_bytes` applies only where it was lowered: clients of etcd rely on etcd's limit for a request. */
+const DEFAULT_VALUE_BYTES_MAX = 512 * 1024;
 const EVERYTHING = Uint8Array.of(0);
 
 export type Bounds = Pick<KeyRead, "from" | "to">;
@@ -56,7 +58,8 @@ export function toPut(request: PutRequest, { limits }: Pick<ServerContext, "limi
   if (ignore_value && value.length > 0) throw invalid("value is provided");
   if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
   checkWrittenKey(checkKey(key), limits.keyBytesMax);
-  if (value.length > limits.valueBytesMax) throw invalid("request is too large");
+  if (limits.valueBytesMax < DEFAULT_VALUE_BYTES_MAX && value.length > limits.valueBytesMax)
+    throw invalid("request is too large");
   return {
     kind: "put",
     put: {

@@ -1,4 +1,5 @@
 import type { Router } from "./router.ts";
+import { advanceIndexRoute } from "./routes/advance-index.ts";
 import { autopilotRoutes } from "./routes/autopilot.ts";
 import { backupRoutes } from "./routes/backup.ts";
 import { changesRoute } from "./routes/changes.ts";
@@ -42,6 +43,7 @@ export function addRoutes(router: Router, { isMetricsPublic }: { readonly isMetr
   joiningRoutes(router);
   autopilotRoutes(router);
   upgradeRoutes(router);
+  advanceIndexRoute(router);
   backupRoutes(router);
   tokenRoutes(router);
   policyRoutes(router);

@@ -89,6 +89,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "event-fire": ({ name }) => [["events", name]],
   "settings-set": ofSetting,
   "settings-swap": ofSetting,
+  "settings-advance-index": () => ofSetting({ name: "index" }),
   "restore-begin": nothing,
   "restore-chunk": nothing,
   "restore-commit": nothing,

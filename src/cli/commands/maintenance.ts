@@ -45,7 +45,11 @@ export const MAINTENANCE_COMMANDS: readonly Command[] = [
       { name: "from", value: "URL", help: "the HTTP API of that Consul; CONSUL_CACERT and its like hold for it" },
       { name: "from-token", value: "TOKEN", help: "a token that may read everything there (CONSUL_HTTP_TOKEN)" },
       { name: "from-etcd", value: "URL", help: "a server of etcd instead; ETCDCTL_CACERT and its like hold for it" },
-      { name: "from-user", value: "NAME:PASSWORD", help: "a user who may read all keys there (ETCDCTL_USER)" },
+      {
+        name: "from-user",
+        value: "NAME:PASSWORD",
+        help: "a user who may read all keys there (ETCDCTL_USER, ETCDCTL_PASSWORD)",
+      },
       { name: "overwrite", help: "copy also what was changed or deleted in Konsul since it was copied" },
     ],
     note: "It can run again until the switch, and then writes only changed data.",

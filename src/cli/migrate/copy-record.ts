@@ -55,6 +55,19 @@ export class CopyRecord {
     return this.#stored.entries.has(hashOf(identity));
   }
 
+  indexOf(identity: Identity): number | undefined {
+    return this.#stored.entries.get(hashOf(identity));
+  }
+
+  /** Whether Konsul's row with this index is still the copy, or `--overwrite` was given. */
+  mayReplace(identity: Identity, index: number): boolean {
+    return this.#overwrites || index <= (this.indexOf(identity) ?? UNKNOWN);
+  }
+
+  forget(identity: Identity): void {
+    this.#stored.entries.delete(hashOf(identity));
+  }
+
   /**
    * Undefined: the thing is to be copied. `own` is its row in Konsul. `path` is a read whose index rises when the thing
    * is deleted.

@@ -1,11 +1,11 @@
 import { isUtf8 } from "node:buffer";
 import { isObject } from "../../base/index.ts";
-import { readCertificates, readPrivateKey } from "../../config/index.ts";
-import { shortReason } from "../agent-api/unreachable.ts";
-import { CommandFailed, fromFile, Unreachable } from "../failures.ts";
-import type { KeysToCopy } from "./keys.ts";
-import type { Copying } from "./move.ts";
-import { noteAll } from "./move.ts";
+import { Client } from "../agent-api/client.ts";
+import type { Call } from "../command.ts";
+import { CommandFailed, Unreachable } from "../failures.ts";
+import type { EtcdConnection } from "./etcd-connection.ts";
+import { copyKeys, type CopiedKeys, type KeysToCopy } from "./keys.ts";
+import { noteAll, type Copying } from "./move.ts";
 import type { Pair } from "./read-keys.ts";
 
 interface EtcdPair {
@@ -16,83 +16,106 @@ interface EtcdPair {
 
 const PAGE = 1000;
 const ZERO = "AA==";
+/** etcd's revision still rises after the last copy, for example when leases expire. */
+const REVISION_MARGIN = 1_000_000;
 
-/** The keys of a running etcd, all at one revision. etcd's own variables, such as `ETCDCTL_CACERT`, hold for it. */
-export class EtcdKeys implements KeysToCopy {
-  readonly #address: string;
-  readonly #user: string | undefined;
+/** Copies the keys of a running etcd, at revisions above etcd's own. @throws CommandFailed */
+export async function copyFromEtcd(call: Call, copying: Copying, etcd: EtcdConnection): Promise<CopiedKeys> {
+  try {
+    await etcd.open();
+    const { header } = await etcd.range({ key: ZERO, count_only: true });
+    const { cluster_id: id, revision = 0 } = isObject(header) ? header : {};
+    const agent = new Client(call);
+    await advanceRevision(agent, copying, Number(revision));
+    const source = { id: `etcd ${String(id)}`, revision: Number(revision) };
+    const keys = new EtcdKeys(etcd, copying, source.revision);
+    return await copyKeys(copying, {
+      source,
+      names: async () => keys.names(),
+      pairs: async (names) => keys.pairs(names),
+      // Only etcd's API takes values as large as etcd's.
+      writeLarge: async ({ Key, Value }) => agent.json("POST", "/v3/kv/put", { key: base64Of(Key), value: Value }),
+    });
+  } finally {
+    etcd.close();
+  }
+}
+
+/** Otherwise a client that reconnects would resume its watches at a future revision, and get no events. */
+async function advanceRevision(agent: Client, { differences }: Copying, revision: number): Promise<void> {
+  try {
+    await agent.json("POST", `/cluster/advance-index?to=${revision + REVISION_MARGIN}`);
+  } catch (cause) {
+    if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
+    differences.push(
+      `Revisions do not continue above etcd's, so restart every client after the switch, or its watches miss events. The cause: ${cause.message}`,
+    );
+  }
+}
+
+/** All keys at one revision, unless etcd compacts it meanwhile. */
+class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
+  readonly #etcd: EtcdConnection;
   readonly #copying: Copying;
-  #token: string | undefined;
-  #revision = "0";
+  /** 0: the current one. */
+  #revision: number;
 
-  constructor(address: string, user = process.env["ETCDCTL_USER"], copying: Copying) {
-    this.#address = (address.includes("://") ? address : `http://${address}`).replace(/\/+$/, "");
-    this.#user = user;
+  constructor(etcd: EtcdConnection, copying: Copying, revision: number) {
+    this.#etcd = etcd;
     this.#copying = copying;
+    this.#revision = revision;
   }
 
-  /** Without those that hang on leases: their clients write them again. */
   async names(): Promise<readonly string[]> {
-    if (this.#user !== undefined) await this.#authenticate(this.#user);
-    const [names, leased, binary]: [string[], string[], string[]] = [[], [], []];
-    let from = ZERO;
-    for (;;) {
-      const asked = { key: from, range_end: ZERO, limit: PAGE, revision: this.#revision, keys_only: true };
-      const { header, kvs, more } = await this.#ask("kv/range", asked);
-      if (isObject(header)) this.#revision = this.#revision === "0" ? String(header["revision"]) : this.#revision;
-      for (const { key, lease } of pairsOf(kvs)) {
+    const [names, binary]: [string[], string[]] = [[], []];
+    for (let [from, hasMore] = [ZERO, true]; hasMore;) {
+      const { kvs, more } = await this.#range({ key: from, range_end: ZERO, limit: PAGE, keys_only: true });
+      for (const { key } of pairsOf(kvs)) {
         const bytes = Buffer.from(key, "base64");
-        const isText = isUtf8(bytes) && !bytes.includes(0);
-        (!isText ? binary : lease === undefined ? names : leased).push(bytes.toString());
+        (isUtf8(bytes) && !bytes.includes(0) ? names : binary).push(bytes.toString());
         from = Buffer.concat([bytes, Buffer.of(0)]).toString("base64");
       }
-      if (more !== true) break;
+      hasMore = more === true;
     }
-    noteAll(this.#copying, leased, "keys hang on leases and were not copied: their clients write them again");
-    noteAll(this.#copying, binary, "keys are no text, which keys must be here");
+    noteAll(this.#copying, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
     return names;
   }
 
+  /** The lease is taken from here: etcd 3.7 omits it in a range with `keys_only`. */
   async pairs(names: readonly string[]): Promise<readonly Pair[]> {
     const found = names.map(async (name) => {
-      const key = Buffer.from(name).toString("base64");
-      const { kvs } = await this.#ask("kv/range", { key, revision: this.#revision });
-      return pairsOf(kvs).map(({ value = "" }): Pair => ({ Key: name, Value: value, Flags: 0 }));
+      const { kvs } = await this.#range({ key: base64Of(name) });
+      return pairsOf(kvs).map(({ value = "", lease = "0" }): Pair => ({
+        Key: name,
+        Value: value,
+        Flags: 0,
+        expires: lease !== "0",
+      }));
     });
     return (await Promise.all(found)).flat();
   }
 
-  async #authenticate(user: string): Promise<void> {
-    const [name = "", ...password] = user.split(":");
-    const { token } = await this.#ask("auth/authenticate", { name, password: password.join(":") });
-    this.#token = String(token);
+  async #range(request: object): Promise<Readonly<Record<string, unknown>>> {
+    const revision = this.#revision;
+    try {
+      return await this.#etcd.range({ ...request, revision });
+    } catch (cause) {
+      if (revision === 0 || !(cause instanceof CommandFailed) || !cause.message.includes("compacted")) throw cause;
+      if (this.#revision !== 0)
+        this.#copying.differences.push(
+          "etcd was written to and compacted during the copy: stop its writers and run the command again",
+        );
+      this.#revision = 0;
+      return this.#range(request);
+    }
   }
+}
 
-  /** @throws Unreachable, CommandFailed */
-  async #ask(path: string, body: object): Promise<Readonly<Record<string, unknown>>> {
-    const headers = this.#token === undefined ? {} : { authorization: this.#token };
-    const url = `${this.#address}/v3/${path}`;
-    const sent = { method: "POST", headers, body: JSON.stringify(body), tls: tlsOfEtcd() };
-    const answer = await fetch(url, sent).catch((cause: unknown) => {
-      throw new Unreachable(`Cannot reach etcd at ${this.#address}: ${shortReason(cause)}`);
-    });
-    const found: unknown = await answer.json().catch(() => undefined);
-    if (answer.ok && isObject(found)) return found;
-    const reason = isObject(found) ? String(found["message"]) : `it answered ${answer.status}`;
-    throw new CommandFailed(`etcd at ${this.#address} refuses to give its keys: ${reason}`);
-  }
+function base64Of(name: string): string {
+  return Buffer.from(name).toString("base64");
 }
 
 function pairsOf(kvs: unknown): readonly EtcdPair[] {
-  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- etcd's own answer
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- etcd's own response
   return Array.isArray(kvs) ? (kvs as readonly EtcdPair[]) : [];
-}
-
-function tlsOfEtcd(): { readonly ca?: string; readonly cert?: string; readonly key?: string } {
-  const { ETCDCTL_CACERT: ca, ETCDCTL_CERT: cert, ETCDCTL_KEY: key } = process.env;
-  return {
-    ...(ca === undefined ? {} : { ca: fromFile(readCertificates(ca)) }),
-    ...(cert === undefined ? {} : { cert: fromFile(readCertificates(cert)) }),
-    ...(key === undefined ? {} : { key: fromFile(readPrivateKey(key)) }),
-  };
 }

@@ -1,8 +1,9 @@
-import { batches } from "../../base/index.ts";
+import { batches, messageOf } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { isExact, keyPath, type ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../failures.ts";
 import type { OwnRow } from "./copy-record.ts";
+import { Deletions, type Source } from "./deletions.ts";
 import { attempt, noteAll, type Copying } from "./move.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 import { isRecordKey } from "./record-keys.ts";
@@ -17,6 +18,10 @@ export interface KeysToCopy {
   readonly names: () => Promise<readonly string[]>;
   /** A key that was deleted meanwhile is missing. */
   readonly pairs: (names: readonly string[]) => Promise<readonly Pair[]>;
+  /** With it, keys that were deleted in the source are deleted in Konsul too. */
+  readonly source?: Source;
+  /** Writes a key whose value Consul's API rejects as too large. */
+  readonly writeLarge?: (pair: Pair) => Promise<unknown>;
 }
 
 export function keysOfConsul(client: ConsulClient): KeysToCopy {
@@ -39,6 +44,7 @@ async function isDeletedWithSession(client: ConsulClient, { Session = "" }: Pair
 export interface CopiedKeys {
   readonly written: number;
   readonly same: number;
+  readonly deleted: number;
 }
 
 /** Copies the keys whose value or flags differ. Locks, sessions and keys that would expire are not copied. */
@@ -52,6 +58,7 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
     );
   const to = new KeyReader(move.to);
   const skipped = new Skipped(move, "keys");
+  const deletions = from.source && new Deletions(move, from.source);
   const expiring: string[] = [];
   let [written, same] = [0, 0];
   for (let at = 0; at < names.length; at += BATCH) {
@@ -65,6 +72,7 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
       if (pair.expires === true) expiring.push(pair.Key);
       else if (isSame(own, pair)) {
         move.record.noteSame(["key", pair.Key], own?.ModifyIndex ?? 0);
+        deletions?.noteOrigin(pair.Key);
         same += 1;
       } else differing.push(pair);
     }
@@ -74,10 +82,15 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
       ),
     );
     const wanted = differing.filter((_, place) => reasons[place] === undefined);
-    for await (const pairs of batches(wanted, TOGETHER)) written += await write(move, pairs);
+    for (const { Key } of wanted) deletions?.noteOrigin(Key);
+    for await (const pairs of batches(wanted, TOGETHER)) written += await write(move, from, pairs);
   }
   const known = new Set(all);
-  const others = (await namesAt(move.to)).filter((name) => !known.has(name) && !isRecordKey(name));
+  const owned = (await namesAt(move.to)).filter((name) => !isRecordKey(name));
+  // The copy of a key that has got a lease since would never expire.
+  const lasting = known.difference(new Set(expiring));
+  const deleted = (await deletions?.follow(owned.filter((name) => !lasting.has(name)))) ?? new Set();
+  const others = owned.filter((name) => !known.has(name) && !deleted.has(name));
   noteAll(move, others, "keys are only in Konsul");
   noteAll(
     move,
@@ -85,7 +98,7 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
     "keys end with a TTL, lease or session and were not copied, as the copies would never expire",
   );
   skipped.report();
-  return { written, same };
+  return { written, same, deleted: deleted.size };
 }
 
 /** Without those that cannot be read. */
@@ -108,7 +121,7 @@ function isSame(a: Pair | undefined, b: Pair): boolean {
 }
 
 /** Gives the number of written keys. If one of several is refused, the others are written one by one. */
-async function write(move: Copying, pairs: readonly Pair[]): Promise<number> {
+async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): Promise<number> {
   const [only] = pairs;
   if (pairs.length > 1) {
     try {
@@ -119,14 +132,20 @@ async function write(move: Copying, pairs: readonly Pair[]): Promise<number> {
       if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
     }
     let written = 0;
-    for (const pair of pairs) written += await write(move, [pair]);
+    for (const pair of pairs) written += await write(move, from, [pair]);
     return written;
   }
   if (only === undefined) return 0;
   // A single value may be larger than a transaction can be.
   const body = new Uint8Array(Buffer.from(only.Value ?? "", "base64"));
   const query = { flags: String(only.Flags) };
-  const put = async (): Promise<unknown> => move.to.ask(keyPath(only.Key), { method: "PUT", body, query });
+  const put = async (): Promise<unknown> =>
+    move.to.ask(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
+      if (from.writeLarge === undefined || !messageOf(cause).includes("code: 413")) throw cause;
+      return from.writeLarge(only).catch((second: unknown) => {
+        throw new CommandFailed(`its value needs an agent with etcd.port (${messageOf(second)})`);
+      });
+    });
   if (!(await attempt(move, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
   move.record.noteCopied(["key", only.Key]);
   return 1;

@@ -7,7 +7,8 @@ import { answer } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { copyAccess } from "./access.ts";
 import { CopyRecord } from "./copy-record.ts";
-import { EtcdKeys } from "./etcd.ts";
+import { EtcdConnection } from "./etcd-connection.ts";
+import { copyFromEtcd } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
 import type { Copying, Move } from "./move.ts";
 import { copyServices } from "./services.ts";
@@ -20,21 +21,21 @@ export async function migrate(call: Call): Promise<number> {
   const [consul, etcd] = [call.one("from"), call.one("from-etcd")];
   if ((consul === undefined) === (etcd === undefined))
     throw new UsageError("--from or --from-etcd is needed: the address of the Consul, or of the etcd, that is left");
+  const source = consul === undefined ? new EtcdConnection(etcd ?? "", call.one("from-user")) : sourceOf(call, consul);
   const to = await destinationOf(call);
   const differences: string[] = [];
   const failures: string[] = [];
   try {
-    const from = consul === undefined ? undefined : sourceOf(call, consul);
-    if (from !== undefined) differences.push(...(await compareDatacenters(from, to)));
+    if (source instanceof ConsulClient) differences.push(...(await compareDatacenters(source, to)));
     const record = await CopyRecord.open(to, call.has("overwrite"));
     await record.save("running");
     const copying: Copying = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
       () => copying.progress,
       async () =>
-        from === undefined
-          ? { ...NOTHING, ...(await copyKeys(copying, new EtcdKeys(etcd ?? "", call.one("from-user"), copying))) }
-          : copyFromConsul(Object.assign(copying, { from })),
+        source instanceof ConsulClient
+          ? copyFromConsul(Object.assign(copying, { from: source }))
+          : { ...NOTHING, ...(await copyFromEtcd(call, copying, source)) },
     ).catch(async (cause: unknown) => {
       await record.save("failed");
       throw cause;
@@ -42,8 +43,8 @@ export async function migrate(call: Call): Promise<number> {
     await record.save("finished");
     for (const difference of differences) say.warn(difference);
     for (const failure of failures) say.error(failure);
-    const { written, same, services, policies, tokens } = copied;
-    const note = `Copied ${written} keys, ${services} services, ${policies} policies and ${tokens} tokens; ${same} keys were the same already`;
+    const { written, same, deleted, services, policies, tokens } = copied;
+    const note = `Copied ${written} keys, ${services} services, ${policies} policies and ${tokens} tokens; ${same} keys were the same already${deleted === 0 ? "" : `; deleted ${deleted} keys that the source no longer has`}`;
     answer(call, { ...copied, differences, failures }, { note });
     return failures.length === 0 ? 0 : 1;
   } catch (cause) {

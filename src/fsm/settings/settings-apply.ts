@@ -7,7 +7,7 @@ import type { SettingsRow } from "./settings-row.ts";
 export function applySettings(
   table: StateTable<SettingsRow>,
   index: LogIndex,
-  command: SettingsCommand,
+  command: Exclude<SettingsCommand, { kind: "settings-advance-index" }>,
 ): SettingsResult {
   const key = utf8(command.name);
   if (command.kind === "settings-swap") {

@@ -16,11 +16,13 @@ export const settingsCommands = commandFormat({
   "settings-set": [0x40, group],
   /** The same, only if the group was last set at this index; 0: only if it never was. */
   "settings-swap": [0x41, { ...group, index: u53 }],
+  /** Raises the state index to at least `to`, and compacts the revisions below it. */
+  "settings-advance-index": [0x42, { to: u53 }],
 });
 
 export type SettingsCommand = CommandOf<typeof settingsCommands>;
 
-/** `settings-stale`: nothing was changed, as they were last set at another index. */
+/** `settings-stale`: nothing was changed, as they were last set at another index, or a restore is running. */
 export interface SettingsResult {
   readonly kind: "settings-changed" | "settings-stale";
   readonly modifyIndex: LogIndex;

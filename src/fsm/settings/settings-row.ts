@@ -23,6 +23,9 @@ export const RESTORED_AT = "restored-at";
 /** The time of day, in ms since 1970, at which cluster time was 0. The leader corrects it. */
 export const TIME_OF_DAY = "time-of-day";
 
+/** The lowest revision that etcd's clients may read, as a decimal number. Missing: 0. */
+export const ETCD_COMPACTED = "etcd-compacted";
+
 /** Who leads and since when, as JSON. Each leader writes it down. */
 export const LEADER = "leader";
 

@@ -1,0 +1,123 @@
+import type { GrpcClient } from "../../api/etcd/index.ts";
+import { isObject } from "../../base/index.ts";
+import { readCertificates, readPrivateKey } from "../../config/index.ts";
+import { shortReason } from "../agent-api/unreachable.ts";
+import { CommandFailed, fromFile, Unreachable, UsageError } from "../failures.ts";
+
+type Json = Readonly<Record<string, unknown>>;
+
+interface Reply {
+  readonly ok: boolean;
+  /** Text, if it is not JSON. */
+  readonly body: unknown;
+}
+
+const SHOWN = 200;
+
+/** A running etcd. etcdctl's environment variables, such as `ETCDCTL_CACERT`, apply. */
+export class EtcdConnection {
+  readonly #address: string;
+  readonly #login: { readonly name: string; readonly password: string } | undefined;
+  readonly #tls = tlsOfEtcd();
+  #token: string | undefined;
+  #grpc: GrpcClient | undefined;
+
+  /** `user`: `NAME:PASSWORD`, or `NAME` with `ETCDCTL_PASSWORD`. @throws UsageError, CommandFailed */
+  constructor(address: string, user = process.env["ETCDCTL_USER"] ?? "") {
+    const scheme = Object.keys(this.#tls).length === 0 ? "http" : "https";
+    this.#address = (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/+$/, "");
+    this.#login = user === "" ? undefined : loginOf(user);
+  }
+
+  /**
+   * The first request. It switches to gRPC if the JSON gateway is disabled, or rejects the client certificate: with
+   * `auth enable`, it takes none that has a common name. @throws Unreachable, CommandFailed
+   */
+  async open(): Promise<void> {
+    const probe = await this.#send("maintenance/status", {});
+    if (!probe.ok && typeof probe.body === "string") {
+      this.#grpc = (await import("../../api/etcd/index.ts")).grpcClient(this.#address, this.#tls);
+      const second = await this.#send("maintenance/status", {}).catch(() => undefined);
+      if (second === undefined) throw this.#rejection(probe);
+    }
+    await this.#authenticate();
+  }
+
+  close(): void {
+    this.#grpc?.close();
+  }
+
+  /** @throws Unreachable, CommandFailed */
+  async range(request: object): Promise<Json> {
+    let reply = await this.#send("kv/range", request);
+    // etcd's tokens expire, and become invalid when its users change.
+    if (!reply.ok && this.#token !== undefined && /invalid auth token|auth store is old/.test(reasonOf(reply))) {
+      await this.#authenticate();
+      reply = await this.#send("kv/range", request);
+    }
+    return this.#bodyOf(reply);
+  }
+
+  async #authenticate(): Promise<void> {
+    if (this.#login === undefined) return;
+    this.#token = undefined;
+    const reply = await this.#send("auth/authenticate", this.#login);
+    // etcdctl ignores a user in this case too.
+    if (!reply.ok && reasonOf(reply).includes("authentication is not enabled")) return;
+    this.#token = String(this.#bodyOf(reply)["token"]);
+  }
+
+  async #send(path: string, request: object): Promise<Reply> {
+    try {
+      if (this.#grpc !== undefined) return await this.#grpc.call(path, request, this.#token);
+      const headers = this.#token === undefined ? {} : { authorization: this.#token };
+      const options = { method: "POST", headers, body: JSON.stringify(request), tls: this.#tls };
+      const response = await fetch(`${this.#address}/v3/${path}`, options);
+      const text = await response.text();
+      return { ok: response.ok, body: parsed(text) ?? `status ${response.status}, ${text.trim().slice(0, SHOWN)}` };
+    } catch (cause) {
+      throw new Unreachable(`Cannot reach etcd at ${this.#address}: ${shortReason(cause)}`);
+    }
+  }
+
+  #bodyOf(reply: Reply): Json {
+    if (reply.ok && isObject(reply.body)) return reply.body;
+    throw this.#rejection(reply);
+  }
+
+  #rejection(reply: Reply): CommandFailed {
+    return new CommandFailed(`Cannot read the keys of etcd at ${this.#address}: ${reasonOf(reply)}`);
+  }
+}
+
+function reasonOf({ body }: Reply): string {
+  return String(isObject(body) ? body["message"] : body);
+}
+
+function parsed(text: string): Json | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** As in etcdctl, a name may contain a colon if the password is given separately. */
+function loginOf(user: string): { readonly name: string; readonly password: string } {
+  const password = process.env["ETCDCTL_PASSWORD"] ?? "";
+  const colon = user.indexOf(":");
+  if (password !== "") return { name: user, password };
+  if (colon < 0)
+    throw new UsageError("etcd's user has no password: use --from-user NAME:PASSWORD, or set ETCDCTL_PASSWORD");
+  return { name: user.slice(0, colon), password: user.slice(colon + 1) };
+}
+
+function tlsOfEtcd(): { readonly ca?: string; readonly cert?: string; readonly key?: string } {
+  const { ETCDCTL_CACERT: ca = "", ETCDCTL_CERT: cert = "", ETCDCTL_KEY: key = "" } = process.env;
+  return {
+    ...(ca === "" ? {} : { ca: fromFile(readCertificates(ca)) }),
+    ...(cert === "" ? {} : { cert: fromFile(readCertificates(cert)) }),
+    ...(key === "" ? {} : { key: fromFile(readPrivateKey(key)) }),
+  };
+}
