@@ -58,7 +58,7 @@ describe("an empty node without join addresses", () => {
     const { url } = first;
     const at = (port: number | undefined): string[] => ["--address", `127.0.0.1:${port}`];
     const wrongId = await konsul(["cluster", "join", ...at(peer[1]), "--id", "node-7"], { url });
-    expect([wrongId.code, wrongId.problems]).toEqual([1, expect.stringContaining("node-1 answers there")]);
+    expect([wrongId.code, wrongId.problems]).toEqual([1, expect.stringContaining("node-1 responds there")]);
     const nobody = await konsul(["cluster", "join", ...at(peer[2])], { url });
     expect([nobody.code, nobody.problems]).toEqual([1, expect.stringContaining("no response")]);
     expect((await konsul(["cluster", "join", "--address", "nonsense"], { url })).problems).toContain("HOST:PORT");

@@ -67,11 +67,11 @@ describe("konsul cluster join names the mistake", () => {
       expect([code, malformed]).toEqual([1, expect.stringContaining("address must be HOST:PORT of the peer port")]);
     }
     const [, api] = await invite(leader, ["--address", new URL(leader.url).host]);
-    expect(api).toContain("is not the node: no answer (the program at this address is no peer port of Konsul");
+    expect(api).toContain("is not the node: no response (the program at this address is no peer port of Konsul");
     const nobody = await konsul(["cluster", "join", "--address", "127.0.0.1:1"], { url: leader.url });
     expect([nobody.code, nobody.problems]).toEqual([
       1,
-      expect.stringContaining("127.0.0.1:1 is not the node: no answer"),
+      expect.stringContaining("127.0.0.1:1 is not the node: no response"),
     ]);
     expect(await invite(leader, ["--address", other.address, "--id", "node-9"])).toEqual([
       1,
@@ -137,10 +137,7 @@ describe("konsul cluster leave names the mistake", () => {
     expect((await konsul(["cluster", "leave", "--node", "node-2"], { url: leader.url })).code).toBe(0);
     await untilLogged(learner, "This node was removed from the cluster");
     const removed = await konsul(["leave"], { url: learner.url });
-    expect([removed.code, removed.problems]).toEqual([
-      1,
-      expect.stringContaining("This node was removed from the cluster"),
-    ]);
+    expect([removed.code, removed.problems]).toEqual([1, expect.stringContaining("stop it with SIGTERM")]);
     const second = await joining("node-1");
     const status = async (): Promise<{ readonly voters: number; readonly state: string }> => {
       const body: { readonly voters: number; readonly state: string } = Object(

@@ -19,7 +19,7 @@ export const FILES = [
  */
 export type Outcome = "served" | "repaired" | "anew" | "refused";
 
-const REPAIRED = /WARN .*(?:damaged|cannot be read)/;
+const REPAIRED = /WARN .*(?:damaged|corrupt|cannot be read)/;
 const ANEW = /it resyncs from the other members|rolled back to an older one/;
 /** A line of a stack trace, or of the source text that the runtime prints above it. */
 const STACK = /^\s+at .*[:(]\d+|^\d+ \| /m;
