@@ -1,13 +1,13 @@
-# Builds the executable and an image around it, with Docker alone: docker build -f deploy/Dockerfile -t konsul .
+# Builds the executable and its image with Docker alone: docker build -f deploy/Dockerfile -t konsul .
 ARG BASE_IMAGE=debian:12-slim
 FROM ${BASE_IMAGE} AS build
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates npm tini
-# Where a proxy signs for other hosts: the certificate of its authority, in PEM.
+# Behind a proxy that intercepts TLS: its CA certificate, in PEM.
 ARG EXTRA_CA=
 RUN if [ -n "$EXTRA_CA" ]; then echo "$EXTRA_CA" > /usr/local/share/ca-certificates/extra.crt && update-ca-certificates; fi
 ENV NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
 WORKDIR /konsul
-# The packages are fetched again only when their versions change.
+# Dependencies are fetched again only when their versions change.
 COPY package.json bun.lock ./
 COPY scripts/setup scripts/setup
 RUN scripts/setup
@@ -19,18 +19,17 @@ RUN groupadd --system --gid 10001 konsul \
   && useradd --system --uid 10001 --gid konsul --home-dir /data --shell /usr/sbin/nologin konsul \
   && mkdir -p /data && chown konsul:konsul /data && chmod 700 /data
 COPY --from=build /konsul/dist/konsul /usr/local/bin/konsul
-# The first process must collect ended ones that commands of checks leave behind. As zombies they would fill the container.
+# PID 1 must reap the processes that script checks leave behind, or zombies would fill the container.
 COPY --from=build /usr/bin/tini-static /usr/local/bin/tini
-# An executable that Bun compiled reads these two: they would change what it is.
+# An executable compiled by Bun reads these two variables, which would change how it runs.
 ENV BUN_OPTIONS= BUN_BE_BUN=
-# The runtime's allocator keeps what was freed, and does not look for what it could give back: that and to fetch it again at once
-# costs a tenth of a write.
+# The allocator retains freed memory. Returning it to the system and faulting it in again costs a tenth of a write.
 ENV MIMALLOC_PURGE_DELAY=-1 MIMALLOC_PURGE_HOLES=0
 ENV KONSUL_DATA_DIR=/data KONSUL_LOG_FORMAT=json
 USER konsul
 VOLUME /data
-EXPOSE 8888 7000
-# With another port, or with TLS, KONSUL_HTTP_ADDR says where the agent answers.
+EXPOSE 8888 7000 8600 8600/udp
+# With another port or with TLS, set KONSUL_HTTP_ADDR for this check.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=3 CMD ["konsul", "health", "--ready"]
 ENTRYPOINT ["tini", "-s", "--", "env", "-u", "BUN_OPTIONS", "-u", "BUN_BE_BUN", "konsul"]
 CMD ["agent"]

@@ -23,11 +23,13 @@ describe("docker-compose-cluster.yml", () => {
     expect(Object.keys(services)).toEqual(["konsul-1", "konsul-2", "konsul-3"]);
     const known = new Set(SETTINGS.map(variableOf));
     for (const [at, { environment, ports }] of Object.values(services).entries()) {
-      expect(ports).toEqual([`127.0.0.1:${8881 + at}:8888`]);
+      const published = [`${8881 + at}:8888`, `${8601 + at}:8600/udp`, `${8601 + at}:8600/tcp`, `${23_791 + at}:2379`];
+      expect(ports).toEqual(published.map((one) => `127.0.0.1:${one}`));
       expect(Object.keys(environment).filter((name) => !known.has(name))).toEqual([]);
-      const given = { ...environment, KONSUL_RAFT_JOIN_TOKEN: "token" };
+      const allowed = /:-(.*)\}/.exec(environment["KONSUL_CHECKS_ALLOW"])[1];
+      const given = { ...environment, KONSUL_RAFT_JOIN_TOKEN: "token", KONSUL_CHECKS_ALLOW: allowed };
       const loaded = loadConfig({ flags: new Map(), environment: given });
-      expect(loaded.ok ? [] : loaded.error).toEqual([]);
+      expect(loaded.ok ? [loaded.value.dns.port.value, loaded.value.etcd.port] : loaded.error).toEqual([8600, 2379]);
     }
   });
 });

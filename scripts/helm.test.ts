@@ -9,6 +9,9 @@ import { helm } from "./helm.ts";
 const TOP = join(import.meta.dir, "..");
 const CHART = join(TOP, "deploy", "helm", "konsul");
 
+const ALL_PORTS = ["dns.enabled=true", "etcd.enabled=true", "checks.allow={10.0.0.0/8,fd00::/8}", "networkPolicy.enabled=true"];
+const AGENTS_WITH_CERTIFICATES = ["agents.enabled=true", "agents.joinTokenSecret.name=agents", "tls.api.enabled=true", "tls.api.secret=api", "tls.api.requireClientCertificate=true", "agents.apiTlsSecret=agents-api"];
+
 /** Every optional part, and each size. */
 const VARIANTS: readonly (readonly string[])[] = [
   [],
@@ -67,7 +70,8 @@ const VARIANTS: readonly (readonly string[])[] = [
     "networkPolicy.enabled=true",
   ],
   // As `helm upgrade --reuse-values` gives it, after a release that had no such part.
-  ["agents=null"],
+  ["agents=null", "checks=null", "dns=null", "etcd=null", "networkPolicy.enabled=true"],
+  [...ALL_PORTS, "dns.clusterIP=10.96.0.53", ...AGENTS_WITH_CERTIFICATES],
   ["extraEnvironment.KONSUL_SERVICE_TTL=30s", "imagePullSecrets[0].name=pull", "tolerations[0].operator=Exists"],
 ];
 
@@ -241,6 +245,21 @@ describe("the Helm chart", () => {
     }
   });
 
+  test("routes every Service port to a container port that the network policy opens", () => {
+    const manifests = render([...ALL_PORTS, "service.type=LoadBalancer"]);
+    const services = pick(manifests, "Service").map(({ spec }) => spec);
+    const { ports } = pick(manifests, "StatefulSet")[0].spec.template.spec.containers[0];
+    const open = pick(manifests, "NetworkPolicy")[0].spec.ingress.flatMap((rule) => rule.ports);
+    const targets = services.flatMap((service) => service.ports).map(({ targetPort, protocol = "TCP" }) => {
+      const port = ports.find((one) => one.name === targetPort && (one.protocol ?? "TCP") === protocol);
+      return `${port?.containerPort}/${protocol}`;
+    });
+    expect(new Set(targets)).toEqual(new Set(open.map(({ port, protocol = "TCP" }) => `${port}/${protocol}`)));
+    expect(new Set(targets)).toEqual(new Set(["7000/TCP", "8888/TCP", "8600/UDP", "8600/TCP", "2379/TCP"]));
+    expect(services.filter(({ type }) => type === "LoadBalancer")).toHaveLength(1);
+    expect(pick(manifests, "ConfigMap")[0].data).toMatchObject({ KONSUL_ETCD_PORT: "2379", KONSUL_CHECKS_ALLOW: "10.0.0.0/8,fd00::/8" });
+  });
+
   test("keeps variables that Kubernetes makes of services away from the agent", () => {
     expect(pick(render([]), "StatefulSet")[0]?.spec?.template?.spec.enableServiceLinks).toBe(false);
   });
@@ -279,20 +298,20 @@ describe("the Helm chart", () => {
     try {
       mkdirSync(join(folder, "data"));
       writeFileSync(join(folder, "token"), "");
-      expect(prepare({})).toEqual([1, "the secret of the join token has nothing under its key\n"]);
+      expect(prepare({})).toEqual([1, "the join token secret is empty or lacks the key in joinToken.key\n"]);
       writeFileSync(join(folder, "token"), "token");
       expect(prepare({})).toEqual([0, ""]);
       expect(statSync(join(folder, "data", "konsul")).mode & 0o777).toBe(0o700);
       const file = join(folder, "tls.crt");
       for (const name of ["KONSUL_RAFT_TLS_CA_FILE", "KONSUL_TLS_CA_FILE", "KONSUL_TLS_CERT_FILE"]) {
-        expect(prepare({ [name]: file })).toEqual([1, `there is no ${file}: check the secret with the certificates\n`]);
+        expect(prepare({ [name]: file })).toEqual([1, `${file} is missing or empty: check the TLS secret\n`]);
       }
       writeFileSync(file, "certificate");
       expect(prepare({ KONSUL_TLS_CERT_FILE: file })).toEqual([0, ""]);
       // A volume that is none.
       rmSync(join(folder, "data"), { recursive: true });
       writeFileSync(join(folder, "data"), "");
-      expect(prepare({})).toEqual([1, expect.stringContaining("cannot be written by user")]);
+      expect(prepare({})).toEqual([1, expect.stringContaining("is not writable by user")]);
     } finally {
       rmSync(folder, { recursive: true });
     }
@@ -317,6 +336,10 @@ describe("the Helm chart", () => {
       ["scaleDown.enabled=true", "scaleDown.tokenSecret.name"],
       ["agents.enabled=true", "agents.joinTokenSecret.name"],
       ["tls.api.requireClientCertificate=true", "enabled"],
+      [AGENTS_WITH_CERTIFICATES.slice(0, -1).join(","), "agents.apiTlsSecret"],
+      ["checks.allow={everything}", "allow"],
+      ["checks.allow={10.0.0.0/8},extraEnvironment.KONSUL_CHECKS_ALLOW=10.0.0.0/8", "conflicts with checks.allow"],
+      ["etcd.enabled=true,extraEnvironment.KONSUL_ETCD_PORT=x", "conflicts with etcd.enabled"],
       ["extraEnvironment.KONSUL_TLS_CLIENT_AUTH=require", "tls.api.requireClientCertificate"],
     ] as const) {
       const { code, problems } = run(["template", "k", CHART, ...flagsOf([value])]);

@@ -1,25 +1,25 @@
 #!/usr/bin/env bash
-# Takes every node of a cluster to another build, one at a time, the leader last. Stops at the first thing that is not as
-# it should be. docs/rolling-upgrades.md says more.
+# Upgrades the servers of a cluster one at a time, the leader last, and stops at the first problem. The packages install this script as
+# konsul-rolling-upgrade. See docs/rolling-upgrades.md.
 set -euo pipefail
 
 usage() {
   cat <<'TEXT'
-Usage: scripts/rolling-upgrade.sh --node ID=URL [--node ID=URL ...] --upgrade-cmd COMMAND [options]
+Usage: konsul-rolling-upgrade --node ID=URL [--node ID=URL ...] --upgrade-cmd COMMAND [options]
 
-  --node ID=URL           a voter of the cluster and its HTTP API; name every voter
-  --upgrade-cmd COMMAND   puts the new build on one node and starts it again; {id} and {url} stand for the node
-  --rollback-cmd COMMAND  the way back; used for a node that does not come back, and for all with --rollback
-  --rollback              goes back: runs the rollback command on every node
-  --rollback-build FILE   the executable that the rollback command puts there: is asked whether it may join the cluster
-  --dry-run               checks the cluster and prints what would be done
-  --timeout SECONDS       how long a node may take to come back and catch up; 120
-  --help                  this text
+  --node ID=URL           a voter and its HTTP API; repeat for every voter
+  --upgrade-cmd COMMAND   installs the new release on one server and restarts it; {id} and {url} are replaced
+  --rollback-cmd COMMAND  reinstalls the old release; runs for a server that does not recover, or for all with --rollback
+  --rollback              roll back: run the rollback command on every server
+  --rollback-build FILE   a copy of the old executable, to check that it supports the cluster version
+  --dry-run               check the cluster and print the plan
+  --timeout SECONDS       time for a server to restart and catch up (default: 120)
+  --help                  print this help
 
-The executable `konsul` must be in the path, or named by KONSUL. Where access control is on, KONSUL_TOKEN must allow
-cluster:admin; where the API has TLS, KONSUL_CA_CERT names its authority. Exits with 0 when every node is done, 1 when it stopped on the way, 2 for a wrong call.
+`konsul` must be in PATH, or KONSUL must name it. With ACLs, KONSUL_TOKEN needs cluster:admin. With HTTPS, KONSUL_CA_CERT names the CA.
+Exit codes: 0 all servers are done, 1 stopped at a problem, 2 usage error.
 
-Examples of commands:
+Examples for --upgrade-cmd:
   systemd     ssh {id} 'install -m 755 /tmp/konsul-new /usr/local/bin/konsul && systemctl restart konsul'
   compose     docker-compose -f docker-compose-cluster.yml up -d --no-deps --build {id}
   Kubernetes  kubectl delete pod {id}   (with updateStrategy OnDelete and the new image set)
@@ -28,10 +28,10 @@ TEXT
 
 konsul=${KONSUL:-konsul}
 ids=() urls=()
-upgrade='' rollback='' build='' back=false dry=false timeout=120
+upgrade='' rollback='' build='' is_rollback=false dry=false timeout=120
 
-wrong() {
-  echo "rolling-upgrade: $1 (--help shows the way)" >&2
+usage_error() {
+  echo "rolling-upgrade: $1 (see --help)" >&2
   exit 2
 }
 stop() {
@@ -44,123 +44,123 @@ warn() { echo "rolling-upgrade: $1" >&2; }
 while [ $# -gt 0 ]; do
   case $1 in
     --help | -h) usage && exit 0 ;;
-    --rollback) back=true ;;
+    --rollback) is_rollback=true ;;
     --dry-run) dry=true ;;
     --node | --upgrade-cmd | --rollback-cmd | --rollback-build | --timeout)
-      [ $# -ge 2 ] || wrong "$1 wants a value"
+      [ $# -ge 2 ] || usage_error "$1 needs a value"
       case $1 in
         --node)
-          [[ $2 == ?*=http*://?* ]] || wrong "--node must be ID=URL: it is \"$2\""
+          [[ $2 == ?*=http*://?* ]] || usage_error "--node must be ID=URL: got \"$2\""
           ids+=("${2%%=*}") urls+=("${2#*=}")
           ;;
         --upgrade-cmd) upgrade=$2 ;;
         --rollback-cmd) rollback=$2 ;;
         --rollback-build)
-          [ -x "$2" ] || wrong "--rollback-build must be an executable: it is \"$2\""
+          [ -x "$2" ] || usage_error "--rollback-build must be an executable: got \"$2\""
           build=$2
           ;;
         --timeout)
-          [[ $2 =~ ^[1-9][0-9]*$ ]] || wrong "--timeout must be a number of seconds: it is \"$2\""
+          [[ $2 =~ ^[1-9][0-9]*$ ]] || usage_error "--timeout must be a number of seconds: got \"$2\""
           timeout=$2
           ;;
       esac
       shift
       ;;
-    *) wrong "$1 is no option" ;;
+    *) usage_error "unknown option $1" ;;
   esac
   shift
 done
-[ ${#ids[@]} -gt 0 ] || wrong "--node is missing"
-if $back; then
-  [ -n "$rollback" ] || wrong "--rollback wants a --rollback-cmd"
+[ ${#ids[@]} -gt 0 ] || usage_error "--node is missing"
+if $is_rollback; then
+  [ -n "$rollback" ] || usage_error "--rollback needs --rollback-cmd"
   command=$rollback
 else
-  [ -n "$upgrade" ] || wrong "--upgrade-cmd is missing"
+  [ -n "$upgrade" ] || usage_error "--upgrade-cmd is missing"
   command=$upgrade
 fi
-command -v "$konsul" >/dev/null || wrong "there is no executable $konsul: set KONSUL"
+command -v "$konsul" >/dev/null || usage_error "$konsul not found: add it to PATH, or set KONSUL"
 
-# One line of JSON, as one node sees its cluster.
+# The cluster's status as one server sees it, as one line of JSON.
 status_of() { "$konsul" cluster status --json --http-addr "$1" 2>/dev/null | tr -d '\n' | sed 's/": */":/g'; }
-# The same of the node itself: its build, and when its process began.
-self_of() { "$konsul" health --json --http-addr "$1" 2>/dev/null | tr -d '\n' | sed 's/": */":/g'; }
+# The server's own health, with its build and start time.
+health_of() { "$konsul" health --json --http-addr "$1" 2>/dev/null | tr -d '\n' | sed 's/": */":/g'; }
 field() { sed -n "s/.*\"$1\":\"\\{0,1\\}\\([^\",}]*\\).*/\\1/p" <<<"$2"; }
 leader_in() { sed -n 's/.*"leader":{ *"id":"\([^"]*\)".*/\1/p' <<<"$1"; }
 
-# Why the cluster is not as it should be before a node is touched; nothing: it is.
-trouble() {
+# Prints why it is unsafe to restart a server now, or nothing.
+cluster_problem() {
   local at status leader='' seen
   for at in "${!ids[@]}"; do
     "$konsul" health --ready --http-addr "${urls[$at]}" >/dev/null 2>&1 || { echo "${ids[$at]} is not ready" && return; }
     status=$(status_of "${urls[$at]}") || true
-    [ -n "$status" ] || { echo "${ids[$at]} does not answer at ${urls[$at]}" && return; }
+    [ -n "$status" ] || { echo "${ids[$at]} is unreachable at ${urls[$at]}" && return; }
     seen=$(leader_in "$status")
-    [ -n "$seen" ] || { echo "${ids[$at]} knows no leader" && return; }
+    [ -n "$seen" ] || { echo "${ids[$at]} has no leader" && return; }
     [ -z "$leader" ] || [ "$leader" = "$seen" ] || { echo "${ids[$at]} follows $seen, others follow $leader" && return; }
     leader=$seen
     [ "$(field voters "$status")" = ${#ids[@]} ] ||
-      { echo "the cluster has $(field voters "$status") voters, and ${#ids[@]} nodes are named" && return; }
-    [[ $status == *"\"id\":\"${ids[$at]}\""* ]] || { echo "the cluster has no node ${ids[$at]}" && return; }
+      { echo "the cluster has $(field voters "$status") voters, but --node names ${#ids[@]}" && return; }
+    [[ $status == *"\"id\":\"${ids[$at]}\""* ]] || { echo "the cluster has no server ${ids[$at]}" && return; }
   done
   status=$(status_of "${urls[0]}") || true
   seen=$(sed -n 's/.*"state":"\(healthy\|degraded\|unavailable\)".*/\1/p' <<<"$status")
   [ "$seen" = healthy ] || echo "the cluster is ${seen:-in an unknown state}"
 }
 
-# Why the builds to go back to cannot be part of this cluster; nothing: they can.
-shut_out() {
-  local versions version known=1 understood
+# Prints why the old release could not rejoin this cluster, or nothing.
+rollback_problem() {
+  local versions version known=1 supported
   versions=$("$konsul" cluster upgrade --json --http-addr "${urls[0]}" 2>/dev/null | tr -d ' \n') || true
   version=$(field cluster_version "$versions")
-  [ -n "$version" ] || { echo "${ids[0]} does not say its cluster version" && return; }
-  # While a member understands more than the cluster uses, the upgrade is open: the builds before it were part of the cluster.
-  for understood in $(grep -o '"max":[0-9]*' <<<"$versions" | cut -d: -f2); do [ "$understood" -le "$version" ] || known=$version; done
+  [ -n "$version" ] || { echo "${ids[0]} does not report its cluster version" && return; }
+  # If a member supports a higher version than the cluster uses, the upgrade is not finalized, so the old release still fits.
+  for supported in $(grep -o '"max":[0-9]*' <<<"$versions" | cut -d: -f2); do [ "$understood" -le "$version" ] || known=$version; done
   [ -z "$build" ] || known=$("$build" version --json | tr -d ' \n' | sed -n 's/.*"cluster":{[^}]*"max":\([0-9]*\).*/\1/p')
   [ "$version" -gt "${known:-1}" ] || return 0
-  echo "the upgrade was finalized, and the cluster is at version $version since. Builds that understand less do not start any more, and this has no way back. A build that understands it is named with --rollback-build FILE"
+  echo "the upgrade was finalized, and the cluster is at version $version. You can roll back only to a release that supports this version: name its executable with --rollback-build FILE"
 }
 
 leader() { leader_in "$(status_of "${urls[0]}")"; }
 
-unchanged='its process is the one that ran before: it was not started again'
+unchanged='it was not restarted'
 
-# Why a node cannot be taken for one that was started again since it said this of itself; nothing: it can. One that said
-# nothing, or whose release does not say when it began, gives nothing to compare with.
-not_anew() { # url before
+# Prints why the server does not count as restarted since it reported `before`, or nothing. A server that was down, or whose release does
+# not report its start time, cannot be checked.
+restart_problem() { # url before
   local now began
   began=$(field started_at "$2")
   [ -n "$began" ] || return 0
-  now=$(self_of "$1") || true
-  [ -n "$now" ] || { echo "it does not say what it runs" && return; }
+  now=$(health_of "$1") || true
+  [ -n "$now" ] || { echo "it does not respond to konsul health" && return; }
   [ "$(field started_at "$now")" != "$began" ] || echo "$unchanged"
 }
 
-# Waits so many seconds until nothing is wrong, and until this node was started again; says what still is.
-settle() { # seconds [url before]
+# Waits until the cluster is healthy and, if a server is given, until it has restarted. On a timeout, prints the remaining problem.
+wait_until_healthy() { # seconds [url before]
   local deadline=$((SECONDS + $1)) reason
   while true; do
     reason=''
-    [ $# -eq 1 ] || reason=$(not_anew "$2" "$3")
-    [ -n "$reason" ] || reason=$(trouble)
+    [ $# -eq 1 ] || reason=$(restart_problem "$2" "$3")
+    [ -n "$reason" ] || reason=$(cluster_problem)
     [ -n "$reason" ] || return 0
     [ $SECONDS -lt $deadline ] || { echo "$reason" && return; }
     sleep 0.2
   done
 }
 
-# What an operator may have meant otherwise, although the node is well.
-remark() { # id url before
+# Warns if a healthy server may not run what the operator intended.
+warn_if_unchanged() { # id url before
   local now build
-  now=$(self_of "$2") || true
-  [ -n "$(field started_at "$3$now")" ] || warn "$1: its release does not say when it was started, so nobody knows whether it was"
+  now=$(health_of "$2") || true
+  [ -n "$(field started_at "$3$now")" ] || warn "$1: cannot verify the restart, because this release does not report its start time"
   build="$(field version "$now"), commit $(field commit "$now")"
   [ "$build" != "$(field version "$3"), commit $(field commit "$3")" ] || warn "$1: runs the same build as before: $build"
 }
 
-# Until somebody else leads; says why nobody does.
-hand_over() { # id url
-  local deadline=$((SECONDS + 15)) told
-  until told=$("$konsul" cluster transfer --http-addr "$2" 2>&1) || [ "$(leader)" != "$1" ]; do
+# Retries until another server is the leader. On a timeout, prints the last error.
+transfer_leadership() { # id url
+  local deadline=$((SECONDS + 15)) output
+  until output=$("$konsul" cluster transfer --http-addr "$2" 2>&1) || [ "$(leader)" != "$1" ]; do
     [ $SECONDS -lt $deadline ] || { echo "$told" && return 1; }
     sleep 0.5
   done
@@ -172,24 +172,24 @@ run_for() { # id url command
   sh -c "$text"
 }
 
-# A moment of an election or a late heartbeat is no trouble.
-reason=$(settle $((timeout < 10 ? timeout : 10)))
-[ -z "$reason" ] || stop "nothing was touched: $reason. A cluster that is not whole is not upgraded"
+# Wait out a brief election or a late heartbeat.
+reason=$(wait_until_healthy $((timeout < 10 ? timeout : 10)))
+[ -z "$reason" ] || stop "nothing was changed: $reason. The cluster must be healthy before an upgrade"
 first=$(leader)
-[ -n "$first" ] || stop "nothing was touched: ${ids[0]} knows no leader any more. Call it again when an election is over"
+[ -n "$first" ] || stop "nothing was changed: ${ids[0]} has lost its leader. Run this again after the election"
 order=()
 for at in "${!ids[@]}"; do [ "${ids[$at]}" = "$first" ] || order+=("$at"); done
 for at in "${!ids[@]}"; do [ "${ids[$at]}" != "$first" ] || order+=("$at"); done
 
-if $back; then
-  reason=$(shut_out)
-  [ -z "$reason" ] || stop "nothing was touched: $reason"
+if $is_rollback; then
+  reason=$(rollback_problem)
+  [ -z "$reason" ] || stop "nothing was changed: $reason"
 fi
 
 say "${#ids[@]} voters, all ready; $first leads"
 if $dry; then
   for at in "${order[@]}"; do
-    [ "${ids[$at]}" != "$first" ] || echo "  ${ids[$at]}: hands its leadership over first"
+    [ "${ids[$at]}" != "$first" ] || echo "  ${ids[$at]}: transfers leadership first"
     echo "  ${ids[$at]}: $(sed "s|{id}|${ids[$at]}|g; s|{url}|${urls[$at]}|g" <<<"$command")"
   done
   say "nothing was done"
@@ -199,30 +199,30 @@ fi
 for at in "${order[@]}"; do
   id=${ids[$at]} url=${urls[$at]}
   if [ ${#ids[@]} -gt 1 ] && [ "$(leader)" = "$id" ]; then
-    say "$id: hands its leadership over"
-    told=$(hand_over "$id" "$url") || stop "$id does not hand its leadership over, and was not touched: $told"
+    say "$id: transfers leadership"
+    output=$(transfer_leadership "$id" "$url") || stop "$id could not transfer leadership, and was not changed: $told"
   fi
-  before=$(self_of "$url") || true
-  [ -n "$before" ] || stop "$id does not say what it runs, and was not touched. The nodes before it are done"
+  before=$(health_of "$url") || true
+  [ -n "$before" ] || stop "$id does not respond to konsul health, and was not changed. The servers before it are done"
   say "$id: $command"
   reason=''
-  run_for "$id" "$url" "$command" || reason="its command ended with $?"
-  [ -n "$reason" ] || reason=$(settle "$timeout" "$url" "$before")
-  # Nothing to go back from: what the way back would put there might be older than what runs.
-  [ "$reason" != "$unchanged" ] || stop "$id: $reason, although its command ended well. The nodes before it are done, those behind it were not touched. Mend the command"
+  run_for "$id" "$url" "$command" || reason="the command exited with $?"
+  [ -n "$reason" ] || reason=$(wait_until_healthy "$timeout" "$url" "$before")
+  # No rollback here: nothing was installed, and the rollback command might install something older than what runs.
+  [ "$reason" != "$unchanged" ] || stop "$id: $reason, although the command succeeded. The servers before it are done, and the others are unchanged. Fix the command"
   if [ -n "$reason" ]; then
-    if ! $back && [ -n "$rollback" ]; then
-      say "$id: goes back, because $reason"
-      failed=$(self_of "$url") || true
-      run_for "$id" "$url" "$rollback" || stop "$id: $reason, and its way back ended with $?. Look at this node before anything else"
-      left=$(settle "$timeout" "$url" "$failed")
-      [ -z "$left" ] || stop "$id: $reason, and after its way back $left. Look at this node before anything else"
-      stop "$id did not take the new build ($reason) and is back on the old one; the nodes before it stay as they are. Mend the cause and start again, or go back with --rollback"
+    if ! $is_rollback && [ -n "$rollback" ]; then
+      say "$id: rolling back, because $reason"
+      failed=$(health_of "$url") || true
+      run_for "$id" "$url" "$rollback" || stop "$id: $reason, and the rollback command exited with $?. Repair this server first"
+      left=$(wait_until_healthy "$timeout" "$url" "$failed")
+      [ -z "$left" ] || stop "$id: $reason, and after the rollback $left. Repair this server first"
+      stop "$id failed to upgrade ($reason) and was rolled back; the servers before it keep the new release. Fix the cause and run this again, or roll back all with --rollback"
     fi
-    stop "$id: $reason. The nodes before it are done, those behind it were not touched"
+    stop "$id: $reason. The servers before it are done, and the others are unchanged"
   fi
-  remark "$id" "$url" "$before"
+  warn_if_unchanged "$id" "$url" "$before"
   say "$id: back, caught up, all ready"
 done
 say "done; $(leader) leads"
-$back || say "Once you are sure: konsul cluster upgrade finalize. Until then --rollback goes back, after it there is no way back"
+$is_rollback || say "When you are sure, run konsul cluster upgrade finalize. You cannot use --rollback after that"

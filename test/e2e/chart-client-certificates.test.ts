@@ -12,7 +12,7 @@ afterEach(cleanUp);
 const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 /** The only name in the certificate. The certificate has no address, and this machine cannot resolve the name. */
 const NAME = "k-0.k-peers.default.svc";
-const VALUES = ["tls.api.enabled=true", "tls.api.secret=api", "tls.api.requireClientCertificate=true"];
+const VALUES = ["tls.api.enabled=true", "tls.api.secret=api", "tls.api.requireClientCertificate=true", "agents.enabled=true", "agents.joinTokenSecret.name=agents", "agents.apiTlsSecret=agents-api"];
 
 interface Probe {
   readonly exec?: { readonly command: readonly string[] };
@@ -27,6 +27,7 @@ interface Rendered {
   readonly settings: Readonly<Record<string, string>>;
   readonly container: Container;
   readonly job: Container;
+  readonly clientAgent: Container;
 }
 
 /** The rendered chart. This folder replaces the pods' folder of certificates, and this URL their API. */
@@ -44,15 +45,16 @@ function render(certificates: string, url: string): Rendered {
     settings: Object(partOf("ConfigMap", ["data"])),
     container: Object(partOf("StatefulSet", first)),
     job: Object(partOf("Job", first)),
+    clientAgent: Object(partOf("DaemonSet", first)),
   };
 }
 
 /** A secret as the chart wants it. */
-async function createSecret(): Promise<string> {
+async function createSecret(host = NAME): Promise<string> {
   const folder = temporaryFolder();
   expect((await konsul(["tls", "ca", "create", "--out", folder])).code).toBe(0);
   const ca = [`--ca=${join(folder, "konsul-ca.pem")}`, `--ca-key=${join(folder, "konsul-ca-key.pem")}`];
-  expect((await konsul(["tls", "cert", "create", "--node=k-0", `--host=${NAME}`, ...ca, `--out=${folder}`])).code).toBe(
+  expect((await konsul(["tls", "cert", "create", "--node=k-0", `--host=${host}`, ...ca, `--out=${folder}`])).code).toBe(
     0,
   );
   for (const [from, to] of [
@@ -87,4 +89,23 @@ test("where the chart requires certificates of clients, its probes and its job s
   expect([unnamed.code, unnamed.problems]).toEqual([1, expect.stringContaining("or that name with --tls-server-name")]);
   const flags = job.env.find(({ name }) => name === "FLAGS")?.value?.split(" ") ?? [];
   expect((await konsul(["cluster", "peers", named, ...flags], { url })).problems).toBe("");
+}, 300_000);
+
+test("the chart's client agents also require a client certificate, and their probes present one", async () => {
+  const certificates = await createSecret("127.0.0.1");
+  const [port = 0, peerPort = 0] = freePorts(2);
+  const url = `https://127.0.0.1:${port}`;
+  const { clientAgent } = render(certificates, url);
+  const own = clientAgent.env.filter(({ name }) => /^KONSUL_(TLS|CA|CLIENT)_/.test(name));
+  const environment = Object.fromEntries(own.map(({ name, value = "" }) => [name, value]));
+  await startAgent(["--data-dir", temporaryFolder(), "--bootstrap", "--raft-bind-addr", `127.0.0.1:${peerPort}`]);
+  const flags = ["--client", "--data-dir", temporaryFolder(), "--join", `127.0.0.1:${peerPort}`];
+  await startAgent(flags, { ...environment, KONSUL_PORT: String(port) }, { isReadyAwaited: false });
+  for (const probe of [clientAgent.livenessProbe, clientAgent.readinessProbe]) {
+    const words = probe.exec.command.slice(1);
+    await until("the probe succeeds", async () => (await konsul(words, { environment })).code, { equals: 0 });
+  }
+  const bare = { KONSUL_CA_CERT: join(certificates, "ca.crt") };
+  for (const address of [url, url.replace("https", "http")])
+    expect((await konsul(["health", "--live"], { url: address, environment: bare })).code).toBe(1);
 }, 300_000);

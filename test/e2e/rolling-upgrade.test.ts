@@ -137,12 +137,12 @@ describe("scripts/rolling-upgrade.sh", () => {
 
       const dry = await upgrade([...up, "--dry-run"]);
       expect([dry.code, dry.problems, done.length]).toEqual([0, "", 0]);
-      expect(dry.out).toMatch(/(node-\d) leads[^]*\1: hands its leadership over first/);
+      expect(dry.out).toMatch(/(node-\d) leads[^]*\1: transfers leadership first/);
       const first = await upgrade(up);
       expect([first.code, first.problems]).toEqual([0, ""]);
       expect(done.toSorted()).toEqual(["node-0", "node-1", "node-2"]);
       expect(first.out).toContain(`${done[2]} leads`);
-      expect(first.out).toContain("hands its leadership over");
+      expect(first.out).toContain("transfers leadership");
       expect(await untilAllRun(url, CLUSTER_VERSION_MAX)).toMatchObject({
         cluster_version: understands,
         next_version: CLUSTER_VERSION_MAX,
@@ -178,7 +178,7 @@ describe("scripts/rolling-upgrade.sh", () => {
       const refused = await upgrade(back);
       expect([refused.code, done.length]).toEqual([1, 9]);
       expect(refused.problems).toContain(
-        `nothing was touched: the upgrade was finalized, and the cluster is at version ${CLUSTER_VERSION_MAX}`,
+        `nothing was changed: the upgrade was finalized, and the cluster is at version ${CLUSTER_VERSION_MAX}`,
       );
       expect((await upgrade([...back, "--rollback-build", older])).code).toBe(1);
       const possible = await upgrade([...back, "--rollback-build", KONSUL, "--dry-run"]);
@@ -203,11 +203,11 @@ describe("scripts/rolling-upgrade.sh", () => {
     const failed = await upgrade([...nodesOf(cluster), "--upgrade-cmd", "exit 7", "--rollback-cmd", command]);
     expect(failed.code).toBe(1);
     expect(failed.problems).toContain(
-      "did not take the new build (its command ended with 7) and is back on the old one",
+      "failed to upgrade (the command exited with 7) and was rolled back",
     );
     expect(done).toHaveLength(1);
     const two = await upgrade([...nodesOf(cluster).slice(0, 4), "--upgrade-cmd", command, "--timeout", "1"]);
-    expect([two.code, two.problems]).toEqual([1, expect.stringContaining("has 3 voters, and 2 nodes are named")]);
+    expect([two.code, two.problems]).toEqual([1, expect.stringContaining("has 3 voters, but --node names 2")]);
     stop();
   }, 300_000);
 
@@ -222,13 +222,13 @@ describe("scripts/rolling-upgrade.sh", () => {
     ]) {
       const idle = await upgrade([...named, ...words, "--timeout", "2"]);
       expect([idle.code, done]).toEqual([1, []]);
-      expect(idle.problems).toMatch(/node-\d: its process is the one that ran before: it was not started again/);
+      expect(idle.problems).toMatch(/node-\d: it was not restarted/);
       expect(idle.out).not.toContain("back, caught up");
     }
     const noWayBack = await upgrade([...named, "--upgrade-cmd", "exit 7", "--rollback-cmd", "true", "--timeout", "2"]);
     expect([noWayBack.code, noWayBack.problems]).toEqual([
       1,
-      expect.stringContaining("after its way back its process is the one that ran before"),
+      expect.stringContaining("after the rollback it was not restarted"),
     ]);
 
     const same = await upgrade([...named, "--upgrade-cmd", restartWith(KONSUL)]);
@@ -241,7 +241,7 @@ describe("scripts/rolling-upgrade.sh", () => {
     const silent = join(temporaryFolder(), "konsul");
     writeFileSync(silent, `#!/bin/sh\n"${KONSUL}" "$@" | sed 's/"started_at"/"nothing"/'\n`, { mode: 0o755 });
     const unknown = await upgrade([...named, "--upgrade-cmd", "true"], { KONSUL: silent });
-    expect([unknown.code, unknown.problems.match(/nobody knows whether it was/g)?.length]).toEqual([0, 3]);
+    expect([unknown.code, unknown.problems.match(/cannot verify the restart/g)?.length]).toEqual([0, 3]);
     endWatch();
   }, 600_000);
 
@@ -249,18 +249,18 @@ describe("scripts/rolling-upgrade.sh", () => {
     const cluster = await startThreeNodes();
     await cluster.followers[0].end("SIGKILL");
     const away = await upgrade([...nodesOf(cluster), "--upgrade-cmd", "exit 9", "--timeout", "1"]);
-    expect([away.code, away.problems]).toEqual([1, expect.stringContaining("nothing was touched: node-")]);
+    expect([away.code, away.problems]).toEqual([1, expect.stringContaining("nothing was changed: node-")]);
     for (const [words, why] of [
       [[], "--node is missing"],
-      [["--node", "x"], 'ID=URL: it is "x"'],
+      [["--node", "x"], 'ID=URL: got "x"'],
       [["--node", "a=http://b"], "--upgrade-cmd is missing"],
-      [["--node", "a=http://b", "--rollback"], "wants a --rollback-cmd"],
-      [["--nodes"], "--nodes is no option"],
+      [["--node", "a=http://b", "--rollback"], "needs --rollback-cmd"],
+      [["--nodes"], "unknown option --nodes"],
       [["--timeout", "soon"], "number of seconds"],
     ] as const) {
       const wrong = await upgrade(words);
       expect([wrong.code, wrong.problems]).toEqual([2, expect.stringContaining(why)]);
     }
-    expect((await upgrade(["--help"])).out).toContain("Usage: scripts/rolling-upgrade.sh");
+    expect((await upgrade(["--help"])).out).toContain("Usage: konsul-rolling-upgrade");
   }, 300_000);
 });

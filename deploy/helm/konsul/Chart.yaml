@@ -1,6 +1,6 @@
 apiVersion: v2
 name: konsul
-description: A service registry, health checker and key-value store that stays consistent and available
+description: A key-value store with service discovery and health checks, replicated with Raft
 type: application
 version: 0.4.0
 appVersion: 0.4.0

@@ -1,132 +1,152 @@
-# Number of nodes: 1, 3, 5 or 7. Before a smaller number: `konsul leave` in each pod that goes (NOTES.txt says how), or scaleDown.
+# Number of servers: 1, 3, 5 or 7. Before you lower it, run `konsul leave` in each pod that will be removed, or enable scaleDown.
 replicas: 3
 
-# With `helm upgrade` to fewer replicas a job first lets the nodes of the pods that go leave the cluster.
+# When `helm upgrade` lowers replicas, a job first makes the surplus servers leave the cluster.
 scaleDown:
   enabled: false
-  # Secret with a token that may administer the cluster, where acl.enabled.
+  # Secret with a `cluster:admin` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
 image:
-  # Must be named: the image that was built from deploy/Dockerfile, in a registry that the cluster reaches.
+  # Required: the image built from deploy/Dockerfile, in a registry that the cluster can reach.
   repository: ""
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Proof that a node belongs to the cluster. Empty existingSecret: a secret is made from value, or a random one once. Argo CD and other
-# tools that only render the chart would make a new one each time: give them existingSecret.
+# Secret with the join token, which authenticates servers to each other. If empty, the chart creates one from joinToken.value, or with a
+# random token. Argo CD and other tools that only render the chart would generate a new token each time, so they need existingSecret.
 joinToken:
   existingSecret: ""
   key: token
   value: ""
 
-# Certificates. Each secret holds ca.crt, tls.crt and tls.key; renewed files are taken over without a restart.
+# Each TLS secret has ca.crt, tls.crt and tls.key. Renewed certificates are reloaded without a restart.
 tls:
-  # Between the nodes; the certificate must be for every pod's name under the peer service.
+  # Mutual TLS between agents. The certificate must be valid for every pod's name under the peer Service.
   peers:
     enabled: false
     secret: ""
-  # Of the HTTP API; for every pod's name under the peer service, too: commands in a pod ask there.
+  # HTTPS for the servers' APIs. The certificate must also be valid for every pod's name under the peer Service, which the CLI in a pod uses.
   api:
     enabled: false
     secret: ""
-    # Clients must show a certificate of the authority in ca.crt; tls.crt must be good for a client, too: probes show it.
-    # They run a command in the pod then, every few seconds: leave it 100 MiB of memory besides what the node needs.
+    # Clients must present a certificate signed by the CA in ca.crt. Probes present tls.crt, so it must allow client authentication.
+    # They then run a command in the pod every few seconds, which needs 100 MiB of additional memory.
     requireClientCertificate: false
 
 acl:
-  # Off only where nobody but trusted pods reaches the service: then insecure must be true.
+  # Enables ACLs. Disable them only if all pods that can reach the Service are trusted, and then set insecure.
   enabled: true
-  # Secret with the first management token, for whoever keeps secrets elsewhere. Empty: `konsul acl bootstrap` makes one, for the first who asks.
+  # Secret with the bootstrap token. If empty, the first caller of `konsul acl bootstrap` creates the token.
   initialTokenSecret: { name: "", key: token }
 insecure: false
 
-# What a follower does with a write: redirect (clients follow to the leader) or forward.
+# How a follower handles a write: forward it to the leader, or redirect the client.
 followerWrites: forward
 
-# Further settings as environment variables, see docs/settings.md.
+checks:
+  # Networks that the health checks of servers and client agents may connect to, such as [10.0.0.0/8]. If empty, servers reject HTTP and
+  # TCP checks.
+  allow: []
+
+dns:
+  # Creates the Service NAME-dns, with the servers' DNS on port 53, UDP and TCP.
+  enabled: false
+  # A fixed address for that Service, for a forward rule in CoreDNS. If empty, Kubernetes assigns one.
+  clusterIP: ""
+
+etcd:
+  # Serves etcd's API on port 2379 of the servers, and creates the Service NAME-etcd.
+  enabled: false
+
+# Any other setting of the servers, as environment variables.
 extraEnvironment: {}
 #  KONSUL_SERVICE_TTL: 30s
 
 service:
-  # Where clients connect: ClusterIP, LoadBalancer or NodePort. Empty: ClusterIP, and at an upgrade the type that is there.
+  # Type of the HTTP API's Service: ClusterIP, LoadBalancer or NodePort. If empty, ClusterIP; an upgrade keeps the existing type.
   type: ""
   port: 8888
   annotations: {}
 
 persistence:
   size: 10Gi
-  # Empty: the cluster's default class. The disk must keep what fsync says it keeps.
+  # Defaults to the cluster's default class. The storage must honour fsync.
   storageClass: ""
 
-# The limit of the state follows the memory limit: the API refuses writes before the pod would be killed.
+# Resource requests of a server. 512Mi covers a state of about 100 MiB; in production, request as much memory as the limit.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
+  # The state's size limit is derived from the memory limit, so the API rejects writes before the pod runs out of memory.
   limits: { memory: 2Gi }
 
-# Longer than the agent's own shutdown timeout and the seconds before it, in which services learn that the pod goes.
+# Must exceed the agent's shutdown timeout plus the 5 s in which Services stop routing to the pod.
 terminationGracePeriodSeconds: 30
 
-# RollingUpdate: one pod after another gets a new image or configuration, each once the one before is ready. OnDelete: a pod gets it
-# when somebody deletes it, as scripts/rolling-upgrade.sh does, the leader last (docs/rolling-upgrades.md).
+# RollingUpdate replaces one pod at a time, each after the previous one is ready. OnDelete updates a pod only when it is deleted, so that
+# konsul-rolling-upgrade can upgrade the leader last.
 updateStrategy: RollingUpdate
 
 podDisruptionBudget:
   enabled: true
 
-# Two nodes on one machine: required forbids it, preferred avoids it, none does not care.
+# Two servers on one node: required forbids it, preferred avoids it, none allows it.
 antiAffinity: preferred
-# Spreads the pods over zones, and tells autopilot which one each is in. It needs Kubernetes 1.35, which puts the zone on each pod.
+# Spreads the pods over zones, and tells autopilot each pod's zone. Needs Kubernetes 1.35, which labels pods with their zone.
 zones:
   enabled: false
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
-# More volumes of the pod, where the agent's container mounts them, and containers beside it.
+# Additional volumes of the server pods.
 extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []
 
-# An agent on each machine (docs/machines.md): its pods find the API and DNS at the machine's own address, status.hostIP.
+# Runs a client agent on every node. Pods reach its HTTP API and DNS at status.hostIP.
 agents:
   enabled: false
-  # Secret with a join token that lets agents in, and no server. The servers read it, too.
+  # Secret with a join token that admits only client agents. The servers also read it.
   joinTokenSecret: { name: "", key: token }
-  # With tls.peers: secret with ca.crt, tls.crt and tls.key, as `konsul tls cert create --agent` makes them.
+  # TLS secret for connections to the servers, from `konsul tls cert create --agent`. Required with tls.peers.
   tlsSecret: ""
-  # Ports of the machine.
+  # TLS secret that turns on HTTPS for the client agents' API. The certificate must be valid for 127.0.0.1 and for the name that
+  # applications verify. Required with tls.api.requireClientCertificate, which then also applies to client agents.
+  apiTlsSecret: ""
+  # Host port of a client agent's HTTP API.
   httpPort: 8500
   dnsPort: 8600
-  # A machine that is gone for good stays critical for a day; KONSUL_AGENTS_FORGET_AFTER in the servers' extraEnvironment changes that.
+  # Any other setting of the client agents, as environment variables.
   extraEnvironment: {}
-  #  KONSUL_CHECKS_ALLOW: 10.0.0.0/8
+  #  KONSUL_LOG_LEVEL: debug
   resources:
-    requests: { cpu: 20m, memory: 96Mi }
+    # Resource requests of a client agent, which uses about 130 MB with 20,000 service instances in the catalog.
+    requests: { cpu: 20m, memory: 192Mi }
   nodeSelector: {}
   tolerations: []
 
-# Lets only the pods of this release reach the port for peers.
+# Admits only this release's pods to the peer port, and closes the DNS and etcd ports unless they are enabled.
 networkPolicy:
   enabled: false
 
-# Saves a backup to a volume at each time of the schedule, and deletes older ones.
+# Saves a backup to a volume on a schedule, and deletes the oldest ones.
 backup:
   enabled: false
   schedule: "17 3 * * *"
-  # Claim of the volume that the files go to.
+  # PersistentVolumeClaim for the backups.
   claim: ""
   keep: 14
-  # Secret with a token that may take backups, where acl.enabled.
+  # Secret with a `cluster:backup` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 
-# For the Prometheus operator.
+# Creates a ServiceMonitor for the Prometheus operator.
 serviceMonitor:
   enabled: false
   interval: 15s
-  # Secret with a token that may read cluster information, where acl.enabled protects /metrics.
+  # Secret with a `cluster:read` token. Required with acl.enabled.
   tokenSecret: { name: "", key: token }
 prometheusRule:
   enabled: false

@@ -27,11 +27,11 @@ export class Machines {
     this.#localNet = `127.${192 + (process.pid % 63)}.${third}.`;
     mkdirSync(join(this.folder, "scripts"));
     symlinkSync(KONSUL, join(this.folder, "scripts", "konsul"));
-    symlinkSync(join(TOP, "scripts", "rolling-upgrade.sh"), join(this.folder, "scripts", "rolling-upgrade.sh"));
     for (const on of new Set(["", ...addresses])) {
       for (const directory of ["etc/konsul", "var/lib", "usr/local/bin"])
         mkdirSync(join(this.#root(on), directory), { recursive: true });
       writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), EXECUTABLE, { mode: 0o755 });
+      symlinkSync(join(TOP, "scripts/rolling-upgrade.sh"), join(this.#root(on), "usr/local/bin/konsul-rolling-upgrade"));
       writeFileSync(this.variablesFile(on), "");
     }
   }

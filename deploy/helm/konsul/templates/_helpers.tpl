@@ -18,7 +18,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 
-{{/* Agents of machines are no servers: services and budgets of these must not select them. */}}
+{{/* Client agents have their own name label, so that the servers' Services and disruption budget do not select them. */}}
 {{- define "konsul.agentSelector" -}}
 app.kubernetes.io/name: konsul-agent
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -31,23 +31,23 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 
-{{/* The volume with the token that lets agents in: they prove it, and servers compare it. */}}
+{{/* The client agents' join token. They present it, and the servers verify it. */}}
 {{- define "konsul.agentsToken" -}}
 - name: agents
   secret:
-    secretName: {{ required "agents.joinTokenSecret.name: agents need a join token that lets in no server" .Values.agents.joinTokenSecret.name }}
+    secretName: {{ required "agents.joinTokenSecret.name: client agents need their own join token" .Values.agents.joinTokenSecret.name }}
     defaultMode: 0440
 {{- end -}}
 
 {{- define "konsul.image" -}}
-{{ required "image.repository: name the image that you built from deploy/Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ required "image.repository: set it to the image that you built from deploy/Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end -}}
 
 {{- define "konsul.tokenSecret" -}}
 {{ .Values.joinToken.existingSecret | default (printf "%s-join" (include "konsul.name" .)) }}
 {{- end -}}
 
-{{/* Every pod by its name under the peer service: all nodes have the same list, whoever starts first. */}}
+{{/* Every pod's name under the peer Service, so that all servers have the same list regardless of start order. */}}
 {{- define "konsul.joinAddresses" -}}
 {{- $root := . -}}
 {{- range $at := until (int .Values.replicas) -}}
@@ -60,7 +60,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ ternary "https" "http" .Values.tls.api.enabled }}
 {{- end -}}
 
-{{/* The API of every pod, by the names that are in the certificate: a job goes on with the next one where a pod is away. */}}
+{{/* Every pod's API, by the names in the certificate. A job tries the next one if a pod is down. */}}
 {{- define "konsul.apiAddresses" -}}
 {{- $root := . -}}
 {{- range $at := until (int .Values.replicas) -}}
@@ -69,31 +69,30 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 {{- end -}}
 
-{{/* A name that is in the certificate of the API, which all pods share: for who asks a pod by its address. */}}
+{{/* A name in the servers' shared API certificate, for clients that connect to a pod's IP address. */}}
 {{- define "konsul.certifiedName" -}}
 {{ include "konsul.name" . }}-0.{{ include "konsul.peers" . }}.{{ .Release.Namespace }}.svc
 {{- end -}}
 
 {{/*
-What the probes ask. The kubelet has no certificate to show: where one is required, the pod asks itself. By its address: where no
-name can be resolved, all pods would be started again.
+A probe of /health/{endpoint}. The kubelet has no client certificate, so if one is required the pod calls itself. It uses the
+loopback address, because a DNS outage would otherwise restart every pod.
 */}}
 {{- define "konsul.probe" -}}
-{{- $tls := .root.Values.tls.api -}}
-{{- if $tls.requireClientCertificate -}}
+{{- if .root.Values.tls.api.requireClientCertificate -}}
 exec:
-  command: [konsul, health, --{{ .what }}, "--http-addr=https://127.0.0.1:8888", --tls-server-name={{ include "konsul.certifiedName" .root }}]
+  command: [konsul, health, --{{ .endpoint }}, "--http-addr=https://127.0.0.1:8888", --tls-server-name={{ .serverName }}]
 {{- else -}}
-httpGet: { path: /health/{{ .what }}, port: http, scheme: {{ ternary "HTTPS" "HTTP" $tls.enabled }} }
+httpGet: { path: /health/{{ .endpoint }}, port: http, scheme: {{ ternary "HTTPS" "HTTP" .isHttps }} }
 {{- end -}}
 {{- end -}}
 
-{{/* An upgrade keeps the way by which clients come in, unless another one is asked for. */}}
+{{/* An upgrade keeps the existing Service type unless service.type is set. */}}
 {{- define "konsul.serviceType" -}}
-{{- $known := lookup "v1" "Service" .Release.Namespace (include "konsul.name" .) -}}
-{{- $there := "ClusterIP" -}}
-{{- if $known -}}{{- $there = $known.spec.type -}}{{- end -}}
-{{- .Values.service.type | default $there -}}
+{{- $existing := lookup "v1" "Service" .Release.Namespace (include "konsul.name" .) -}}
+{{- $current := "ClusterIP" -}}
+{{- if $existing -}}{{- $current = $existing.spec.type -}}{{- end -}}
+{{- .Values.service.type | default $current -}}
 {{- end -}}
 
 {{- define "konsul.mounts" -}}

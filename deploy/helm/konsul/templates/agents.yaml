@@ -1,5 +1,10 @@
 {{- if (.Values.agents).enabled }}
 {{- $agents := .Values.agents }}
+{{- $isHttps := not (empty $agents.apiTlsSecret) }}
+{{- if and .Values.tls.api.requireClientCertificate (not $isHttps) }}
+{{- fail "agents.apiTlsSecret: required with tls.api.requireClientCertificate, or client agents would accept requests without a certificate" }}
+{{- end }}
+{{- $probe := dict "root" . "isHttps" $isHttps "serverName" "127.0.0.1" }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -16,7 +21,7 @@ spec:
       labels: {{- include "konsul.agentLabels" . | nindent 8 }}
     spec:
       automountServiceAccountToken: false
-      # Variables such as KONSUL_HTTP_PORT that name other services would be taken for settings.
+      # The agent would mistake service link variables such as KONSUL_HTTP_PORT for settings.
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
@@ -56,12 +61,12 @@ spec:
               value: "8888"
             - name: KONSUL_DNS_PORT
               value: "8600"
-            # The image keeps freed memory, as that makes writes quicker. Here nothing is written: these are the runtime's own values.
+            # The image retains freed memory to speed up writes. A client agent stores nothing, so it uses the allocator's defaults.
             - name: MIMALLOC_PURGE_DELAY
               value: "100"
             - name: MIMALLOC_PURGE_HOLES
               value: "1"
-            # Nothing can be written there. So the agent's key follows from the boot of the machine, and a new pod is still the same machine.
+            # Not writable, so the agent derives its key from the node's boot ID, and a replacement pod is still the same machine.
             - name: KONSUL_DATA_DIR
               value: /proc/konsul
             - name: KONSUL_INSECURE
@@ -82,6 +87,23 @@ spec:
             - name: KONSUL_RAFT_TLS_KEY_FILE
               value: /etc/konsul/peers/tls.key
             {{- end }}
+            {{- if $isHttps }}
+            - { name: KONSUL_TLS_ENABLED, value: "true" }
+            - { name: KONSUL_TLS_CERT_FILE, value: /etc/konsul/api/tls.crt }
+            - { name: KONSUL_TLS_KEY_FILE, value: /etc/konsul/api/tls.key }
+            # For the CLI in this container.
+            - { name: KONSUL_HTTP_ADDR, value: "https://127.0.0.1:8888" }
+            - { name: KONSUL_CA_CERT, value: /etc/konsul/api/ca.crt }
+            {{- end }}
+            {{- if .Values.tls.api.requireClientCertificate }}
+            - { name: KONSUL_TLS_CLIENT_AUTH, value: require }
+            - { name: KONSUL_TLS_CA_FILE, value: /etc/konsul/api/ca.crt }
+            - { name: KONSUL_CLIENT_CERT, value: /etc/konsul/api/tls.crt }
+            - { name: KONSUL_CLIENT_KEY, value: /etc/konsul/api/tls.key }
+            {{- end }}
+            {{- if and (.Values.checks).allow (not (hasKey (default dict $agents.extraEnvironment) "KONSUL_CHECKS_ALLOW")) }}
+            - { name: KONSUL_CHECKS_ALLOW, value: {{ join "," .Values.checks.allow | quote }} }
+            {{- end }}
             {{- range $name, $value := $agents.extraEnvironment }}
             - name: {{ $name }}
               value: {{ $value | quote }}
@@ -97,14 +119,14 @@ spec:
             - name: dns-tcp
               containerPort: 8600
               hostPort: {{ $agents.dnsPort }}
-          # An agent without a server lives: it answers from its copy.
+          # A client agent without a server is live: it responds from its local cache.
           livenessProbe:
-            httpGet: { path: /health/live, port: http }
+            {{- include "konsul.probe" (set $probe "endpoint" "live") | nindent 12 }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /health/ready, port: http }
+            {{- include "konsul.probe" (set $probe "endpoint" "ready") | nindent 12 }}
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
@@ -123,12 +145,23 @@ spec:
               mountPath: /etc/konsul/peers
               readOnly: true
             {{- end }}
+            {{- if $isHttps }}
+            - name: api
+              mountPath: /etc/konsul/api
+              readOnly: true
+            {{- end }}
       volumes:
+        {{- if $isHttps }}
+        - name: api
+          secret:
+            secretName: {{ $agents.apiTlsSecret }}
+            defaultMode: 0440
+        {{- end }}
         {{- include "konsul.agentsToken" . | nindent 8 }}
         {{- if .Values.tls.peers.enabled }}
         - name: peers
           secret:
-            secretName: {{ required "agents.tlsSecret: with tls.peers.enabled, agents need a certificate of their own (konsul tls cert create --agent)" $agents.tlsSecret }}
+            secretName: {{ required "agents.tlsSecret: with tls.peers.enabled, client agents need their own certificate (konsul tls cert create --agent)" $agents.tlsSecret }}
             defaultMode: 0440
         {{- end }}
 {{- end }}

@@ -34,7 +34,7 @@ spec:
                 - |
                   set -eu
                   konsul snapshot save "/backup/{{ $name }}-$(date -u +%Y%m%dT%H%M%SZ).konsul"
-                  # The names are in the order of their times.
+                  # The names sort by time.
                   ls /backup/{{ $name }}-*.konsul | head -n -{{ .Values.backup.keep }} | xargs -r rm --
               env:
                 - name: KONSUL_HTTP_ADDR
@@ -53,7 +53,7 @@ spec:
                 - name: KONSUL_TOKEN
                   valueFrom:
                     secretKeyRef:
-                      name: {{ required "backup.tokenSecret.name: with acl.enabled a token is needed that may take backups" .Values.backup.tokenSecret.name }}
+                      name: {{ required "backup.tokenSecret.name: with acl.enabled, the job needs a cluster:backup token" .Values.backup.tokenSecret.name }}
                       key: {{ .Values.backup.tokenSecret.key }}
                 {{- end }}
               securityContext:

@@ -32,7 +32,22 @@ data:
   KONSUL_TLS_CA_FILE: /etc/konsul/api/ca.crt
   {{- end }}
   {{- if hasKey .Values.extraEnvironment "KONSUL_TLS_CLIENT_AUTH" }}
-  {{- fail "extraEnvironment.KONSUL_TLS_CLIENT_AUTH: set tls.api.requireClientCertificate instead, or the probes get no answer" }}
+  {{- fail "extraEnvironment.KONSUL_TLS_CLIENT_AUTH: set tls.api.requireClientCertificate instead, or the probes will fail" }}
+  {{- end }}
+  {{- with (.Values.checks).allow }}
+  {{- if hasKey $.Values.extraEnvironment "KONSUL_CHECKS_ALLOW" }}
+  {{- fail "extraEnvironment.KONSUL_CHECKS_ALLOW: conflicts with checks.allow, so set only one" }}
+  {{- end }}
+  KONSUL_CHECKS_ALLOW: {{ join "," . | quote }}
+  {{- end }}
+  {{- if (.Values.etcd).enabled }}
+  {{- if hasKey .Values.extraEnvironment "KONSUL_ETCD_PORT" }}
+  {{- fail "extraEnvironment.KONSUL_ETCD_PORT: conflicts with etcd.enabled, so set only one" }}
+  {{- end }}
+  KONSUL_ETCD_PORT: "2379"
+  {{- end }}
+  {{- if and (.Values.dns).enabled (hasKey .Values.extraEnvironment "KONSUL_DNS_PORT") }}
+  {{- fail "extraEnvironment.KONSUL_DNS_PORT: conflicts with dns.enabled, whose Service expects port 8600" }}
   {{- end }}
   {{- range $name, $value := .Values.extraEnvironment }}
   {{ $name }}: {{ $value | quote }}

@@ -1,4 +1,4 @@
-# What only a node with an empty folder reads. It is apart from the other settings, so that another number of replicas restarts no pod.
+# Settings that only a server with an empty data directory reads. They are separate, so that changing replicas restarts no pod.
 apiVersion: v1
 kind: ConfigMap
 metadata:

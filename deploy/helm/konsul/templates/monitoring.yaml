@@ -9,7 +9,7 @@ spec:
     matchLabels:
       {{- include "konsul.selector" . | nindent 6 }}
     matchExpressions:
-      # The service of the peers has every node once; the one for clients would count them twice.
+      # The peer Service lists every server once. The other Services would duplicate the targets.
       - { key: konsul/role, operator: DoesNotExist }
   endpoints:
     - port: http
@@ -20,7 +20,7 @@ spec:
       {{- if .enabled }}
       tlsConfig:
         ca: { secret: { name: {{ .secret }}, key: ca.crt } }
-        # Pods are asked by their addresses, which are in no certificate; all of their names are in it.
+        # Prometheus connects to pod IP addresses, which are not in the certificate.
         serverName: {{ include "konsul.certifiedName" $ }}
         {{- if .requireClientCertificate }}
         cert: { secret: { name: {{ .secret }}, key: tls.crt } }
@@ -29,7 +29,7 @@ spec:
       {{- end }}
       {{- end }}
       relabelings:
-        # One job is one cluster to the alerts, and its name begins with konsul, whatever the release is called.
+        # The alerts treat each job whose name begins with konsul as one cluster, whatever the release is called.
         - targetLabel: job
           replacement: konsul-{{ .Release.Namespace }}-{{ include "konsul.name" . }}
       {{- with .Values.serviceMonitor.tokenSecret }}

@@ -11,6 +11,13 @@ spec:
   ingress:
     - ports:
         - port: 8888
+        {{- if (.Values.dns).enabled }}
+        - { port: 8600, protocol: UDP }
+        - { port: 8600, protocol: TCP }
+        {{- end }}
+        {{- if (.Values.etcd).enabled }}
+        - port: 2379
+        {{- end }}
     - ports:
         - port: 7000
       from:

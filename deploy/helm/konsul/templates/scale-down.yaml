@@ -4,7 +4,7 @@
 {{- if .Values.tls.api.requireClientCertificate }}
 {{- $flags = print $flags " --client-cert=/etc/konsul/api/tls.crt --client-key=/etc/konsul/api/tls.key" }}
 {{- end }}
-# Before the StatefulSet has fewer pods, the nodes of those that go leave the cluster.
+# Makes the surplus servers leave the cluster before the StatefulSet removes their pods.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -37,14 +37,14 @@ spec:
           args:
             - |
               set -eu
-              # One after another, from the highest number down: who leaves hands over what it leads.
+              # One at a time, the highest number first. A leader transfers leadership before it leaves.
               for at in 6 5 4 3 2 1; do
                 [ "$at" -ge {{ .Values.replicas }} ] || break
                 members=$(konsul cluster peers $FLAGS)
                 http=$(echo "$members" | while read -r id _ _ _ _ http _; do [ "$id" != {{ $name }}-$at ] || echo "$http"; done)
                 [ -n "$http" ] || continue
-                echo "{{ $name }}-$at leaves" >&2
-                # One that does not answer is removed by the others.
+                echo "{{ $name }}-$at is leaving" >&2
+                # An unreachable server is removed through the others.
                 konsul leave --http-addr "{{ include "konsul.scheme" . }}://$http" $FLAGS || konsul cluster leave --node {{ $name }}-$at $FLAGS
               done
           env:
@@ -56,7 +56,7 @@ spec:
             - name: KONSUL_TOKEN
               valueFrom:
                 secretKeyRef:
-                  name: {{ required "scaleDown.tokenSecret.name: with acl.enabled a token is needed that may administer the cluster" .Values.scaleDown.tokenSecret.name }}
+                  name: {{ required "scaleDown.tokenSecret.name: with acl.enabled, the job needs a cluster:admin token" .Values.scaleDown.tokenSecret.name }}
                   key: {{ .Values.scaleDown.tokenSecret.key }}
             {{- end }}
           securityContext:

@@ -1,6 +1,6 @@
 {{- if not .Values.joinToken.existingSecret }}
 {{- $name := include "konsul.tokenSecret" . }}
-{{- $known := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- $existing := lookup "v1" "Secret" .Release.Namespace $name }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -10,8 +10,8 @@ type: Opaque
 data:
   {{- if .Values.joinToken.value }}
   {{ .Values.joinToken.key }}: {{ .Values.joinToken.value | b64enc }}
-  {{- else if $known }}
-  {{ .Values.joinToken.key }}: {{ index $known.data .Values.joinToken.key }}
+  {{- else if $existing }}
+  {{ .Values.joinToken.key }}: {{ index $existing.data .Values.joinToken.key }}
   {{- else }}
   {{ .Values.joinToken.key }}: {{ randAlphaNum 40 | b64enc }}
   {{- end }}

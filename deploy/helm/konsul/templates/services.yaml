@@ -1,4 +1,4 @@
-# Nodes find each other by name before they are ready: a cluster that forms has no ready node yet.
+# Servers must resolve each other before they are ready, because none is ready until the cluster has formed.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,3 +33,36 @@ spec:
     - name: http
       port: {{ .Values.service.port }}
       targetPort: http
+{{- if (.Values.dns).enabled }}
+---
+# DNS and etcd's API have their own Services, so that service.type does not expose them outside the cluster.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "konsul.name" . }}-dns
+  labels:
+    {{- include "konsul.labels" . | nindent 4 }}
+    konsul/role: dns
+spec:
+  {{- with .Values.dns.clusterIP }}
+  clusterIP: {{ . | quote }}
+  {{- end }}
+  selector: {{- include "konsul.selector" . | nindent 4 }}
+  ports:
+    - { name: dns, port: 53, targetPort: dns, protocol: UDP }
+    - { name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP }
+{{- end }}
+{{- if (.Values.etcd).enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "konsul.name" . }}-etcd
+  labels:
+    {{- include "konsul.labels" . | nindent 4 }}
+    konsul/role: etcd
+spec:
+  selector: {{- include "konsul.selector" . | nindent 4 }}
+  ports:
+    - { name: etcd, port: 2379, targetPort: etcd }
+{{- end }}

@@ -1,5 +1,6 @@
-{{- $live := include "konsul.probe" (dict "root" . "what" "live") }}
-{{- $ready := include "konsul.probe" (dict "root" . "what" "ready") }}
+{{- $probe := dict "root" . "isHttps" .Values.tls.api.enabled "serverName" (include "konsul.certifiedName" .) }}
+{{- $live := include "konsul.probe" (set $probe "endpoint" "live") }}
+{{- $ready := include "konsul.probe" (set $probe "endpoint" "ready") }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,7 +9,7 @@ metadata:
 spec:
   serviceName: {{ include "konsul.peers" . }}
   replicas: {{ .Values.replicas }}
-  # All at once: a cluster forms only when so many nodes are there as are expected.
+  # The cluster forms only once all expected servers are running.
   podManagementPolicy: Parallel
   updateStrategy:
     type: {{ .Values.updateStrategy }}
@@ -25,7 +26,7 @@ spec:
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
-      # Variables such as KONSUL_HTTP_PORT that name other services would be taken for settings.
+      # The agent would mistake service link variables such as KONSUL_HTTP_PORT for settings.
       enableServiceLinks: false
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
@@ -72,7 +73,7 @@ spec:
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
       initContainers:
-        # Says what is missing in words, before the agent starts.
+        # Reports a missing volume, secret or certificate before the agent starts.
         - name: prepare
           image: {{ include "konsul.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -82,11 +83,11 @@ spec:
               set -eu
               fail() { echo "$1" >&2; exit 1; }
               mkdir -p /data/konsul && chmod 700 /data/konsul
-              [ -w /data/konsul ] || fail "the volume at /data cannot be written by user $(id -u): check its fsGroup"
-              [ -s "$KONSUL_RAFT_JOIN_TOKEN_FILE" ] || fail "the secret of the join token has nothing under its key"
+              [ -w /data/konsul ] || fail "the volume at /data is not writable by user $(id -u): check its fsGroup"
+              [ -s "$KONSUL_RAFT_JOIN_TOKEN_FILE" ] || fail "the join token secret is empty or lacks the key in joinToken.key"
               for file in "${KONSUL_RAFT_TLS_CA_FILE:-}" "${KONSUL_RAFT_TLS_CERT_FILE:-}" "${KONSUL_RAFT_TLS_KEY_FILE:-}" \
                 "${KONSUL_TLS_CA_FILE:-}" "${KONSUL_TLS_CERT_FILE:-}" "${KONSUL_TLS_KEY_FILE:-}"; do
-                [ -z "$file" ] || [ -s "$file" ] || fail "there is no $file: check the secret with the certificates"
+                [ -z "$file" ] || [ -s "$file" ] || fail "$file is missing or empty: check the TLS secret"
               done
           envFrom:
             - configMapRef:
@@ -127,7 +128,7 @@ spec:
             {{- end }}
             {{- end }}
             {{- if .Values.tls.api.enabled }}
-            # For commands in this container.
+            # For the CLI in this container.
             - name: KONSUL_HTTP_ADDR
               value: https://$(KONSUL_HTTP_ADVERTISE_ADDR)
             - name: KONSUL_CA_CERT
@@ -144,7 +145,7 @@ spec:
                 name: {{ include "konsul.name" . }}
             - configMapRef:
                 name: {{ include "konsul.name" . }}-forming
-          # Services go on sending connections for some seconds after a pod was told to stop.
+          # Services keep routing to a terminating pod for a few seconds.
           lifecycle:
             preStop:
               exec:
@@ -154,7 +155,14 @@ spec:
               containerPort: 8888
             - name: peers
               containerPort: 7000
-          # A node that waits for its cluster lives; only one that hangs is started again.
+            {{- if (.Values.dns).enabled }}
+            - { name: dns, containerPort: 8600, protocol: UDP }
+            - { name: dns-tcp, containerPort: 8600, protocol: TCP }
+            {{- end }}
+            {{- if (.Values.etcd).enabled }}
+            - { name: etcd, containerPort: 2379 }
+            {{- end }}
+          # A server that is waiting for its cluster is live. Only a hung one is restarted.
           livenessProbe:
             {{- $live | nindent 12 }}
             periodSeconds: 10

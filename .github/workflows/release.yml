@@ -1,0 +1,51 @@
+# Builds all executables, archives and packages of a tag, with SHA256SUMS, and attaches them to a draft release.
+name: Release
+on:
+  push:
+    tags: ["v[0-9]+.[0-9]+.[0-9]+*"]
+permissions:
+  contents: read
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check that the tag matches package.json
+        run: |
+          version=$(jq -r .version package.json)
+          if [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "The tag is $GITHUB_REF_NAME, but package.json has version $version" >&2
+            exit 1
+          fi
+      - run: scripts/test
+      - run: scripts/release
+      - name: Take the release notes from the changelog
+        run: |
+          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { wanted = $2 == version; next } wanted' CHANGELOG.md > dist/notes.md
+          test -s dist/notes.md
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: |
+            dist/release
+            dist/notes.md
+          if-no-files-found: error
+  # A separate job, so that no dependency runs with permission to write to the repository.
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - run: sha256sum --check SHA256SUMS
+        working-directory: release
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Konsul ${GITHUB_REF_NAME#v}" --notes-file notes.md release/*
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
