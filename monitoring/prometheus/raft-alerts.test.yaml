@@ -13,8 +13,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "konsul cluster status on each node: which of them answer? Bring back enough for a quorum. If they are up and do not see each other, look at the network, the join token and the certificates: their logs say which. If a majority is gone for good: konsul recover"
-              summary: "konsul has no leader: no writes, no linearizable reads"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover"
+              summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader fires when all nodes are gone
     interval: 30s
     input_series:
@@ -27,8 +27,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "konsul cluster status on each node: which of them answer? Bring back enough for a quorum. If they are up and do not see each other, look at the network, the join token and the certificates: their logs say which. If a majority is gone for good: konsul recover"
-              summary: "konsul has no leader: no writes, no linearizable reads"
+              action: "Run konsul cluster status on each server, and restart enough of them for a quorum. If they are up but cannot reach each other, check their logs for network, join token or certificate errors. If a majority is permanently lost, use konsul recover"
+              summary: "konsul has no leader: writes and linearizable reads fail"
   - name: KonsulNoLeader is silent
     interval: 30s
     input_series:
@@ -53,8 +53,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Bring the missing voter back, or add one, before anything else: no upgrades and no restarts until then"
-              summary: "konsul cannot lose another voter"
+              action: "Restore the missing voter or add one. Do not upgrade or restart any server until then"
+              summary: "konsul has no failure tolerance: losing another voter loses the quorum"
   - name: KonsulQuorumAtRisk is silent
     interval: 30s
     input_series:
@@ -79,8 +79,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul, instance: a }
             exp_annotations:
-              action: "It starts anew from the others by itself. Replace a disk that fails again; while a majority is away, empty no folder"
-              summary: "The disk of a broke a promise: the node serves nothing"
+              action: "The server resyncs from its peers automatically. Replace the disk if this recurs. Do not delete any data directory while a majority is down"
+              summary: "Storage on a lost or corrupted synced data: the server has stopped serving"
   - name: KonsulStorageUntrusted is silent
     interval: 30s
     input_series:
@@ -99,8 +99,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul, instance: a }
             exp_annotations:
-              action: "Find the copied data folder in the log, stop one of the two, and start it empty under its own id"
-              summary: "a sees two processes that claim to be one member: neither counts"
+              action: "Find the cloned data directory in the log. Stop one of the two servers, and restart it with an empty data directory and its own ID"
+              summary: "a sees two processes with the same member ID: neither counts towards the quorum"
   - name: KonsulDuplicateMember is silent
     interval: 30s
     input_series:
@@ -119,8 +119,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul }
             exp_annotations:
-              action: "Look for slow disks (konsul_raft_fsync_duration_seconds), busy processors (konsul_event_loop_delay_seconds) or a bad network, in this order"
-              summary: "konsul changes its leader again and again"
+              action: "Check for slow disks (konsul_raft_fsync_duration_seconds), CPU saturation (konsul_event_loop_delay_seconds) and network problems, in this order"
+              summary: "konsul has frequent leader elections"
   - name: KonsulFrequentElections is silent
     interval: 30s
     input_series:
@@ -140,8 +140,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, peer: b }
             exp_annotations:
-              action: "Look at its disk and network; it may need a snapshot"
-              summary: "b is 20000 entries behind"
+              action: "Check the follower's disk and network. It may have to catch up from a snapshot"
+              summary: "b has a replication lag of 20000 entries"
   - name: KonsulReplicationLag is silent
     interval: 30s
     input_series:
@@ -161,8 +161,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Read its log, and start it again or replace it (docs/recovery.md)"
-              summary: "a does not answer"
+              action: "Check the agent's log, then restart or replace it (docs/recovery.md)"
+              summary: "a is unreachable"
   - name: KonsulNodeDown is silent
     interval: 30s
     input_series:
@@ -184,8 +184,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul }
             exp_annotations:
-              action: "Compare the disks' sync times of the nodes: the slower ones of a quorum decide"
-              summary: "One write of a hundred takes 0.9901 s in konsul"
+              action: "Compare the servers' fsync latency. The slowest disk in the quorum determines the commit latency"
+              summary: "The p99 commit latency is 0.9901 s in konsul"
   - name: KonsulSlowCommit is silent
     interval: 30s
     input_series:
@@ -208,8 +208,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Look what else writes there, and give the data folder a disk of its own"
-              summary: "The disk of a takes 0.9901 s to sync"
+              action: "Check for other writers on that disk, and move the data directory to a dedicated one"
+              summary: "The p99 fsync latency of a is 0.9901 s"
   - name: KonsulDiskStall is silent
     interval: 30s
     input_series:
@@ -230,7 +230,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a, use: peer }
             exp_annotations:
-              action: "Put a new one in its place: the agent takes it over without a restart"
+              action: "Replace the certificate files. The agent reloads them without a restart"
               summary: "The peer certificate of a expires in 1d 0h 0m 0s"
   - name: KonsulCertificateExpiry is silent
     interval: 30s
@@ -251,8 +251,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Delete something, or give the nodes more memory and raise limits.max_state_bytes, before writes are refused"
-              summary: "The state of a takes 90% of what it may"
+              action: "Delete data, or add memory and raise limits.max_state_bytes. At the limit, writes are rejected"
+              summary: "The state of a takes 90% of its size limit"
   - name: KonsulStateNearlyFull is silent
     interval: 30s
     input_series:
@@ -272,8 +272,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: a }
             exp_annotations:
-              action: "Delete keys or make room: a node with a full disk takes no more data"
-              summary: "a has 1GiB left for its data"
+              action: "Free disk space or delete keys. A server with a full disk rejects writes that add data"
+              summary: "a has 1GiB of free disk space for its data directory"
   - name: KonsulDiskNearlyFull is silent
     interval: 30s
     input_series:
@@ -292,7 +292,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul }
             exp_annotations:
-              action: "Look at the job that runs konsul snapshot save"
+              action: "Check the job that runs konsul snapshot save"
               summary: "The last backup of konsul is 2d 7h 38m 20s old"
   - name: KonsulOldBackup is silent
     interval: 30s
@@ -312,8 +312,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: info, job: konsul }
             exp_annotations:
-              action: "konsul cluster status names them"
-              summary: "2 services have instances that do not pass"
+              action: "Run konsul cluster status to list them"
+              summary: "2 services have instances with failing health checks"
   - name: KonsulServicesFail is silent
     interval: 30s
     input_series:
@@ -332,8 +332,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul }
             exp_annotations:
-              action: "konsul machine list names them. Start them again, or konsul machine remove NAME"
-              summary: "2 machines of konsul are dead, with all that ran there"
+              action: "Run konsul machine list to find them. Restart their client agents, or remove them with konsul machine remove NAME"
+              summary: "2 machines of konsul are unreachable, and their service instances are critical"
   - name: KonsulMachinesCritical is silent
     interval: 30s
     input_series:
@@ -354,8 +354,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: konsul }
             exp_annotations:
-              action: "Look at the network between them and the servers. What they have in common (konsul machine list) says where. After agents.hold_time they turn critical"
-              summary: "40 machines of konsul fell silent together: they still count as there"
+              action: "Check the network between these client agents and the servers. Run konsul machine list to see what they have in common. They turn critical after agents.hold_time"
+              summary: "40 machines of konsul disconnected at once: a network partition is suspected, so their services stay healthy for now"
   - name: KonsulMachinesHeld is silent
     interval: 30s
     input_series:
@@ -375,8 +375,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: konsul, instance: m1 }
             exp_annotations:
-              action: "Its log says why: no server can be reached, none has a leader, the join token is wrong, or its release is too old"
-              summary: "The agent of m1 hears nothing new of the cluster"
+              action: "Check the agent's log for the cause: unreachable servers, no leader, a wrong join token, or a release that is too old"
+              summary: "The local cache of the client agent m1 is stale"
   - name: KonsulOldCopy is silent
     interval: 30s
     input_series:
@@ -395,8 +395,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: info, job: konsul, instance: a }
             exp_annotations:
-              action: "Look whether snapshots are taken (konsul_raft_snapshot_duration_seconds_count), and whether a follower is gone for long"
-              summary: "The log of a has 1.863GiB"
+              action: "Check that snapshots are taken (konsul_raft_snapshot_duration_seconds_count), and whether a follower has been down for long"
+              summary: "The Raft log of a has 1.863GiB"
   - name: KonsulLargeLog is silent
     interval: 30s
     input_series:

@@ -1,9 +1,9 @@
-/** One series of a histogram, counted here: cheap enough for the path of every request. */
+/** One histogram series with fixed labels. It bypasses prom-client, to be cheap enough for every request. */
 export class BoundHistogram {
   readonly #name: string;
   readonly #labels: string;
   readonly #bounds: readonly number[];
-  /** By bucket; the last one is for everything above the bounds. */
+  /** Per bucket. The last one is +Inf. */
   readonly #counts: number[];
   #sum = 0;
 

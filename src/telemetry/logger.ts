@@ -9,20 +9,20 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** Whether a line of this level is written: spares the caller to build its fields. */
+  /** Whether this level is logged, so that a caller can skip building the fields. */
   isEnabled(level: LogLevel): boolean;
   /** Changes the level at once, for all users of this logger. */
   setLevel(level: LogLevel): void;
-  /** Gives another reader all lines from now on, at a level of its own. */
-  follow(reader: LogReader): Following;
+  /** Subscribes a reader to all future lines, at its own level. */
+  follow(reader: LogReader): LogSubscription;
 }
 
 export interface LogReader extends Pick<LoggerOptions, "level" | "format" | "write"> {
-  /** Gives the fields of a line that this reader may see. Missing: all. */
+  /** Returns the fields that this reader may see. Default: all. */
   readonly redact?: (fields: LogFields) => LogFields;
 }
 
-export interface Following {
+export interface LogSubscription {
   /** Writes a line to this reader alone. */
   readonly say: (message: string) => void;
   readonly stop: () => void;
@@ -33,18 +33,18 @@ export interface LoggerOptions {
   readonly format: "text" | "json";
   /** Wall clock in ms, for display. */
   readonly now: () => number;
-  /** Takes one line without its end. */
+  /** Receives one line, without a newline. */
   readonly write: (line: string) => void;
 }
 
 /** Fields with these names are never written. */
 const SECRET = /token|secret|password|authorization|private_?key/i;
 
-/** One line an event, text for people or JSON for machines. A message holds no secret. */
+/** Logs one line per event, as text or JSON. A message must not contain a secret. */
 export function createLogger(options: LoggerOptions): Logger {
   const consola = createConsola({
     level: LogLevels[options.level],
-    // Equal lines in a row are separate events, so none is left out.
+    // Identical consecutive lines are separate events, so none is dropped.
     throttle: 0,
     reporters: [{ log: ({ args }) => options.write(args.join(" ")) }],
   });

@@ -3,14 +3,14 @@ import { assert } from "../base/index.ts";
 import { BoundHistogram } from "./bound-histogram.ts";
 import { CATALOGUE, type MetricEntry, type MetricName } from "./catalogue.ts";
 
-/** From 50 µs to 10 s: an fsync and a slow disk both have their place. */
+/** From 50 µs to 10 s, to cover both a fast fsync and a stalled disk. */
 const BUCKETS_SECONDS = [
   0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10,
 ];
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** One series of a counter, with its labels fixed: cheap enough for the path of every request. */
+/** One counter series with fixed labels, cheap enough for every request. */
 export interface BoundCounter {
   increase(by?: number): void;
 }
@@ -21,7 +21,7 @@ interface Pending {
   count: number;
 }
 
-/** All metrics of the catalogue. Gauges that are read rather than fed are set by a collector before each scrape. */
+/** All metrics of the catalogue. Sampled gauges are set by collectors before each scrape. */
 export class Metrics {
   readonly #registry = new Registry();
   readonly #all = new Map<string, Counter | Gauge | Histogram>();
@@ -37,7 +37,7 @@ export class Metrics {
 
   increase(name: MetricName, labels: Labels = {}, by = 1): void {
     const values = Object.values(labels);
-    // Most have one label: its value is a key that need not be built.
+    // Most metrics have one label, whose value can be the key without an allocation.
     const key = values.length === 1 ? (values[0] ?? "") : values.join("\0");
     const counter = this.#series.get(name)?.get(key) ?? this.#addSeries(name, labels, key);
     counter.increase(by);
@@ -50,7 +50,7 @@ export class Metrics {
     return counter;
   }
 
-  /** Counts here, and brings the sum to the registry with each scrape. Once a series, not once an event. */
+  /** Counts locally, and adds the sum to the registry at each scrape. Call it once per series, not per event. */
   counter(name: MetricName, labels: Labels): BoundCounter {
     const metric = this.#all.get(name);
     assert(metric instanceof Counter, `${name} is a counter`);
@@ -63,7 +63,7 @@ export class Metrics {
     };
   }
 
-  /** A series that is counted here and printed with each scrape; of one name, all series or none are bound. */
+  /** A series that is counted locally and printed at each scrape. Either all series of a name are bound, or none. */
   histogram(name: MetricName, labels: Labels): BoundHistogram {
     assert(this.#all.get(name) instanceof Histogram, `${name} is a histogram`);
     const series = this.#histograms.get(name) ?? [];
@@ -88,7 +88,7 @@ export class Metrics {
     metric.observe(labels, value);
   }
 
-  /** Removes all label values of a gauge. Call this before setting the present ones. */
+  /** Removes all label values of a gauge. Call this before setting the current ones. */
   reset(name: MetricName): void {
     this.#all.get(name)?.reset();
   }

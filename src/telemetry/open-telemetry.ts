@@ -28,10 +28,12 @@ import {
 import type { Span, SpanFields, SpanStart, Tracing, TracingOptions } from "./tracing.ts";
 
 const KINDS = { server: SpanKind.SERVER, client: SpanKind.CLIENT };
-/** Spans that wait for the collector; above it they are dropped, never the requests behind them. */
+/** Spans queued for the collector. Beyond this, spans are dropped so that requests are never delayed. */
 const QUEUE_MAX = 8192;
 
-/** Tracing by OpenTelemetry's own SDK. The variables of its exporter (headers, certificates, time-out) hold, too. */
+/**
+ * Tracing with the OpenTelemetry SDK. Its exporter's environment variables (headers, certificates, timeout) also apply.
+ */
 export function createTracing(options: TracingOptions): Tracing {
   const { endpoint, sampleRatio, nodeId, version, onFailure } = options;
   setGlobalErrorHandler((cause) => onFailure(reasonOf(cause)));
@@ -54,7 +56,7 @@ export function createTracing(options: TracingOptions): Tracing {
   return new OpenTelemetry(provider, provider.getTracer("konsul", version), nodeId);
 }
 
-/** The library's errors can be JSON of a whole HTTP answer: one line is enough. */
+/** The library's errors can contain a whole HTTP response. The first line is enough. */
 function reasonOf(cause: unknown): string {
   const text = messageOf(cause);
   return text.split("\n", 1).join("").slice(0, 200);

@@ -14,7 +14,7 @@ export async function profileProcessor(durationMs: number): Promise<unknown> {
     new Promise((resolve, reject) => {
       session.post(method, (failure: unknown, result: unknown) => {
         if (failure === null || failure === undefined) resolve(result);
-        else reject(new Error(`The profiler refused ${method}`, { cause: failure }));
+        else reject(new Error(`The profiler rejected ${method}`, { cause: failure }));
       });
     });
   try {

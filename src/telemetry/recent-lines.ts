@@ -1,11 +1,11 @@
 const LINES_MAX = 1000;
-/** A line is cut there: the memory of all is bounded. */
+/** Longer lines are truncated, to bound the memory. */
 const LINE_CHARACTERS_MAX = 2000;
 
 /** Keeps the last lines of the log for a support bundle. The logger has already removed secrets. */
 export class RecentLines {
   readonly #lines: string[] = [];
-  /** Place of the next line, once all places are used. */
+  /** Position of the next line in the ring buffer. */
   #next = 0;
 
   add(line: string): void {

@@ -1,10 +1,10 @@
 import type { Clock, LogIndex, Term } from "../base/index.ts";
 import type { Span, Tracing } from "./tracing.ts";
 
-/** Entries followed at a time; further ones go untraced. */
-const FOLLOWED_MAX = 4096;
-/** An entry that was announced and did not come, or came and was never committed, is given up after this. */
-const GIVE_UP_MS = 60_000;
+/** Entries tracked at a time. Further ones are not traced. */
+const TRACKED_MAX = 4096;
+/** An expected entry that does not arrive, or is not committed, is abandoned after this time. */
+const ABANDON_AFTER_MS = 60_000;
 
 export interface TracedEntry {
   readonly index: LogIndex;
@@ -13,7 +13,7 @@ export interface TracedEntry {
   readonly traceparent: string;
 }
 
-interface Followed extends TracedEntry {
+interface Tracked extends TracedEntry {
   readonly since: number;
   isDurable: boolean;
   isCommitted: boolean;
@@ -27,7 +27,7 @@ interface Followed extends TracedEntry {
 export class TracedEntries {
   readonly #tracing: Tracing;
   readonly #clock: Clock;
-  readonly #followed = new Map<LogIndex, Followed>();
+  readonly #tracked = new Map<LogIndex, Tracked>();
   #committed: LogIndex = 0;
 
   constructor(tracing: Tracing, clock: Clock) {
@@ -35,80 +35,80 @@ export class TracedEntries {
     this.#clock = clock;
   }
 
-  /** This entry belongs to a trace; told before it is appended here. */
+  /** Marks an entry as traced. Call it before the entry is appended on this node. */
   expect(entry: TracedEntry): void {
     const now = this.#clock.now();
-    for (const followed of this.#followed.values()) {
-      if (now - followed.since < GIVE_UP_MS) break;
-      this.#giveUp(followed, "it was not applied in time");
+    for (const tracked of this.#tracked.values()) {
+      if (now - tracked.since < ABANDON_AFTER_MS) break;
+      this.#abandon(tracked, "it was not applied in time");
     }
-    const before = this.#followed.get(entry.index);
-    if (before !== undefined) this.#giveUp(before, "another leader's entry takes its place");
-    if (this.#followed.size >= FOLLOWED_MAX) return;
-    this.#followed.set(entry.index, { ...entry, since: now, isDurable: false, isCommitted: false });
+    const before = this.#tracked.get(entry.index);
+    if (before !== undefined) this.#abandon(before, "another leader's entry takes its place");
+    if (this.#tracked.size >= TRACKED_MAX) return;
+    this.#tracked.set(entry.index, { ...entry, since: now, isDurable: false, isCommitted: false });
   }
 
   /** These entries are on their way to this node's disk. */
   append(entries: readonly { readonly index: LogIndex; readonly term: Term; readonly data: Uint8Array }[]): void {
-    if (this.#followed.size === 0) return;
+    if (this.#tracked.size === 0) return;
     for (const { index, term, data } of entries) {
-      const followed = this.#followed.get(index);
-      if (followed === undefined) continue;
-      if (followed.term !== term) {
-        this.#giveUp(followed, "another leader's entry took its place");
+      const tracked = this.#tracked.get(index);
+      if (tracked === undefined) continue;
+      if (tracked.term !== term) {
+        this.#abandon(tracked, "another leader's entry took its place");
         continue;
       }
-      followed.append = this.#start("raft.append", followed, data.length);
-      followed.commit = this.#start("raft.commit", followed, data.length);
-      if (index <= this.#committed) this.#onCommitted(followed);
+      tracked.append = this.#start("raft.append", tracked, data.length);
+      tracked.commit = this.#start("raft.commit", tracked, data.length);
+      if (index <= this.#committed) this.#onCommitted(tracked);
     }
   }
 
   /** Everything up to here is on this node's disk. */
   durable(last: LogIndex): void {
-    for (const followed of this.#upTo(last)) {
-      if (followed.append === undefined) continue;
-      followed.append.end();
-      followed.isDurable = true;
-      this.#applyNext(followed);
+    for (const tracked of this.#upTo(last)) {
+      if (tracked.append === undefined) continue;
+      tracked.append.end();
+      tracked.isDurable = true;
+      this.#applyNext(tracked);
     }
   }
 
   committed(index: LogIndex): void {
     this.#committed = Math.max(this.#committed, index);
-    for (const followed of this.#upTo(index)) this.#onCommitted(followed);
+    for (const tracked of this.#upTo(index)) this.#onCommitted(tracked);
   }
 
   applied(index: LogIndex): void {
-    for (const followed of this.#upTo(index)) {
-      this.#followed.delete(followed.index);
-      followed.append?.end();
-      followed.commit?.end();
-      followed.apply?.end();
+    for (const tracked of this.#upTo(index)) {
+      this.#tracked.delete(tracked.index);
+      tracked.append?.end();
+      tracked.commit?.end();
+      tracked.apply?.end();
     }
   }
 
-  /** Entries at and above this gave way to another leader's. */
+  /** Entries from this index on were replaced by another leader's. */
   truncated(from: LogIndex): void {
-    for (const followed of this.#followed.values()) {
-      if (followed.index >= from && followed.append !== undefined)
-        this.#giveUp(followed, "it gave way to another leader's entry");
+    for (const tracked of this.#tracked.values()) {
+      if (tracked.index >= from && tracked.append !== undefined)
+        this.#abandon(tracked, "it gave way to another leader's entry");
     }
   }
 
   /** Both durable here and committed: now it is the state machine's turn. */
-  #applyNext(followed: Followed): void {
-    if (followed.isDurable && followed.isCommitted) followed.apply ??= this.#start("raft.apply", followed);
+  #applyNext(tracked: Tracked): void {
+    if (tracked.isDurable && tracked.isCommitted) tracked.apply ??= this.#start("raft.apply", tracked);
   }
 
-  #onCommitted(followed: Followed): void {
-    if (followed.commit === undefined) return;
-    followed.commit.end();
-    followed.isCommitted = true;
-    this.#applyNext(followed);
+  #onCommitted(tracked: Tracked): void {
+    if (tracked.commit === undefined) return;
+    tracked.commit.end();
+    tracked.isCommitted = true;
+    this.#applyNext(tracked);
   }
 
-  #start(name: string, { index, term, traceparent }: Followed, bytes?: number): Span {
+  #start(name: string, { index, term, traceparent }: Tracked, bytes?: number): Span {
     const size = bytes === undefined ? {} : { "raft.bytes": bytes };
     return this.#tracing.start(name, {
       parent: traceparent,
@@ -116,12 +116,12 @@ export class TracedEntries {
     });
   }
 
-  *#upTo(last: LogIndex): Generator<Followed> {
-    for (const followed of this.#followed.values()) if (followed.index <= last) yield followed;
+  *#upTo(last: LogIndex): Generator<Tracked> {
+    for (const tracked of this.#tracked.values()) if (tracked.index <= last) yield tracked;
   }
 
-  #giveUp(followed: Followed, why: string): void {
-    this.#followed.delete(followed.index);
-    for (const span of [followed.append, followed.commit, followed.apply]) span?.end({}, why);
+  #abandon(tracked: Tracked, why: string): void {
+    this.#tracked.delete(tracked.index);
+    for (const span of [tracked.append, tracked.commit, tracked.apply]) span?.end({}, why);
   }
 }

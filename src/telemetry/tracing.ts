@@ -1,11 +1,11 @@
 export type SpanFields = Readonly<Record<string, string | number | boolean>>;
 
-/** A span that has begun. One that is not recorded costs little, and carries the decision not to record on. */
+/** An open span. An unsampled one is cheap, and propagates the sampling decision. */
 export interface Span {
   readonly isRecorded: boolean;
   /** W3C Trace Context. Another process continues the trace with it. */
   readonly traceparent: string;
-  /** Once; later calls do nothing. `failure` marks it as failed, in words without secrets. */
+  /** Ends the span; later calls do nothing. `failure` marks it as failed, and must not contain secrets. */
   end(fields?: SpanFields, failure?: string): void;
 }
 
@@ -15,14 +15,14 @@ export interface SpanStart {
    * is recorded.
    */
   readonly parent: string | undefined;
-  /** `server`: this node answers a request. `client`: it sends one. Missing: internal work. */
+  /** `server`: this node handles a request. `client`: it sends one. Missing: internal work. */
   readonly kind?: "server" | "client";
   readonly fields?: SpanFields;
   /** Wall clock in ms, for spans that are reported only at their end. Default: now. */
   readonly startedAt?: number;
 }
 
-/** Makes the spans of this node. Users have it as an optional field, which is missing while tracing is off. */
+/** Creates this node's spans. Callers hold it as an optional field, which is undefined while tracing is off. */
 export interface Tracing {
   start(name: string, start: SpanStart): Span;
   /** Runs `work` inside of the span, with everything that it awaits. */
@@ -34,9 +34,9 @@ export interface Tracing {
 }
 
 export interface TracingOptions {
-  /** Where spans go: the URL of an OTLP/HTTP receiver's traces. */
+  /** URL of an OTLP/HTTP trace receiver. */
   readonly endpoint: string;
-  /** Share of the traces begun here that is recorded, 0 to 1. A client's own decision always holds. */
+  /** Fraction of new traces that is sampled, 0 to 1. A client's sampling decision takes precedence. */
   readonly sampleRatio: number;
   readonly nodeId: string;
   readonly version: string;
@@ -44,7 +44,7 @@ export interface TracingOptions {
   readonly onFailure: (reason: string) => void;
 }
 
-/** Loads the library only now: a node that does not trace starts without it. */
+/** Loads the SDK on demand, so that a node without tracing starts without it. */
 export async function openTracing(options: TracingOptions): Promise<Tracing> {
   return (await import("./open-telemetry.ts")).createTracing(options);
 }
