@@ -86,7 +86,7 @@ test("the packages' settings for a cluster of three are valid once they are unco
   const text = example.replaceAll(/^# /gm, "");
   expect(text).toContain("bootstrap_expect: 3");
   const file = { name: "konsul.yaml", text };
-  const loaded = loadConfig({ flags: new Map(), environment: {}, file, isFileAlone: true });
+  const loaded = loadConfig({ flags: new Map(), environment: {}, file, isFileOnly: true });
   expect(loaded.ok ? [] : loaded.error).toEqual([]);
 });
 

@@ -9,8 +9,20 @@ import { helm } from "./helm.ts";
 const TOP = join(import.meta.dir, "..");
 const CHART = join(TOP, "deploy", "helm", "konsul");
 
-const ALL_PORTS = ["dns.enabled=true", "etcd.enabled=true", "checks.allow={10.0.0.0/8,fd00::/8}", "networkPolicy.enabled=true"];
-const AGENTS_WITH_CERTIFICATES = ["agents.enabled=true", "agents.joinTokenSecret.name=agents", "tls.api.enabled=true", "tls.api.secret=api", "tls.api.requireClientCertificate=true", "agents.apiTlsSecret=agents-api"];
+const ALL_PORTS = [
+  "dns.enabled=true",
+  "etcd.enabled=true",
+  "checks.allow={10.0.0.0/8,fd00::/8}",
+  "networkPolicy.enabled=true",
+];
+const AGENTS_WITH_CERTIFICATES = [
+  "agents.enabled=true",
+  "agents.joinTokenSecret.name=agents",
+  "tls.api.enabled=true",
+  "tls.api.secret=api",
+  "tls.api.requireClientCertificate=true",
+  "agents.apiTlsSecret=agents-api",
+];
 
 /** Every optional part, and each size. */
 const VARIANTS: readonly (readonly string[])[] = [
@@ -250,14 +262,19 @@ describe("the Helm chart", () => {
     const services = pick(manifests, "Service").map(({ spec }) => spec);
     const { ports } = pick(manifests, "StatefulSet")[0].spec.template.spec.containers[0];
     const open = pick(manifests, "NetworkPolicy")[0].spec.ingress.flatMap((rule) => rule.ports);
-    const targets = services.flatMap((service) => service.ports).map(({ targetPort, protocol = "TCP" }) => {
-      const port = ports.find((one) => one.name === targetPort && (one.protocol ?? "TCP") === protocol);
-      return `${port?.containerPort}/${protocol}`;
-    });
+    const targets = services
+      .flatMap((service) => service.ports)
+      .map(({ targetPort, protocol = "TCP" }) => {
+        const port = ports.find((one) => one.name === targetPort && (one.protocol ?? "TCP") === protocol);
+        return `${port?.containerPort}/${protocol}`;
+      });
     expect(new Set(targets)).toEqual(new Set(open.map(({ port, protocol = "TCP" }) => `${port}/${protocol}`)));
     expect(new Set(targets)).toEqual(new Set(["7000/TCP", "8888/TCP", "8600/UDP", "8600/TCP", "2379/TCP"]));
     expect(services.filter(({ type }) => type === "LoadBalancer")).toHaveLength(1);
-    expect(pick(manifests, "ConfigMap")[0].data).toMatchObject({ KONSUL_ETCD_PORT: "2379", KONSUL_CHECKS_ALLOW: "10.0.0.0/8,fd00::/8" });
+    expect(pick(manifests, "ConfigMap")[0].data).toMatchObject({
+      KONSUL_ETCD_PORT: "2379",
+      KONSUL_CHECKS_ALLOW: "10.0.0.0/8,fd00::/8",
+    });
   });
 
   test("keeps variables that Kubernetes makes of services away from the agent", () => {

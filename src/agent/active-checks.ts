@@ -9,7 +9,7 @@ import {
   type ScriptRules,
   type UnrunChecks,
 } from "../check/index.ts";
-import { ownNetworks, parseNetwork, type Config } from "../config/index.ts";
+import { localNetworks, parseNetwork, type Config } from "../config/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
 import type { Replica } from "../replica/index.ts";
@@ -60,7 +60,7 @@ export class ActiveChecks {
   /** Takes over `checks.allow` and `checks.scripts`. */
   reload(): void {
     const { checks, isClient } = this.#options.config;
-    const allow = isClient ? [...ownNetworks(), ...checks.allow] : checks.allow;
+    const allow = isClient ? [...localNetworks(), ...checks.allow] : checks.allow;
     this.#networks = new AllowedNetworks(allow.flatMap((text) => parseNetwork(text) ?? []));
     this.#probe = createProbe({ networks: this.#networks, ...this.#scriptRules });
   }

@@ -1,6 +1,6 @@
 import { WAITING_FOR_CLUSTER } from "../api/http/index.ts";
 import { VERSION, type Clock, type Result } from "../base/index.ts";
-import { doubtfulVariables, redact, type Config } from "../config/index.ts";
+import { misspeltSettingVariables, redact, type Config } from "../config/index.ts";
 import { createLogger, RecentLines, type Logger } from "../telemetry/index.ts";
 import type { Agent } from "./running-agent.ts";
 import { tellServiceManager } from "./service-manager.ts";
@@ -51,7 +51,7 @@ export async function runAgent(config: Config, options: AgentOptions): Promise<n
   });
   logger.debug("Settings", { settings: JSON.stringify(redact(config)) });
   logger.info("Konsul starts", { version: VERSION, pid: process.pid });
-  for (const { source, message } of doubtfulVariables(process.env)) logger.warn(`${source} ${message}`);
+  for (const { source, message } of misspeltSettingVariables(process.env)) logger.warn(`${source} ${message}`);
   if (options.isDev) logger.info("Nothing is kept: --dev holds all data in memory");
   let agent: Agent | undefined;
   const notReady = (): string | undefined => (agent === undefined ? WAITING_FOR_CLUSTER.reason : agent.notReady());

@@ -1,5 +1,5 @@
 import type { Clock, Result } from "../base/index.ts";
-import { takeOver, type Config } from "../config/index.ts";
+import { applyReload, type Config } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { Agent } from "./running-agent.ts";
 
@@ -49,7 +49,7 @@ export function reloadOnSignal({
       logger.warn("The settings stay as they are: they cannot be read again", { why: next.error });
       return next.error;
     }
-    const { changed, waiting } = takeOver(config, next.value);
+    const { changed, waiting } = applyReload(config, next.value);
     logger.setLevel(config.logLevel);
     onReload();
     logger.info("Read the settings again", { changed: changed.length === 0 ? "none" : changed.join(", ") });

@@ -7,7 +7,7 @@ import { answer } from "./terminal/output.ts";
 export async function validate(call: Call): Promise<number> {
   const [name = ""] = call.positions;
   const file = { name, text: readText(name) };
-  const result = loadConfig({ flags: new Map(), environment: {}, file, isFileAlone: true });
+  const result = loadConfig({ flags: new Map(), environment: {}, file, isFileOnly: true });
   const mistakes = result.ok ? [] : result.error;
   answer(call, { valid: result.ok, mistakes }, result.ok ? { text: `${name} is valid` } : {});
   if (!call.has("json")) for (const { source, message } of mistakes) say.error(`${source}: ${message}`);

@@ -1,5 +1,5 @@
 import type { Result } from "../base/index.ts";
-import { whyUnreadable } from "../config/index.ts";
+import { readErrorReason } from "../config/index.ts";
 
 /** The command line itself was wrong: exit code 2. */
 export class UsageError extends Error {
@@ -15,7 +15,7 @@ export class CommandFailed extends Error {
 export class Unreachable extends CommandFailed {}
 
 export function unreadable(file: string, cause: unknown): CommandFailed {
-  return new CommandFailed(`Cannot read ${file}: ${whyUnreadable(cause)}`);
+  return new CommandFailed(`Cannot read ${file}: ${readErrorReason(cause)}`);
 }
 
 /** What the system gives for a file or folder. @throws CommandFailed that names it and the cause */

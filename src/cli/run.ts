@@ -36,8 +36,8 @@ async function execute(place: Place, rest: readonly string[]): Promise<number> {
 /** Without them a command would quietly ask another agent, or come without its token. */
 async function warnOfVariables(): Promise<void> {
   if (!Object.keys(process.env).some((name) => name.startsWith("KONSUL_"))) return;
-  const { misspeltForCommands } = await import("../config/index.ts");
-  for (const { source, message } of misspeltForCommands(process.env)) say.warn(`${source} ${message}`);
+  const { misspeltCliVariables } = await import("../config/index.ts");
+  for (const { source, message } of misspeltCliVariables(process.env)) say.warn(`${source} ${message}`);
 }
 
 /**

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, test } from "bun:test";
+import { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 import { loadConfig } from "./load-config.ts";
 import type { Sources } from "./sources.ts";
-import { doubtfulVariables, misspeltForCommands } from "./variables.ts";
 
 function load(sources: Partial<Sources>) {
   return loadConfig({ flags: new Map(), environment: {}, ...sources });
@@ -91,7 +91,7 @@ describe("a value is taken as it was written", () => {
     const quoted = `${folder}/data `;
     mkdirSync(quoted);
     const config = load({ environment: { KONSUL_DATA_DIR: quoted } });
-    expect(config.ok ? "" : config.error[0]?.message).toContain("move its contents to the right place");
+    expect(config.ok ? "" : config.error[0]?.message).toContain("move its contents to the intended path");
     rmSync(folder, { recursive: true });
   });
 
@@ -111,7 +111,7 @@ test("a file of join tokens that cannot be used is a mistake, as without a token
   };
   expect(problem()).toBe(`KONSUL_RAFT_JOIN_TOKEN_FILE: Cannot read ${file}: there is no such file`);
   writeFileSync(file, "\n");
-  expect(problem()).toContain("holds no token");
+  expect(problem()).toContain("contains no token");
   writeFileSync(file, "secret\n");
   expect(problem()).toBe("");
   rmSync(folder, { recursive: true });
@@ -139,8 +139,8 @@ describe("doubtfulVariables()", () => {
       KONSUL_SERVICES_TTL: "KONSUL_SERVICE_TTL",
     };
     for (const [name, setting] of Object.entries(meant))
-      expect(doubtfulVariables({ [name]: "1" })).toEqual([
-        { source: name, message: `is no setting (did you mean ${setting}?)` },
+      expect(misspeltSettingVariables({ [name]: "1" })).toEqual([
+        { source: name, message: `is not a setting (did you mean ${setting}?)` },
       ]);
   });
 
@@ -156,14 +156,14 @@ describe("doubtfulVariables()", () => {
       KONSUL_DNS_PORT: "udp://10.0.0.1:53",
       PROT: "1",
     };
-    expect(doubtfulVariables(others)).toEqual([]);
+    expect(misspeltSettingVariables(others)).toEqual([]);
     expect(loaded({ environment: others }).port).toBe(8888);
   });
 });
 
-test("misspeltForCommands() names the variable that was meant, of either command line", () => {
+test("misspeltCliVariables() names the variable that was meant, of either command line", () => {
   const found = (name: string, known?: readonly string[]) =>
-    misspeltForCommands({ [name]: "x" }, known).map(({ message }) => message);
+    misspeltCliVariables({ [name]: "x" }, known).map(({ message }) => message);
   const ofConsul = ["CONSUL_HTTP_ADDR", "CONSUL_CACERT"];
   expect(found("KONSUL_HTTP_ADRR")).toEqual(["has no effect (did you mean KONSUL_HTTP_ADDR?)"]);
   expect(found("CONSUL_HTTP_ADRR", ofConsul)).toEqual(["has no effect (did you mean CONSUL_HTTP_ADDR?)"]);

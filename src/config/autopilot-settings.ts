@@ -1,47 +1,47 @@
 import { duration, flag, integer } from "./kinds.ts";
 
-/** Initial values. Once the cluster has settings of its own, those count. */
+/** Initial values. Once the cluster has stored its own autopilot settings, those apply. */
 export const AUTOPILOT = {
   cleanupDeadServers: flag({
     key: "autopilot.cleanup_dead_servers",
-    standard: "true",
-    help: "remove voters that are gone for good",
+    default: "true",
+    help: "remove dead voters from the cluster",
   }),
   lastContactThresholdMs: duration({
     key: "autopilot.last_contact_threshold",
-    standard: "500ms",
+    default: "500ms",
     min: 100,
-    help: "a server that was silent for longer is not healthy",
+    help: "a server without contact to the leader for longer than this is unhealthy",
   }),
   trailingLogsMax: integer({
     key: "autopilot.max_trailing_logs",
-    standard: "1000",
-    help: "a server that is more entries behind is not healthy",
+    default: "1000",
+    help: "a server whose replication lag exceeds this many entries is unhealthy",
   }),
   minQuorum: integer({
     key: "autopilot.min_quorum",
-    standard: "0",
-    help: "number of voters and standbys that stay when dead servers are removed; demotions do not count",
+    default: "0",
+    help: "minimum number of voters and standbys to keep when removing dead servers; does not limit demotions",
   }),
   deadServerAfterMs: duration({
     key: "autopilot.dead_server_after",
-    standard: "10m",
+    default: "10m",
     min: 1000,
-    help: "a server that was silent for this long counts as dead and may be removed",
+    help: "a server that is unreachable for this long is dead and may be removed",
   }),
   stabilizationMs: duration({
     key: "autopilot.server_stabilization_time",
-    standard: "10s",
-    help: "time that a server must be healthy before it votes, or unhealthy before another one replaces it; no wait while the cluster forms",
+    default: "10s",
+    help: "how long a server must be healthy before promotion, or unhealthy before replacement; skipped while the cluster forms",
   }),
   hasRedundancyZones: flag({
     key: "autopilot.redundancy_zones",
-    standard: "false",
-    help: "one voter in each zone (raft.zone); the other servers of the zone are standbys",
+    default: "false",
+    help: "keep one voter per zone (raft.zone); the zone's other servers are standbys",
   }),
   hasUpgradeMigration: flag({
     key: "autopilot.upgrade_migration",
-    standard: "true",
-    help: "servers of a newer release replace the voters together, once there are as many of them",
+    default: "true",
+    help: "replace the voters with servers of a newer release once there are as many of them",
   }),
 };

@@ -1,19 +1,19 @@
 import type { Setting, ValueOf } from "./setting.ts";
-import { ENTRIES, isSetting, type Section } from "./settings.ts";
+import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
 type ValuesOf<Part> = {
   readonly [Name in keyof Part]: Part[Name] extends Setting<infer Value> ? Value : ValuesOf<Part[Name]>;
 };
 
-/** The settings of one node, checked. Times in ms, sizes in bytes. */
-export interface Config extends ValuesOf<typeof ENTRIES> {}
+/** The validated configuration of one agent. Durations are in ms, and sizes in bytes. */
+export interface Config extends ValuesOf<typeof SETTING_TREE> {}
 
-/** Paths of certificates; empty: there are none. */
+/** Paths of the TLS files; empty if unset. */
 export type TlsPaths = Pick<Config["tls"], "caFile" | "certFile" | "keyFile">;
 
-/** The value of every setting at its place. */
-export function assemble(of: ValueOf): Config {
-  return valuesIn(ENTRIES, of);
+/** Builds the `Config` tree from the value of each setting. */
+export function buildConfig(of: ValueOf): Config {
+  return valuesIn(SETTING_TREE, of);
 }
 
 function valuesIn<Part extends Section>(section: Part, of: ValueOf): ValuesOf<Part>;

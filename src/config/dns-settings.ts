@@ -5,56 +5,56 @@ const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
 
 export const DNS = {
-  /** Empty: those of the API. */
-  hosts: list({ key: "dns.host", standard: "", help: "addresses of the DNS server; unset: those of host" }),
+  /** Empty: the API's addresses. */
+  hosts: list({ key: "dns.host", default: "", help: "listen addresses of the DNS server; unset: those in host" }),
   port: withOrigin(
     integer({
       key: "dns.port",
-      standard: "8600",
+      default: "8600",
       max: 65_535,
       help: "port of the DNS server, UDP and TCP; 0: off",
     }),
   ),
   domain: text({
     key: "dns.domain",
-    standard: "consul",
+    default: "consul",
     check: (domain) =>
       /^[A-Za-z0-9_-]{1,63}(?:\.[A-Za-z0-9_-]{1,63}){0,15}\.?$/.test(domain)
         ? undefined
         : "must be a domain such as consul or service.example.com",
-    help: "domain of the DNS server's names",
+    help: "domain that the DNS server is authoritative for",
   }),
   recursors: list({
     key: "dns.recursors",
-    standard: "",
+    default: "",
     check: (servers) => {
       const wrong = servers.find((server) => !isServer(server));
       return wrong === undefined ? undefined : `must be IP addresses, with or without a port, not "${wrong}"`;
     },
-    help: "addresses of DNS servers, with or without a port, that are asked for all other domains; none: they are refused",
+    help: "upstream DNS servers for all other domains, as IP or IP:PORT; empty: such queries get REFUSED",
   }),
   staleMsMax: duration({
     key: "dns.max_stale",
-    standard: "87600h",
+    default: "87600h",
     max: 10 * YEAR_MS,
-    help: "a node that has been without a leader for longer answers no DNS query",
+    help: "an agent that has had no leader for longer than this fails DNS queries",
   }),
   ttlMs: durations({
     key: "dns.ttl",
-    standard: "",
+    default: "",
     max: YEAR_MS,
-    help: "how long answers for a service may be kept, as SERVICE=DURATION; * is every other service, web-* all that begin so",
+    help: "TTL of a service's records, as SERVICE=DURATION; web-* matches a prefix, and * all other services",
   }),
   onlyPassing: flag({
     key: "dns.only_passing",
-    standard: "false",
-    help: "leaves out instances with a warning, too",
+    default: "false",
+    help: "also omit instances with a warning",
   }),
   answersPerAddress: integer({
     key: "dns.answers_per_address",
-    standard: "0",
+    default: "0",
     max: 1e9,
-    help: "answers a second that one address gets over UDP; above it they are cut, so that a real client asks again over TCP; 0: no limit",
+    help: "UDP responses per second for each client address; further ones are truncated, so that a real client retries over TCP; 0: no limit",
   }),
 };
 

@@ -1,100 +1,101 @@
 import { err, ok, type Result } from "../base/index.ts";
 import { parseDuration, parseSize } from "./quantities.ts";
-import type { Entry, Setting, SettingKind } from "./setting.ts";
+import type { Setting, SettingDefinition, SettingKind } from "./setting.ts";
 
-/** Returns the fault of a value, in words that complete "KEY …"; undefined: the value is right. */
+/** Returns what is wrong with a value, as words that complete "KEY …", or undefined if it is valid. */
 type Check<T> = (value: T) => string | undefined;
 
-type Checked<T> = Entry<T> & { readonly check?: Check<T> };
+type Checked<T> = SettingDefinition<T> & { readonly check?: Check<T> };
 
 export function text(entry: Checked<string>): Setting<string> {
-  return one(entry, { kind: "text", none: entry.standard ?? "", parse: ok });
+  return scalar(entry, { kind: "text", fallback: entry.default ?? "", parse: ok });
 }
 
-/** The path of a file or folder. */
+/** The path of a file or directory. */
 export function path(entry: Checked<string>): Setting<string> {
   return { ...text(entry), kind: "path" };
 }
 
 export function flag(entry: Checked<boolean>): Setting<boolean> {
-  return one(entry, {
+  return scalar(entry, {
     kind: "flag",
-    none: false,
-    parse: (written) =>
-      /^(?:true|false)$/i.test(written) ? ok(written.toLowerCase() === "true") : err("must be true or false"),
+    fallback: false,
+    parse: (raw) => (/^(?:true|false)$/i.test(raw) ? ok(raw.toLowerCase() === "true") : err("must be true or false")),
   });
 }
 
 export function integer(entry: Checked<number>): Setting<number> {
-  const parse = (written: string): Result<number, string> =>
-    isWhole(written) ? inRange(entry, Number(written), "") : err("must be a whole number");
-  return one(entry, { kind: "integer", none: Number.NaN, parse });
+  const parse = (raw: string): Result<number, string> =>
+    isWhole(raw) ? inRange(entry, Number(raw), "") : err("must be a whole number");
+  return scalar(entry, { kind: "integer", fallback: Number.NaN, parse });
 }
 
-/** A share of all. */
+/** A fraction from 0 to 1. */
 export function ratio(entry: Checked<number>): Setting<number> {
-  return one(entry, {
+  return scalar(entry, {
     kind: "ratio",
-    none: Number.NaN,
-    parse: (written) =>
-      isNumber(written) && Number(written) >= 0 && Number(written) <= 1
-        ? ok(Number(written))
-        : err("must be a number from 0 to 1"),
+    fallback: Number.NaN,
+    parse: (raw) =>
+      isNumber(raw) && Number(raw) >= 0 && Number(raw) <= 1 ? ok(Number(raw)) : err("must be a number from 0 to 1"),
   });
 }
 
 /** In ms. */
 export function duration(entry: Checked<number>): Setting<number> {
-  return one(entry, { kind: "duration", none: Number.NaN, parse: (written) => durationIn(entry, written) });
+  return scalar(entry, { kind: "duration", fallback: Number.NaN, parse: (raw) => durationIn(entry, raw) });
 }
 
 /** In bytes. */
 export function size(entry: Checked<number>): Setting<number> {
-  const parse = (written: string): Result<number, string> => {
-    const bytes = isWhole(written) ? ok(Number(written)) : parseSize(written);
+  const parse = (raw: string): Result<number, string> => {
+    const bytes = isWhole(raw) ? ok(Number(raw)) : parseSize(raw);
     return bytes.ok ? inRange(entry, bytes.value, " bytes") : bytes;
   };
-  return one(entry, { kind: "size", none: Number.NaN, parse });
+  return scalar(entry, { kind: "size", fallback: Number.NaN, parse });
 }
 
-/** One of some words in lower case, of which the default is one. It may be written in any case. */
+/** One of several lower-case words, matched case-insensitively. */
 export function choice<const Choice extends string>(
-  entry: Entry<Choice> & { readonly choices: readonly Choice[]; readonly standard: NoInfer<Choice> },
+  entry: SettingDefinition<Choice> & { readonly choices: readonly Choice[]; readonly default: NoInfer<Choice> },
 ): Setting<Choice> {
-  const parse = (written: string): Result<Choice, string> => {
-    const found = entry.choices.find((word) => word === written.toLowerCase());
+  const parse = (raw: string): Result<Choice, string> => {
+    const found = entry.choices.find((word) => word === raw.toLowerCase());
     return found === undefined ? err(`must be one of ${entry.choices.join(", ")}`) : ok(found);
   };
-  return one<Choice>(entry, { kind: "choice", none: entry.standard, parse });
+  return scalar<Choice>(entry, { kind: "choice", fallback: entry.default, parse });
 }
 
 export function list(entry: Checked<readonly string[]>): Setting<readonly string[]> {
-  return { ...entry, kind: "list", isRepeatable: true, none: [], read: (texts) => checked(entry, texts) };
+  return { ...entry, kind: "list", isRepeatable: true, fallback: [], read: (texts) => checked(entry, texts) };
 }
 
-/** Texts by name, written as `NAME=TEXT`. */
+/** A map of strings, written as `NAME=TEXT`. */
 export function pairs(entry: Checked<Readonly<Record<string, string>>>): Setting<Readonly<Record<string, string>>> {
   const read = (texts: readonly string[]): Result<Readonly<Record<string, string>>, string> => {
     const wrong = texts.find((pair) => !/^[^=]+=/.test(pair));
     if (wrong !== undefined) return err(`must be NAME=TEXT: "${wrong}" has no name`);
-    const twice = nameTwice(texts.map(splitPair));
-    return twice === undefined ? checked(entry, Object.fromEntries(texts.map(splitPair))) : err(`has ${twice} twice`);
+    const duplicate = duplicateName(texts.map(splitPair));
+    return duplicate === undefined
+      ? checked(entry, Object.fromEntries(texts.map(splitPair)))
+      : err(`has ${duplicate} twice`);
   };
-  return { ...entry, kind: "k=v", isRepeatable: true, none: {}, read };
+  return { ...entry, kind: "k=v", isRepeatable: true, fallback: {}, read };
 }
 
-/** A name that stands twice: one of its values would be lost. */
-function nameTwice(all: readonly (readonly [name: string, value: string])[]): string | undefined {
+/** A repeated name, one of whose values would be lost. */
+function duplicateName(all: readonly (readonly [name: string, value: string])[]): string | undefined {
   return all.find(([name], at) => all.findIndex(([other]) => other === name) < at)?.[0];
 }
 
-/** Durations in ms by name, written as `NAME=DURATION`. A duration alone is that of `*`. */
-export function durations(entry: Entry<Readonly<Record<string, number>>>): Setting<Readonly<Record<string, number>>> {
+/** A map of durations in ms, written as `NAME=DURATION`. A bare duration is the value for `*`. */
+export function durations(
+  entry: SettingDefinition<Readonly<Record<string, number>>>,
+): Setting<Readonly<Record<string, number>>> {
   const read = (texts: readonly string[]): Result<Readonly<Record<string, number>>, string> => {
     const found: Record<string, number> = {};
-    const all = texts.map((written) => (written.includes("=") ? splitPair(written) : (["*", written] as const)));
-    const twice = nameTwice(all);
-    if (twice !== undefined) return err(`has ${twice} twice`);
+    const all = texts.map((raw) => (raw.includes("=") ? splitPair(raw) : (["*", raw] as const)));
+    const duplicate = duplicateName(all);
+    if (duplicate !== undefined) return err(`has ${duplicate} twice`);
     for (const [name, amount] of all) {
       const ms = durationIn(entry, amount);
       if (!ms.ok) return err(`${ms.error} for ${name}`);
@@ -102,61 +103,61 @@ export function durations(entry: Entry<Readonly<Record<string, number>>>): Setti
     }
     return ok(found);
   };
-  return { ...entry, kind: "k=v", isRepeatable: true, none: {}, read };
+  return { ...entry, kind: "k=v", isRepeatable: true, fallback: {}, read };
 }
 
-/** The same setting with the value undefined if none is written. */
+/** The same setting, with the value undefined if it is unset. */
 export function optional<T>(setting: Setting<T>): Setting<T | undefined> {
-  return { ...setting, none: undefined };
+  return { ...setting, fallback: undefined };
 }
 
-/** The same setting with its value in another form. */
+/** The same setting, with its value converted. */
 export function mapped<From, To>(setting: Setting<From>, to: (value: From) => To): Setting<To> {
-  const { implied, ...rest } = setting;
+  const { computeDefault, ...rest } = setting;
   const read = (texts: readonly string[]): Result<To, string> => {
     const value = setting.read(texts);
     return value.ok ? ok(to(value.value)) : value;
   };
-  const mappedDefault: Pick<Entry<To>, "implied"> = implied === undefined
+  const mappedDefault: Pick<SettingDefinition<To>, "computeDefault"> = computeDefault === undefined
     ? {}
     : {
-        implied: (of) => {
-          const value = implied(of);
+        computeDefault: (of) => {
+          const value = computeDefault(of);
           return value === undefined ? undefined : to(value);
         },
       };
-  return { ...rest, ...mappedDefault, read, none: to(setting.none) };
+  return { ...rest, ...mappedDefault, read, fallback: to(setting.fallback) };
 }
 
-/** The same setting, with the information whether its value was written or is the default. */
+/** The same setting, with whether its value was set explicitly. */
 export function withOrigin<T>(setting: Setting<T>): Setting<{ readonly value: T; readonly isWritten: boolean }> {
   return {
     ...mapped(setting, (value) => ({ value, isWritten: true })),
-    implied: (of) => ({ value: of(setting), isWritten: false }),
+    computeDefault: (of) => ({ value: of(setting), isWritten: false }),
   };
 }
 
 /** Accepts all forms of numbers in YAML, such as `1e3` and `0x1F`. */
-function isNumber(written: string): boolean {
-  return /^(?:[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i.test(written);
+function isNumber(raw: string): boolean {
+  return /^(?:[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?|0x[\da-f]+|0o[0-7]+)$/i.test(raw);
 }
 
-function isWhole(written: string): boolean {
-  return isNumber(written) && Number.isInteger(Number(written));
+function isWhole(raw: string): boolean {
+  return isNumber(raw) && Number.isInteger(Number(raw));
 }
 
 interface Kind<T> {
   readonly kind: SettingKind;
-  readonly none: T;
-  readonly parse: (written: string) => Result<T, string>;
+  readonly fallback: T;
+  readonly parse: (raw: string) => Result<T, string>;
 }
 
-function one<T>(entry: Checked<T>, { kind, none, parse }: Kind<T>): Setting<T> {
+function scalar<T>(entry: Checked<T>, { kind, fallback, parse }: Kind<T>): Setting<T> {
   const read = (texts: readonly string[]): Result<T, string> => {
     const value = parse(texts.join(","));
     return value.ok ? checked(entry, value.value) : value;
   };
-  return { ...entry, kind, isRepeatable: false, none, read };
+  return { ...entry, kind, isRepeatable: false, fallback, read };
 }
 
 function checked<T>({ check }: Checked<T>, value: T): Result<T, string> {
@@ -169,13 +170,13 @@ function splitPair(pair: string): readonly [string, string] {
   return [pair.slice(0, at).trim(), pair.slice(at + 1).trim()];
 }
 
-function durationIn(entry: Pick<Entry<unknown>, "min" | "max">, written: string): Result<number, string> {
-  const ms = parseDuration(written);
+function durationIn(entry: Pick<SettingDefinition<unknown>, "min" | "max">, raw: string): Result<number, string> {
+  const ms = parseDuration(raw);
   return ms.ok ? inRange(entry, ms.value, " ms") : ms;
 }
 
 function inRange(
-  { min = 0, max = Number.MAX_SAFE_INTEGER }: Pick<Entry<unknown>, "min" | "max">,
+  { min = 0, max = Number.MAX_SAFE_INTEGER }: Pick<SettingDefinition<unknown>, "min" | "max">,
   value: number,
   unit: string,
 ): Result<number, string> {

@@ -6,9 +6,8 @@ import { afterAll, describe, expect, test } from "bun:test";
 import type { Config } from "./config.ts";
 import { loadConfig } from "./load-config.ts";
 import { redact } from "./redact.ts";
-import { flagOf, variableOf } from "./setting.ts";
+import { flagOf, variableOf, type ConfigError } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
-import type { Mistake } from "./mistake.ts";
 import type { Sources } from "./sources.ts";
 
 const NOTHING: Sources = { flags: new Map(), environment: {} };
@@ -19,7 +18,7 @@ function load(sources: Partial<Sources>): Config {
   return result.value;
 }
 
-function mistakes(sources: Partial<Sources>): readonly Mistake[] {
+function mistakes(sources: Partial<Sources>): readonly ConfigError[] {
   const result = loadConfig({ ...NOTHING, ...sources });
   return result.ok ? [] : result.error;
 }
@@ -202,7 +201,7 @@ describe("loadConfig()", () => {
 
   test("every setting can be written in each of the three ways", () => {
     for (const setting of SETTINGS) {
-      const text = setting.standard ?? (setting.kind === "duration" ? "5m" : "");
+      const text = setting.default ?? (setting.kind === "duration" ? "5m" : "");
       if (text === "") continue;
       const environment = OTHER_BESIDES[setting.key] ?? {};
       expect(mistakes({ environment, flags: new Map([[flagOf(setting), [text]]]) })).toEqual([]);
@@ -264,19 +263,19 @@ describe("loadConfig()", () => {
     expect(mistakes({ file: { name: "k.yaml", text } })).toEqual([
       ...["data_dir", "host", "acl.enabled"].map((key) => ({
         source: `k.yaml: ${key}`,
-        message: "has no value: give it one, or leave it out",
+        message: "has no value: set one, or remove the key",
       })),
-      { source: "k.yaml: port", message: "must be one value: it is a list" },
-      { source: "k.yaml: log_format", message: "has no value: give it one, or leave it out" },
+      { source: "k.yaml: port", message: "must be a single value, not a list" },
+      { source: "k.yaml: log_format", message: "has no value: set one, or remove the key" },
     ]);
     const tokens = { raft: { join_tokens: ["a", null, { b: 1 }] } };
     expect(mistakes({ file: { name: "k.json", text: JSON.stringify(tokens) } })).toEqual([
-      { source: "k.json: raft.join_tokens", message: "must be a list of texts" },
+      { source: "k.json: raft.join_tokens", message: "must be a list of strings" },
     ]);
   });
 
   test("a setting that stands twice is a mistake, in whichever form", () => {
-    const twice = [{ source: "k.yaml: acl.enabled", message: "stands twice: keep one" }];
+    const twice = [{ source: "k.yaml: acl.enabled", message: "is set twice: keep one" }];
     for (const text of ["acl.enabled: true\nacl:\n  enabled: false\n", "acl: {enabled: true}\nacl.enabled: false\n"])
       expect(mistakes({ file: { name: "k.yaml", text } })).toEqual(twice);
   });
@@ -297,16 +296,16 @@ describe("loadConfig()", () => {
       ["dsn", "dns.port"],
     ])
       expect(mistakes({ file: { name: "k.yaml", text: `${section}:\n  port: 1\n` } })).toEqual([
-        { source: `k.yaml: ${section}.port`, message: `is no setting (did you mean ${meant}?)` },
+        { source: `k.yaml: ${section}.port`, message: `is not a setting (did you mean ${meant}?)` },
       ]);
   });
 
   test("a section that is no mapping, or that holds itself, is a mistake", () => {
     const cases: readonly (readonly [string, string, string])[] = [
-      ["acl: yes\nhost: 0.0.0.0\n", "acl", "is a section of settings, such as acl."],
-      ["raft: [a]\n", "raft", "is a section of settings, such as raft."],
-      ["limits: &x\n  page: *x\n", "limits.page", "must be one value: it is a mapping"],
-      ["other: &x\n  more: *x\n", "other.more", "is no setting"],
+      ["acl: yes\nhost: 0.0.0.0\n", "acl", "is a section and takes no value: set a key in it, such as acl."],
+      ["raft: [a]\n", "raft", "is a section and takes no value: set a key in it, such as raft."],
+      ["limits: &x\n  page: *x\n", "limits.page", "must be a single value, not a mapping"],
+      ["other: &x\n  more: *x\n", "other.more", "is not a setting"],
     ];
     for (const [text, key, message] of cases) {
       expect(mistakes({ file: { name: "k.yaml", text } })).toEqual([
@@ -338,7 +337,7 @@ describe("loadConfig()", () => {
     expect(mistakes({ environment: address })).toEqual([refused]);
     const file = { name: "k.yaml", text: "raft:\n  advertise_addr: 10.0.0.1:7000\n" };
     expect(mistakes({ file }).map(({ source }) => source)).toEqual(["k.yaml: raft.advertise_addr"]);
-    expect(mistakes({ file, isFileAlone: true })).toEqual([]);
+    expect(mistakes({ file, isFileOnly: true })).toEqual([]);
     for (const [name, text] of Object.entries({ raft: "true", bootstrap: "true", join: "a:1", "raft ": "false" })) {
       expect(mistakes({ environment: address, flags: flags({ [name.trim()]: text }) })).toEqual([]);
     }
@@ -366,7 +365,7 @@ describe("loadConfig()", () => {
       ]);
     // Everywhere a file system of its own.
     expect(mistakes({ environment: { KONSUL_RAFT_DATA_DIR: "/proc" } })).toEqual([
-      { source: "KONSUL_RAFT_DATA_DIR", message: expect.stringContaining("name /proc/raft") },
+      { source: "KONSUL_RAFT_DATA_DIR", message: expect.stringContaining("use /proc/raft") },
     ]);
     expect(mistakes({ environment: { KONSUL_RAFT_DATA_DIR: "./data/raft" } })).toEqual([]);
   });

@@ -8,7 +8,7 @@ export interface Network {
   readonly bits: number;
 }
 
-/** "10.0.0.0/8", "fd00::/8", or one address; undefined: no network. */
+/** Parses "10.0.0.0/8", "fd00::/8" or a single address. Undefined if invalid. */
 export function parseNetwork(text: string): Network | undefined {
   const [address = "", bits, ...rest] = text.split("/");
   const version = isIP(address);
@@ -25,7 +25,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /** This machine: its loopback networks, and each of its addresses. */
-export function ownNetworks(): readonly string[] {
+export function localNetworks(): readonly string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
   return ["127.0.0.0/8", "::1/128", ...new Set(addresses.filter((address) => !isLoopback(address)))];
 }

@@ -57,7 +57,7 @@ describe("OpenTelemetry's variables", () => {
 
   test("an endpoint that is no URL is a mistake, and its password is never shown", () => {
     const wrong = tracing({}, { "tracing-enabled": "true", "tracing-endpoint": "collector:4317" });
-    expect(wrong).toContain("--tracing-endpoint: must be a URL of OTLP/HTTP");
+    expect(wrong).toContain("--tracing-endpoint: must be an OTLP/HTTP URL");
     const shown = (endpoint: string): string => {
       const loaded = loadConfig({ flags: new Map([["tracing-endpoint", [endpoint]]]), environment: {} });
       return loaded.ok ? redact(loaded.value).tracing.endpoint : "";

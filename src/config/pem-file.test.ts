@@ -36,7 +36,7 @@ test("a file that is no PEM is named, with its form", () => {
     [pkcs12, "it is PKCS#12"],
     [String(encrypted), "is encrypted"],
     ["", "it is empty"],
-    ["hello", "holds no private key in PEM"],
+    ["hello", "contains no PEM private key"],
   ] as const;
   for (const [content, why] of refused) {
     const read = readPrivateKey(fileOf(content));
@@ -44,5 +44,5 @@ test("a file that is no PEM is named, with its form", () => {
     expect(read.ok ? "" : read.error).toContain(join(folder, "key.pem"));
   }
   const read = readCertificates(fileOf(pem));
-  expect(read).toEqual({ ok: false, error: `${join(folder, "key.pem")} holds no certificate in PEM` });
+  expect(read).toEqual({ ok: false, error: `${join(folder, "key.pem")} contains no PEM certificate` });
 });

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { err, ok, type Result } from "../base/index.ts";
 import { decodeText, named, readTextFile } from "./text-file.ts";
 
-/** One or more certificates as PEM. The error names the file, and the form in which it is. */
+/** Reads one or more PEM certificates. The error names the file and its actual format. */
 export function readCertificates(path: string, source?: string): Result<string, string> {
   return readPem({ path, source }, "certificate");
 }
@@ -12,7 +12,7 @@ export function readPrivateKey(path: string, source?: string): Result<string, st
   const pem = readPem({ path, source }, "private key");
   if (!pem.ok || !/BEGIN ENCRYPTED|Proc-Type: 4,ENCRYPTED/.test(pem.value)) return pem;
   return err(
-    `The private key in ${named(path, source)} is encrypted: openssl pkey -in ${path} -out NEW.pem writes it in the clear`,
+    `The private key in ${named(path, source)} is encrypted: openssl pkey -in ${path} -out NEW.pem decrypts it`,
   );
 }
 
@@ -22,13 +22,13 @@ function readPem(
 ): Result<string, string> {
   const text = readTextFile(path, source);
   const label = kind === "certificate" ? "CERTIFICATE" : "PRIVATE KEY";
-  if (text.ok && text.value.includes(`${label}-----`)) return ok(wrapped(text.value));
-  const form = formOf(path);
-  return text.ok || form !== undefined ? err(`${named(path, source)} holds no ${kind} in PEM${form ?? ""}`) : text;
+  if (text.ok && text.value.includes(`${label}-----`)) return ok(rewrap(text.value));
+  const form = guessFormat(path);
+  return text.ok || form !== undefined ? err(`${named(path, source)} contains no PEM ${kind}${form ?? ""}`) : text;
 }
 
-/** Variables and forms turn line ends into blanks or `\n`; the library wants lines. */
-function wrapped(pem: string): string {
+/** Environment variables and web forms turn newlines into spaces or `\n`, but the TLS library needs lines. */
+function rewrap(pem: string): string {
   return pem.replaceAll(
     /(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s\\]+)(-----END [A-Z0-9 ]+-----)/g,
     (_, begin: string, body: string, end: string) => {
@@ -38,8 +38,8 @@ function wrapped(pem: string): string {
   );
 }
 
-/** Guesses the format of a file that is no PEM, for the error message. */
-function formOf(path: string): string | undefined {
+/** Guesses the format of a file that is not PEM, for the error message. */
+function guessFormat(path: string): string | undefined {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);

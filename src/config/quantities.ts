@@ -2,7 +2,7 @@ import { err, ok, parseDuration as parseMs, type Result } from "../base/index.ts
 
 const POWERS = ["B", "KiB", "MiB", "GiB"];
 
-/** `500ms`, `1.5s`, `1m30s`, `1h` in ms. The error completes "… ". */
+/** `500ms`, `1.5s`, `1m30s`, `1h` in ms. The error completes "KEY …". */
 export function parseDuration(text: string): Result<number, string> {
   const ms = parseMs(text.trim());
   return ms === undefined ? err("must be a number with one of the units ms, s, m, h, such as 500ms or 1m30s") : ok(ms);
@@ -10,7 +10,7 @@ export function parseDuration(text: string): Result<number, string> {
 
 /**
  * `512KiB`, `1MiB` in bytes, also as `512Ki` and in any case. Not `512KB`, which may mean 1000 or 1024. The error
- * completes "… ".
+ * completes "KEY …".
  */
 export function parseSize(text: string): Result<number, string> {
   const match = /^(\d+(?:\.\d+)?) ?(?:([kmg]i)b?|b)$/i.exec(text.trim());

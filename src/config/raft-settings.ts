@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
-import { duration, flag, integer, list, size, path, text } from "./kinds.ts";
-import { IS_CLIENT } from "./machine-settings.ts";
-import { raftFolderIn } from "./raft-folder.ts";
+import { IS_CLIENT } from "./client-agent-settings.ts";
+import { duration, flag, integer, list, path, size, text } from "./kinds.ts";
+import { defaultRaftDirectory } from "./raft-directory.ts";
 import { PEER_TLS } from "./tls-settings.ts";
 
 const MINUTE_MS = 60_000;
@@ -9,121 +9,122 @@ const DAY_MS = 1440 * MINUTE_MS;
 
 export const DATA_DIR = path({
   key: "data_dir",
-  standard: "./data",
-  help: "folder for all data of this node",
+  default: "./data",
+  help: "data directory of this agent",
 });
 
 const BIND_ADDRESS = text({
   key: "raft.bind_addr",
-  standard: "127.0.0.1:7000",
-  help: "HOST:PORT of the peer port",
+  default: "127.0.0.1:7000",
+  help: "listen address of the peer port, as HOST:PORT",
 });
 
 const IS_BOOTSTRAP = flag({
   key: "raft.bootstrap",
-  standard: "false",
+  default: "false",
   flag: "bootstrap",
-  help: "start a new cluster, on its very first node",
+  help: "bootstrap a new cluster; set it only on the first server",
 });
 
 const BOOTSTRAP_EXPECT = integer({
   key: "raft.bootstrap_expect",
-  standard: "0",
+  default: "0",
   flag: "bootstrap-expect",
   max: 7,
-  help: "number of empty nodes that start a cluster together; all have the same join addresses; 0: off",
+  help: "number of new servers that bootstrap a cluster together; all need the same join addresses; 0: off",
 });
 
 const JOIN_ADDRESSES = list({
   key: "raft.join_addresses",
   flag: "join",
-  help: "HOST:PORT of other nodes' peer ports, to join their cluster; repeatable, or a comma list",
+  help: "peer addresses (HOST:PORT) of the servers to join; repeatable, or comma-separated",
 });
 
 const TIMEOUT = { min: 300, max: MINUTE_MS };
 
 export const HEARTBEAT_TIMEOUT = duration({
   key: "raft.heartbeat_timeout",
-  standard: "1s",
+  default: "1s",
   flag: "heartbeat-timeout",
   ...TIMEOUT,
-  help: "a follower that has heard no leader for one to two times this starts an election",
+  help: "a follower starts an election after one to two times this without contact to the leader",
 });
 
 export const RAFT = {
   isEnabled: flag({
     key: "raft.enabled",
-    standard: "false",
-    implied: (of) => !of(IS_CLIENT) && (of(IS_BOOTSTRAP) || of(BOOTSTRAP_EXPECT) > 0 || of(JOIN_ADDRESSES).length > 0),
+    default: "false",
+    computeDefault: (of) =>
+      !of(IS_CLIENT) && (of(IS_BOOTSTRAP) || of(BOOTSTRAP_EXPECT) > 0 || of(JOIN_ADDRESSES).length > 0),
     flag: "raft",
-    help: "open a peer port; bootstrap and join addresses imply it",
+    help: "open the peer port; implied by bootstrapping or join addresses",
   }),
   nodeId: text({
     key: "raft.node_id",
     flag: "node-id",
     check: (id) =>
       /^[A-Za-z0-9._-]{0,64}$/.test(id) ? undefined : "must be 1 to 64 of the characters A-Z a-z 0-9 . _ -",
-    help: "this node's id; made at the first start and kept",
+    help: "ID of this node; unset: generated at the first start and stored",
   }),
   nodeName: text({
     key: "raft.node_name",
-    implied: hostname,
+    computeDefault: hostname,
     flag: "node-name",
-    help: "name shown to people; the host name",
+    help: "display name of this node; unset: the host name",
   }),
   bindAddress: BIND_ADDRESS,
   advertiseAddress: text({
     key: "raft.advertise_addr",
-    implied: (of) => of(BIND_ADDRESS),
-    help: "HOST:PORT at which peers reach this node; the bind address",
+    computeDefault: (of) => of(BIND_ADDRESS),
+    help: "HOST:PORT at which peers reach this node; unset: raft.bind_addr",
   }),
   isBootstrap: IS_BOOTSTRAP,
   bootstrapExpect: BOOTSTRAP_EXPECT,
   joinAddresses: JOIN_ADDRESSES,
   joinTokens: list({
     key: "raft.join_tokens",
-    isLive: true,
+    isReloadable: true,
     flag: "join-token",
     variable: "KONSUL_RAFT_JOIN_TOKEN",
     isSecret: true,
-    help: "secrets that nodes of a cluster share; this node proves the first and accepts all",
+    help: "shared secrets of the cluster; a node authenticates with the first, and accepts any of them from peers",
   }),
   joinTokenFile: path({
     key: "raft.join_token_file",
     flag: "join-token-file",
-    help: "file of join tokens, one a line",
+    help: "file with the join tokens, one per line",
   }),
   zone: text({ key: "raft.zone", flag: "zone", help: "redundancy zone" }),
   isNonVoter: flag({
     key: "raft.non_voter",
-    standard: "false",
+    default: "false",
     flag: "non-voter",
-    help: "this node never votes: it is a read replica",
+    help: "run as a read replica, which never votes",
   }),
   heartbeatTimeoutMs: HEARTBEAT_TIMEOUT,
   electionTimeoutMs: duration({
     key: "raft.election_timeout",
-    standard: "1s",
+    default: "1s",
     flag: "election-timeout",
     ...TIMEOUT,
-    help: "time that a candidate waits for votes",
+    help: "how long a candidate waits for votes",
   }),
   leaderLeaseTimeoutMs: duration({
     key: "raft.leader_lease_timeout",
-    standard: "500ms",
+    default: "500ms",
     flag: "leader-lease-timeout",
     ...TIMEOUT,
-    help: "a leader without answers from a quorum for this long steps down",
+    help: "a leader steps down after this long without responses from a quorum",
   }),
   dataDir: path({
     key: "raft.data_dir",
-    implied: (of) => raftFolderIn(of(DATA_DIR)),
+    computeDefault: (of) => defaultRaftDirectory(of(DATA_DIR)),
     flag: "raft-data-dir",
-    help: "folder of log and snapshots, to put them on another disk; default: raft in data_dir",
+    help: "directory of the Raft log and snapshots, to put them on another disk; unset: raft in data_dir",
   }),
   snapshotIntervalMs: duration({
     key: "raft.snapshot_interval",
-    standard: "120s",
+    default: "120s",
     flag: "snapshot-interval",
     min: 5,
     max: DAY_MS,
@@ -131,32 +132,32 @@ export const RAFT = {
   }),
   snapshotThreshold: integer({
     key: "raft.snapshot_threshold",
-    standard: "8192",
+    default: "8192",
     flag: "snapshot-threshold",
     min: 1,
     max: 1e9,
-    help: "number of log entries since the last snapshot after which a new one is taken",
+    help: "number of log entries since the last snapshot that triggers a new one",
   }),
   snapshotLogBytes: size({
     key: "raft.snapshot_log_bytes",
-    standard: "32MiB",
+    default: "32MiB",
     flag: "snapshot-log-bytes",
     min: 1024,
     max: 2 ** 40,
-    help: "size of the log since the last snapshot at which a new one is taken; up to twice as much, and at least half the size of the state",
+    help: "log growth since the last snapshot that triggers a new one; the actual trigger is up to twice this, and at least half the state's size",
   }),
   trailingLogs: integer({
     key: "raft.trailing_logs",
-    standard: "10240",
+    default: "10240",
     flag: "trailing-logs",
     max: 1e9,
-    help: "log entries kept for late followers; fewer once they take several times raft.snapshot_log_bytes",
+    help: "log entries retained after a snapshot for lagging followers; fewer if they exceed several times raft.snapshot_log_bytes",
   }),
   resyncIntervalMs: duration({
     key: "raft.resync_interval",
-    standard: "1h",
+    default: "1h",
     max: DAY_MS,
-    help: "shortest time between two repairs of a node whose disk has lost data: each gets the whole state from the other nodes",
+    help: "minimum time between two resyncs of a server whose disk lost data; each one fetches the whole state from its peers",
   }),
   tls: PEER_TLS,
 };

@@ -1,6 +1,6 @@
 import type { Config } from "./config.ts";
 
-/** The settings without secrets, for logs and bundles. */
+/** The configuration without secrets, for logs and support bundles. */
 export function redact(config: Config): Config {
   const endpoint = withoutPassword(config.tracing.endpoint);
   const initialManagementToken = config.acl.initialManagementToken === "" ? "" : "(secret)";
@@ -18,9 +18,7 @@ function hidden(secrets: readonly string[]): readonly string[] {
   return secrets.map(() => "(secret)");
 }
 
-/**
- * A URL may carry a name and a password in front of the host, and tokens behind the path. Rather too much is hidden.
- */
+/** Redacts a URL's credentials, query and fragment, which may contain tokens. It errs towards hiding too much. */
 export function withoutPassword(url: string): string {
   return url.replace(/\/\/.*@/s, "//(secret)@").replace(/([?#]).*$/s, "$1(secret)");
 }

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { loadConfig } from "./load-config.ts";
-import { takeOver } from "./reload.ts";
+import { applyReload } from "./reload.ts";
 
 function load(text: string) {
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "k.yaml", text } });
@@ -8,13 +8,13 @@ function load(text: string) {
   return config.value;
 }
 
-test("takeOver() changes live settings where the agent reads them, and leaves the others", () => {
+test("applyReload() changes live settings where the agent reads them, and leaves the others", () => {
   const running = load("port: 1\nlimits: {page: 10}\n");
   const { limits } = running;
   const next = load("port: 2\nlimits: {page: 20}\nlog_level: debug\n");
-  expect(takeOver(running, next)).toEqual({ changed: ["log_level", "limits.page"], waiting: ["port"] });
+  expect(applyReload(running, next)).toEqual({ changed: ["log_level", "limits.page"], waiting: ["port"] });
   expect([limits.page, running.logLevel, running.port]).toEqual([20, "debug", 1]);
-  expect(takeOver(running, next)).toEqual({ changed: [], waiting: ["port"] });
+  expect(applyReload(running, next)).toEqual({ changed: [], waiting: ["port"] });
 });
 
 test("--dev has defaults of its own, which a setting replaces", () => {

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
 import { isObject } from "../base/index.ts";
 import type { Config } from "./config.ts";
-import { ENTRIES, isSetting, type Section } from "./settings.ts";
+import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
 
-/** Keys of settings that are different now. */
-export interface Reloaded {
+/** The keys of the settings that changed. */
+export interface ReloadResult {
   readonly changed: readonly string[];
-  /** These have their old value until the next start. */
+  /** These keep their old value until a restart. */
   readonly waiting: readonly string[];
 }
 
 /**
- * Writes the changed settings that a running agent can use into `running`. Every part of the agent reads its settings
- * from this object, and only this function changes it.
+ * Writes the changed reloadable settings into `running`. Every part of the agent reads its settings from this object,
+ * and only this function changes it.
  */
-export function takeOver(running: Config, next: Config): Reloaded {
+export function applyReload(running: Config, next: Config): ReloadResult {
   const changed: string[] = [];
   const waiting: string[] = [];
   const compare = (section: Section, own: object, other: object): void => {
@@ -24,12 +24,12 @@ export function takeOver(running: Config, next: Config): Reloaded {
       if (isDeepStrictEqual(before, after)) continue;
       if (!isSetting(part)) {
         if (isObject(before) && isObject(after)) compare(part, before, after);
-      } else if (part.isLive === true) {
+      } else if (part.isReloadable === true) {
         Reflect.set(own, name, after);
         changed.push(part.key);
       } else waiting.push(part.key);
     }
   };
-  compare(ENTRIES, running, next);
+  compare(SETTING_TREE, running, next);
   return { changed, waiting };
 }

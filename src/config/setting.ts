@@ -1,6 +1,6 @@
 import type { Result } from "../base/index.ts";
 
-/** The form of a value. Help shows it in capitals. */
+/** The type of a value. The help shows it in capitals. */
 export type SettingKind =
   | "text"
   | "path"
@@ -13,40 +13,40 @@ export type SettingKind =
   | "choice"
   | "k=v";
 
-/** Gives the value of another setting. */
+/** Returns the value of another setting. */
 export type ValueOf = <T>(setting: Setting<T>) => T;
 
-/** The declaration of one setting. Flag, variable, help and docs follow from it. */
-export interface Entry<T> {
-  /** Dotted key in the file; flag and variable follow from it unless named. */
+/** The definition of a setting, from which its flag, environment variable, help and reference are derived. */
+export interface SettingDefinition<T> {
+  /** The dotted key in the file. `flag` and `variable` default to names derived from it. */
   readonly key: string;
   readonly help: string;
-  /** The default as it would be written; undefined: none. */
-  readonly standard?: string;
+  /** The default, as a user would write it. */
+  readonly default?: string;
   /** The default of `konsul agent --dev`, if it differs. */
-  readonly standardInDev?: string;
-  /** A default that follows from other settings; undefined: `standard` holds. */
-  readonly implied?: (of: ValueOf) => T | undefined;
+  readonly defaultInDev?: string;
+  /** A default that depends on other settings or the machine. If it returns undefined, `default` applies. */
+  readonly computeDefault?: (of: ValueOf) => T | undefined;
   readonly flag?: string;
   readonly variable?: string;
-  /** Least and greatest value: plain for integers, ms for durations, bytes for sizes. */
+  /** The range: plain for integers, in ms for durations, in bytes for sizes. */
   readonly min?: number;
   readonly max?: number;
-  /** A new value counts after SIGHUP. Without this, it counts after the next start. */
-  readonly isLive?: true;
+  /** A new value takes effect on SIGHUP. Otherwise it needs a restart. */
+  readonly isReloadable?: true;
   /** Never printed. */
   readonly isSecret?: boolean;
 }
 
-export interface Setting<T = unknown> extends Entry<T> {
+export interface Setting<T = unknown> extends SettingDefinition<T> {
   readonly kind: SettingKind;
   readonly choices?: readonly string[];
-  /** A flag may be repeated, a variable has commas, a file has a list. */
+  /** The value is a list: a repeated flag, a comma-separated variable, or a list in the file. */
   readonly isRepeatable: boolean;
-  /** Checks and converts the written value: one text, or several if `isRepeatable`. The error completes "KEY …". */
+  /** Parses and validates the raw value: one text, or several if `isRepeatable`. The error completes "KEY …". */
   readonly read: (texts: readonly string[]) => Result<T, string>;
-  /** The value of a setting that is missing or cannot be read. It contradicts no other setting. */
-  readonly none: T;
+  /** The value of an unset or invalid setting. It conflicts with no other setting. */
+  readonly fallback: T;
 }
 
 export function flagOf(setting: Pick<Setting, "key" | "flag">): string {
@@ -55,4 +55,10 @@ export function flagOf(setting: Pick<Setting, "key" | "flag">): string {
 
 export function variableOf(setting: Pick<Setting, "key" | "variable">): string {
   return setting.variable ?? `KONSUL_${setting.key.replaceAll(".", "_").toUpperCase()}`;
+}
+
+/** An error in the configuration. `source` is the flag, environment variable or file entry. */
+export interface ConfigError {
+  readonly source: string;
+  readonly message: string;
 }

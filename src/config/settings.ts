@@ -1,9 +1,8 @@
 import { AUTOPILOT } from "./autopilot-settings.ts";
+import { AGENTS, IS_CLIENT, MACHINE } from "./client-agent-settings.ts";
 import { DNS } from "./dns-settings.ts";
-import { choice, duration, flag, integer, list, mapped, optional, pairs, ratio, size, path, text } from "./kinds.ts";
+import { choice, duration, flag, integer, list, mapped, optional, pairs, path, ratio, size, text } from "./kinds.ts";
 import { LIMITS } from "./limit-settings.ts";
-import { AGENTS, IS_CLIENT, MACHINE } from "./machine-settings.ts";
-import { metadataProblem } from "./node-metadata.ts";
 import { DATA_DIR, HEARTBEAT_TIMEOUT, RAFT } from "./raft-settings.ts";
 import type { Setting } from "./setting.ts";
 import { readSingleToken } from "./text-file.ts";
@@ -11,31 +10,35 @@ import { API_TLS } from "./tls-settings.ts";
 
 const DAY_MS = 86_400_000;
 
-const HAS_ACL = flag({ key: "acl.enabled", standard: "false", help: "every request needs a token that allows it" });
+const HAS_ACL = flag({
+  key: "acl.enabled",
+  default: "false",
+  help: "enable ACLs: every request needs a token with the required permissions",
+});
 
 const INITIAL_TOKEN_FILE = path({
   key: "acl.initial_management_token_file",
-  help: "file with this secret, instead of the secret itself",
+  help: "file with the secret of the bootstrap token",
 });
 
-/** Reads the token in a file; empty if that fails. `contradictions` reports the reason. */
+/** Reads the token in a file; empty if that fails. `validateConfig` reports the reason. */
 function tokenIn(file: string): string {
   const token = file === "" ? undefined : readSingleToken(file);
   return token?.ok === true ? token.value : "";
 }
 
-/** All settings, at their places in `Config`, in the order of help and docs. */
-export const ENTRIES = {
+/** All settings in the shape of `Config`, in the order of the help and the reference. */
+export const SETTING_TREE = {
   hosts: mapped(
     list({
       key: "host",
-      standard: "127.0.0.1",
-      help: "addresses of the HTTP API; repeatable, or a comma list",
+      default: "127.0.0.1",
+      help: "listen addresses of the HTTP API; repeatable, or comma-separated",
     }),
-    // In a URL an IPv6 address has brackets, so people write them here, too.
+    // In a URL an IPv6 address has brackets, so users write them here, too.
     (hosts): readonly string[] => [...new Set(hosts.map((host) => host.replace(/^\[(.*)\]$/, "$1")))],
   ),
-  port: integer({ key: "port", standard: "8888", max: 65_535, help: "port of the HTTP API; 0: any free one" }),
+  port: integer({ key: "port", default: "8888", max: 65_535, help: "port of the HTTP API; 0: any free port" }),
   /** Empty: host and port. */
   httpAdvertiseAddress: text({
     key: "http_advertise_addr",
@@ -44,59 +47,59 @@ export const ENTRIES = {
   dataDir: DATA_DIR,
   datacenter: text({
     key: "datacenter",
-    standard: "dc1",
+    default: "dc1",
     check: (name) =>
       /^[A-Za-z0-9_-]{1,64}$/.test(name) ? undefined : "must be 1 to 64 of the characters A-Z a-z 0-9 _ -",
-    help: "name of the cluster on its web page, in Consul's API and in DNS; the same on all nodes",
+    help: "name of the cluster in the web UI, Consul's API and DNS; must be the same on all nodes",
   }),
   nodeMeta: pairs({
     key: "node_meta",
     check: metadataProblem,
-    help: "NAME=TEXT that Consul's API shows with this node; repeatable, or a comma list",
+    help: "node metadata for Consul's API, as NAME=TEXT; repeatable, or comma-separated",
   }),
   logLevel: choice({
     key: "log_level",
-    isLive: true,
-    standard: "info",
+    isReloadable: true,
+    default: "info",
     choices: ["debug", "info", "warn", "error"],
-    help: "lowest level that is logged",
+    help: "minimum level of log messages",
   }),
   logFormat: choice({
     key: "log_format",
-    standard: "text",
+    default: "text",
     choices: ["text", "json"],
-    help: "form of the log lines",
+    help: "format of log messages",
   }),
   isInsecure: flag({
     key: "insecure",
-    standard: "false",
-    help: "allow an API without tokens or certificates on addresses other than loopback",
+    default: "false",
+    help: "allow listening on non-loopback addresses without ACLs, join tokens or certificates",
   }),
   followerWrites: choice({
     key: "follower_writes",
-    isLive: true,
-    standard: "redirect",
-    // Clients drop the token when they are sent to another host, so that a redirect would be of no use to them.
-    implied: (of) => (of(HAS_ACL) ? "forward" : undefined),
+    isReloadable: true,
+    default: "redirect",
+    // Clients drop the token on a redirect to another host, so redirects do not work with ACLs.
+    computeDefault: (of) => (of(HAS_ACL) ? "forward" : undefined),
     choices: ["redirect", "forward"],
-    help: "what a follower does with a write: redirect the client to the leader, or forward the write itself (the default with acl.enabled)",
+    help: "how a follower handles a write: redirect the client to the leader, or forward the write (the default with acl.enabled)",
   }),
   services: {
     /** 0: none. */
     ttlMs: duration({
       key: "service_ttl",
-      isLive: true,
-      standard: "0s",
+      isReloadable: true,
+      default: "0s",
       max: DAY_MS,
-      help: "TTL of instances that set none; 0: no TTL",
+      help: "default TTL of service instances; 0: no TTL",
     }),
     /** 0: never; undefined: 10 TTLs. */
     deregisterAfterMs: optional(
       duration({
         key: "deregister_after",
-        isLive: true,
+        isReloadable: true,
         max: 366 * DAY_MS,
-        help: "time without a heartbeat after which an instance is removed, if it sets none itself; unset: 10 TTLs; 0: never",
+        help: "default time without a heartbeat after which a service instance is deregistered; unset: 10 TTLs; 0: never",
       }),
     ),
   },
@@ -104,24 +107,24 @@ export const ENTRIES = {
     /** Networks in the form that `parseNetwork` reads. */
     allow: list({
       key: "checks.allow",
-      isLive: true,
-      standard: "",
-      standardInDev: "127.0.0.0/8,::1/128",
-      help: "networks that checks may connect to, such as 10.0.0.0/8; none: these checks are off; with --dev: this machine; with client: also this machine",
+      isReloadable: true,
+      default: "",
+      defaultInDev: "127.0.0.0/8,::1/128",
+      help: "networks that health checks may connect to, such as 10.0.0.0/8; empty: network checks are disabled. A client agent may always check its own machine; --dev allows loopback",
     }),
     hasScripts: flag({
       key: "checks.scripts",
-      isLive: true,
-      standard: "false",
-      help: "run the commands of script checks on this machine; tokens that register services can then run any command here",
+      isReloadable: true,
+      default: "false",
+      help: "enable script checks on this machine; any token that can register a service can then run commands here",
     }),
     commands: list({
       key: "checks.commands",
-      isLive: true,
-      // Commands hold commas, and sometimes passwords.
+      isReloadable: true,
+      // Commands contain commas, and sometimes passwords.
       isSecret: true,
-      standard: "",
-      help: 'commands that script checks may run even without checks.scripts, each as a JSON list of its words such as ["/bin/check", "-v"]',
+      default: "",
+      help: 'commands that script checks may run even without checks.scripts, each as a JSON list such as ["/bin/check", "-v"]',
     }),
   },
   acl: {
@@ -129,71 +132,71 @@ export const ENTRIES = {
     isAllowedByDefault: mapped(
       choice({
         key: "acl.default_policy",
-        standard: "deny",
+        default: "deny",
         choices: ["deny", "allow"],
-        help: "decision if no rule covers a request",
+        help: "decision for a request that no rule covers",
       }),
       (word) => word === "allow",
     ),
     staleMsMax: duration({
       key: "acl.max_stale",
-      standard: "30s",
+      default: "30s",
       min: 1000,
       max: DAY_MS,
-      help: "a node that has had no leader for longer answers only operators",
+      help: "an agent that has had no leader for longer than this serves only operators' requests",
     }),
     isMetricsPublic: flag({
       key: "http.metrics_public",
-      standard: "true",
-      implied: (of) => !of(HAS_ACL),
-      help: "/metrics needs no token; unset: only while acl.enabled is false",
+      default: "true",
+      computeDefault: (of) => !of(HAS_ACL),
+      help: "serve /metrics without a token; unset: true unless acl.enabled",
     }),
     /** Empty: none. */
     initialManagementToken: text({
       key: "acl.initial_management_token",
-      implied: (of) => tokenIn(of(INITIAL_TOKEN_FILE)),
+      computeDefault: (of) => tokenIn(of(INITIAL_TOKEN_FILE)),
       isSecret: true,
-      help: "secret of the first token, which may do everything; the cluster makes it when it starts without tokens",
+      help: "secret of the bootstrap token, which has all permissions; created when the cluster starts without tokens",
     }),
     initialManagementTokenFile: INITIAL_TOKEN_FILE,
   },
   tls: API_TLS,
-  hasUi: flag({ key: "http.ui", isLive: true, standard: "true", help: "serve the page for people at /ui" }),
+  hasUi: flag({ key: "http.ui", isReloadable: true, default: "true", help: "serve the web UI at /ui" }),
   hasSwagger: flag({
     key: "http.swagger",
-    isLive: true,
-    standard: "true",
-    help: "serve the API's description at /swagger",
+    isReloadable: true,
+    default: "true",
+    help: "serve the OpenAPI document and Swagger UI at /swagger",
   }),
   corsOrigins: list({
     key: "http.cors_origins",
-    isLive: true,
-    standard: "",
-    help: "origins whose pages may use the API; * for all",
+    isReloadable: true,
+    default: "",
+    help: "origins allowed to call the API from a browser (CORS); * for all",
   }),
-  /** Requests a second for each client address; 0: no limit. */
+  /** Requests per second for each client address; 0: no limit. */
   rateLimit: integer({
     key: "http.rate_limit",
-    isLive: true,
-    standard: "0",
-    help: "requests a second for each client address, without heartbeats, results of checks and renewals of sessions; 0: no limit",
+    isReloadable: true,
+    default: "0",
+    help: "requests per second for each client address, not counting heartbeats, check results and session renewals; 0: no limit",
   }),
   consul: {
     /** 0: off. */
     port: integer({
       key: "consul.port",
-      standard: "0",
+      default: "0",
       max: 65_535,
-      help: "a second port of the HTTP API, for clients that expect Consul's 8500; 0: off",
+      help: "a second port for the HTTP API, for clients that expect Consul's 8500; 0: off",
     }),
   },
   etcd: {
     /** 0: off. */
     port: integer({
       key: "etcd.port",
-      standard: "0",
+      default: "0",
       max: 65_535,
-      help: "port of etcd's API, for its clients, which expect 2379; the same on all servers; 0: off",
+      help: "port of etcd's API, usually 2379; must be the same on all servers; 0: off",
     }),
     certificateTokenFiles: pairs({
       key: "etcd.certificate_tokens",
@@ -208,68 +211,68 @@ export const ENTRIES = {
   limits: LIMITS,
   auditFile: path({
     key: "audit.file",
-    help: "file that gets a line of JSON for each request that changes something, and for each denied one",
+    help: "audit log, with a JSON line for each write and each denied request",
   }),
   history: {
     keptMs: duration({
       key: "history.keep",
-      standard: "168h",
+      default: "168h",
       max: 366 * DAY_MS,
-      help: "how long this server remembers changes: old values of keys, and who changed what; 0: not at all",
+      help: "retention of the history on this server: past values of keys, and who changed what; 0: no history",
     }),
     bytesMax: size({
       key: "history.max_bytes",
-      standard: "2GiB",
+      default: "2GiB",
       max: 2 ** 45,
-      help: "size of the file with these changes above which the oldest go",
+      help: "maximum size of the history file; the oldest changes are deleted first",
     }),
   },
   health: {
     lagEntriesMax: integer({
       key: "health.max_lag_entries",
-      isLive: true,
-      standard: "10000",
+      isReloadable: true,
+      default: "10000",
       max: 1e9,
-      help: "entries behind the leader at which a node is still ready",
+      help: "maximum replication lag, in entries, at which a node is ready",
     }),
     lagMsMax: duration({
       key: "health.max_lag",
-      isLive: true,
-      standard: "5s",
+      isReloadable: true,
+      default: "5s",
       min: 100,
-      help: "a node that has been behind the committed entries for longer is not ready",
+      help: "a node that has been behind the commit index for longer than this is not ready",
     }),
     lastContactMsMax: duration({
       key: "health.max_last_contact",
-      isLive: true,
-      implied: (of) => 2 * of(HEARTBEAT_TIMEOUT),
+      isReloadable: true,
+      computeDefault: (of) => 2 * of(HEARTBEAT_TIMEOUT),
       min: 100,
-      help: "a peer that was silent for longer is unreachable, and a node without contact to its leader for longer is not ready; unset: twice raft.heartbeat_timeout",
+      help: "time without contact after which a peer is unreachable, or a follower is not ready; unset: twice raft.heartbeat_timeout",
     }),
     recentElectionsMax: integer({
       key: "health.recent_elections",
-      isLive: true,
-      standard: "3",
+      isReloadable: true,
+      default: "3",
       min: 1,
-      help: "number of new leaders in five minutes that is reported as a warning",
+      help: "number of leader changes in five minutes that causes a warning",
     }),
   },
   autopilot: AUTOPILOT,
   snapshots: {
     sendsMax: integer({
       key: "snapshots.max_concurrent_sends",
-      standard: "2",
+      default: "2",
       min: 1,
       max: 16,
-      help: "number of snapshots that are sent to other nodes at the same time",
+      help: "maximum number of concurrent snapshot transfers to other nodes",
     }),
     /** Limit for each snapshot that is sent; Infinity: no limit. */
     bytesPerSecond: mapped(
       size({
         key: "snapshots.max_bytes_per_second",
-        standard: "0",
+        default: "0",
         max: 2 ** 40,
-        help: "highest rate of each snapshot that is sent to another node, a second; 0: no limit",
+        help: "rate limit of each snapshot transfer; 0: no limit",
       }),
       (bytes) => (bytes === 0 ? Infinity : bytes),
     ),
@@ -277,23 +280,23 @@ export const ENTRIES = {
   tracing: {
     isEnabled: flag({
       key: "tracing.enabled",
-      standard: "false",
+      default: "false",
       help: "send traces to an OpenTelemetry collector (OTEL_TRACES_EXPORTER=otlp)",
     }),
     endpoint: text({
       key: "tracing.endpoint",
-      standard: "http://127.0.0.1:4318/v1/traces",
-      help: "URL of the collector's traces over OTLP/HTTP (OTEL_EXPORTER_OTLP_ENDPOINT)",
+      default: "http://127.0.0.1:4318/v1/traces",
+      help: "OTLP/HTTP URL of the collector's trace receiver (OTEL_EXPORTER_OTLP_ENDPOINT)",
     }),
     sampleRatio: ratio({
       key: "tracing.sample_ratio",
-      standard: "1",
-      help: "share of the traces begun here that is sent, 0 to 1; a client's own decision holds (OTEL_TRACES_SAMPLER)",
+      default: "1",
+      help: "fraction of new traces that is sampled, 0 to 1; a client's sampling decision takes precedence (OTEL_TRACES_SAMPLER)",
     }),
   },
 };
 
-/** Sections of settings, or settings. */
+/** A tree of settings. */
 export interface Section {
   readonly [name: string]: Section | Setting;
 }
@@ -306,4 +309,21 @@ function settingsOf(section: Section): readonly Setting[] {
   return Object.values(section).flatMap((part) => (isSetting(part) ? [part] : settingsOf(part)));
 }
 
-export const SETTINGS: readonly Setting[] = settingsOf(ENTRIES);
+export const SETTINGS: readonly Setting[] = settingsOf(SETTING_TREE);
+
+const PAIRS_MAX = 64;
+
+const TEXT_LENGTH_MAX = 512;
+
+/** Validates node metadata by Consul's rules. Returns the error, if any. */
+function metadataProblem(metadata: Readonly<Record<string, string>>): string | undefined {
+  const all = Object.entries(metadata);
+  if (all.length > PAIRS_MAX) return `must have at most ${PAIRS_MAX} pairs`;
+  for (const [name, value] of all) {
+    if (!/^(?!consul-)[A-Za-z0-9_-]{1,128}$/.test(name))
+      return `must have names of 1 to 128 of the characters A-Z a-z 0-9 _ - that do not begin with consul-: "${name}" is invalid`;
+    if (value.length > TEXT_LENGTH_MAX)
+      return `must have values of at most ${TEXT_LENGTH_MAX} characters: the value of ${name} is longer`;
+  }
+  return undefined;
+}

@@ -1,11 +1,10 @@
 import { ok } from "../base/index.ts";
-import type { Mistake } from "./mistake.ts";
+import { parseConfigFile, type FileValues } from "./config-file.ts";
+import { readVariable, unknownVariables, type Environment } from "./environment.ts";
 import { openTelemetryVariables } from "./open-telemetry-variables.ts";
-import { flagOf, variableOf } from "./setting.ts";
+import { splitValue, type RawValue } from "./raw-value.ts";
+import { flagOf, variableOf, type ConfigError } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
-import { readSettings, type FileValues } from "./settings-file.ts";
-import { readVariable, unknownVariables, type Environment } from "./variables.ts";
-import { textsOf, type Written } from "./written.ts";
 
 export interface Sources {
   /** Flag name without dashes → values as given; `true` for a flag without value. */
@@ -15,40 +14,41 @@ export interface Sources {
   /** Whether this is `konsul agent --dev`, which has some other defaults. */
   readonly isDev?: boolean;
   /** Only the file is checked. Flags and variables are unknown. */
-  readonly isFileAlone?: boolean;
-  /** With `bootstrap_expect`, the nodes need not name each other: they are told later, or tell each other. */
-  readonly arePeersFound?: boolean;
+  readonly isFileOnly?: boolean;
+  /** With `bootstrap_expect`, the servers need no join addresses: they are joined later, or discover each other. */
+  readonly arePeersDiscovered?: boolean;
 }
 
-const NO_FILE: FileValues = { values: new Map(), unread: [], mistakes: [] };
+const NO_FILE: FileValues = { values: new Map(), invalid: [], errors: [] };
 
-/** Values by setting key, the first source that has it: flag, variable, file, and OpenTelemetry's own variables. */
-export function collect(sources: Sources): {
-  readonly values: ReadonlyMap<string, Written>;
-  readonly mistakes: readonly Mistake[];
-  /** Keys whose entry in the file is no valid value. */
-  readonly unread: ReadonlySet<string>;
+/** The raw values by key. Precedence: flag, environment variable, file, OpenTelemetry's variables. */
+export function collectRawValues(sources: Sources): {
+  readonly values: ReadonlyMap<string, RawValue>;
+  readonly errors: readonly ConfigError[];
+  /** Keys whose entry in the file is invalid. */
+  readonly invalid: ReadonlySet<string>;
   /** Whether the file could be read. True if there is no file. */
   readonly isFileRead: boolean;
 } {
   const { flags, environment } = sources;
-  const read = sources.file === undefined ? ok(NO_FILE) : readSettings(sources.file);
+  const read = sources.file === undefined ? ok(NO_FILE) : parseConfigFile(sources.file);
   const file = read.ok ? read.value : NO_FILE;
-  const values = new Map<string, Written>();
+  const values = new Map<string, RawValue>();
   for (const setting of SETTINGS) {
     const flag = flags.get(flagOf(setting))?.join(",");
     const variable = readVariable(environment, variableOf(setting));
     const inFile = file.values.get(setting.key);
-    if (flag !== undefined) values.set(setting.key, { texts: textsOf(setting, flag), source: `--${flagOf(setting)}` });
+    if (flag !== undefined)
+      values.set(setting.key, { texts: splitValue(setting, flag), source: `--${flagOf(setting)}` });
     else if (variable !== undefined)
-      values.set(setting.key, { texts: textsOf(setting, variable), source: variableOf(setting) });
+      values.set(setting.key, { texts: splitValue(setting, variable), source: variableOf(setting) });
     else if (inFile !== undefined) values.set(setting.key, inFile);
   }
-  for (const [key, written] of openTelemetryVariables(environment, values)) values.set(key, written);
+  for (const [key, raw] of openTelemetryVariables(environment, values)) values.set(key, raw);
   return {
     values,
-    mistakes: [...(read.ok ? [] : [read.error]), ...file.mistakes, ...unknownVariables(environment)],
-    unread: new Set(file.unread.filter((key) => !values.has(key))),
+    errors: [...(read.ok ? [] : [read.error]), ...file.errors, ...unknownVariables(environment)],
+    invalid: new Set(file.invalid.filter((key) => !values.has(key))),
     isFileRead: read.ok,
   };
 }

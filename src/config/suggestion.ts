@@ -4,7 +4,7 @@ export function suggestion(wrong: string, known: readonly string[], prefix = "")
   return best === undefined ? "" : ` (did you mean ${prefix}${best}?)`;
 }
 
-/** The name that differs least, if a typing mistake explains the difference. */
+/** The most similar name, if a typo explains the difference. */
 export function closest(wrong: string, known: readonly string[]): string | undefined {
   let best = withoutSection(wrong, known);
   // Nearly every short word is only two letters away from another one.
@@ -16,13 +16,13 @@ export function closest(wrong: string, known: readonly string[]): string | undef
   return best;
 }
 
-/** A setting that stands in no section, but was written into one: `port` for `http.port`. */
+/** A top-level setting that was put into a section: `port` for `http.port`. */
 function withoutSection(wrong: string, known: readonly string[]): string | undefined {
   const meant = wrong.toLowerCase().replace(/^(konsul_)?[a-z]+[._]/, "$1");
   return known.find((name) => name.toLowerCase() === meant);
 }
 
-/** Letters that are missing, too many, wrong, or two that changed places. */
+/** Counts insertions, deletions, substitutions and transpositions. */
 function editDistance(a: string, b: string): number {
   let before: readonly number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);

@@ -29,14 +29,14 @@ test("readTextFile() refuses every other encoding, and names the file and the ca
   const refused = [
     [Buffer.from("für", "latin1"), "it is not UTF-8"],
     [Buffer.from("für", "utf16le"), "it is not UTF-8"],
-    [Buffer.from("a: b", "utf16le"), "it holds zero bytes"],
+    [Buffer.from("a: b", "utf16le"), "it contains NUL bytes"],
     [utf16("a", false).subarray(0, 3), "it is not UTF-16LE"],
   ] as const;
   for (const [content, why] of refused) {
     const path = fileOf(content);
     expect(readTextFile(path)).toEqual({ ok: false, error: expect.stringContaining(`Cannot read ${path}: ${why}`) });
   }
-  expect(readTextFile(folder)).toEqual({ ok: false, error: `Cannot read ${folder}: it is a folder` });
+  expect(readTextFile(folder)).toEqual({ ok: false, error: `Cannot read ${folder}: it is a directory` });
   const missing = join(folder, "missing");
   expect(readTextFile(missing)).toEqual({ ok: false, error: `Cannot read ${missing}: there is no such file` });
 });

@@ -1,11 +1,10 @@
 import { readFileSync } from "node:fs";
 import { userInfo } from "node:os";
-import { err, ok, type Result, messageOf } from "../base/index.ts";
+import { err, messageOf, ok, type Result } from "../base/index.ts";
 
 /**
- * The text of a file, however it was saved: UTF-8 with or without a byte order mark, or UTF-16 with one; every line end
- * is a line feed. The error is a sentence that names the file, and the flag or variable that named it, if any
- * (`source`).
+ * Reads a text file in UTF-8, with or without a byte order mark, or in UTF-16 with one. Line ends become line feeds.
+ * The error is a sentence that names the file and its `source`, the flag or variable that referred to it.
  */
 export function readTextFile(path: string, source?: string): Result<string, string> {
   const bytes = readBytes(path);
@@ -27,51 +26,52 @@ export function decodeText(bytes: Uint8Array): Result<string, string> {
   } catch {
     return err(`it is not ${encoding.toUpperCase()}: save it as UTF-8`);
   }
-  if (text.includes("\0")) return err("it holds zero bytes: save it as text in UTF-8");
+  if (text.includes("\0")) return err("it contains NUL bytes: save it as UTF-8 text");
   return ok(text.replaceAll(/\r\n?/g, "\n"));
 }
 
-/** Tokens of a file, one a line; blank lines do not count. The error names the file. */
+/** Reads one token per line, and skips blank lines. The error names the file. */
 export function readTokenFile(path: string, source?: string): Result<readonly string[], string> {
   const text = readTextFile(path, source);
   if (!text.ok) return text;
   const file = named(path, source);
   const tokens = text.value.split("\n").flatMap((line) => line.trim() || []);
-  // Release 0.1.0 takes a comment for a token, and its nodes prove themselves with the first line. If this release
-  // ignored comments, nodes of both releases could not connect.
+  // Release 0.1.0 treats a comment as a token, and authenticates with the first line. If this release skipped comments,
+  // nodes of the two releases could not connect.
   const comment = tokens.find((token) => /^#.*\s/.test(token));
-  if (comment !== undefined) return err(`${file} must hold tokens only, one a line: remove the comment "${comment}"`);
-  return tokens.length === 0 ? err(`${file} holds no token`) : ok(tokens);
+  if (comment !== undefined)
+    return err(`${file} must contain only tokens, one per line: remove the comment "${comment}"`);
+  return tokens.length === 0 ? err(`${file} contains no token`) : ok(tokens);
 }
 
-/** The token of a file that holds a single one. The error names the file. */
+/** Reads a file with exactly one token. The error names the file. */
 export function readSingleToken(path: string, source?: string): Result<string, string> {
   const tokens = readTokenFile(path, source);
   if (!tokens.ok) return tokens;
   const file = named(path, source);
   const [token = "", ...more] = tokens.value;
-  if (more.length > 0) return err(`${file} must hold one token: it has ${tokens.value.length}`);
+  if (more.length > 0) return err(`${file} must contain one token: it has ${tokens.value.length}`);
   // An HTTP header cannot carry other characters.
-  return /^[\x21-\x7e]+$/.test(token) ? ok(token) : err(`${file} must hold a token of visible ASCII characters`);
+  return /^[\x21-\x7e]+$/.test(token) ? ok(token) : err(`${file} must contain a token of visible ASCII characters`);
 }
 
 const REASONS: ReadonlyMap<string, () => string> = new Map([
   ["ENOENT", () => "there is no such file"],
   ["ENOTDIR", () => "there is no such file"],
-  ["EISDIR", () => "it is a folder"],
-  ["EACCES", () => `this user (${userName()}) may not read it`],
+  ["EISDIR", () => "it is a directory"],
+  ["EACCES", () => `permission denied for user ${userName()}`],
 ]);
 
 function readBytes(path: string): Result<Uint8Array, string> {
   try {
     return ok(readFileSync(path));
   } catch (cause) {
-    return err(whyUnreadable(cause));
+    return err(readErrorReason(cause));
   }
 }
 
-/** Why the system does not give a file or folder, for people. */
-export function whyUnreadable(cause: unknown): string {
+/** Why a file or directory could not be read, for an error message. */
+export function readErrorReason(cause: unknown): string {
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
   return REASONS.get(code)?.() ?? messageOf(cause);
 }
@@ -81,7 +81,7 @@ export function userName(): string {
   const id = String(process.getuid?.() ?? "");
   try {
     const { username } = userInfo();
-    // The runtime's word where USER is not set, as in many units. The id serves as well, also for chown.
+    // The runtime reports "unknown" if USER is unset, as in many systemd units. The ID works too, also for chown.
     return username === "unknown" ? id : username;
   } catch {
     return id;

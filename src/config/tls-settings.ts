@@ -2,67 +2,76 @@ import { choice, flag, integer, list, mapped, path, text } from "./kinds.ts";
 
 /** TLS of the peer port. */
 export const PEER_TLS = {
-  isEnabled: flag({ key: "raft.tls.enabled", standard: "false", help: "mutual TLS between peers" }),
+  isEnabled: flag({ key: "raft.tls.enabled", default: "false", help: "enable mutual TLS between peers" }),
   caFile: path({
     key: "raft.tls.ca_file",
-    isLive: true,
-    standard: "",
-    help: "certificate authorities for peers' certificates",
+    isReloadable: true,
+    default: "",
+    help: "CA certificates for verifying peers",
   }),
   certFile: path({
     key: "raft.tls.cert_file",
-    isLive: true,
-    standard: "",
-    help: "this node's certificate on the peer port",
+    isReloadable: true,
+    default: "",
+    help: "certificate for the peer port",
   }),
-  keyFile: path({ key: "raft.tls.key_file", isLive: true, standard: "", help: "its key" }),
+  keyFile: path({
+    key: "raft.tls.key_file",
+    isReloadable: true,
+    default: "",
+    help: "private key of raft.tls.cert_file",
+  }),
   isPlainAccepted: flag({
     key: "raft.tls.accept_plain",
-    standard: "false",
-    help: "also accept peers without TLS, while you turn TLS on or off node by node",
+    default: "false",
+    help: "also accept peers without TLS, while you turn TLS on or off one node at a time",
   }),
   isNameChecked: flag({
     key: "raft.tls.verify_peer",
-    standard: "true",
-    help: "a peer's certificate must be for its id, name, advertised host or konsul://CLUSTER/peer",
+    default: "true",
+    help: "require a peer's certificate to match its ID, name, advertised host or konsul://CLUSTER/peer",
   }),
   /** Empty: none. */
   peerName: text({
     key: "raft.tls.peer_name",
-    help: "the name that the certificates of all peers must have instead, such as server.dc1.consul",
+    help: "one name that all peers' certificates must have instead, such as server.dc1.consul",
   }),
   minVersion: choice({
     key: "raft.tls.min_version",
-    standard: "1.3",
+    default: "1.3",
     choices: ["1.2", "1.3"],
-    help: "least version of TLS between peers",
+    help: "minimum TLS version between peers",
   }),
 };
 
 /** TLS of the API. */
 export const API_TLS = {
-  isEnabled: flag({ key: "tls.enabled", standard: "false", help: "HTTPS on the API" }),
+  isEnabled: flag({ key: "tls.enabled", default: "false", help: "serve the API over HTTPS" }),
   /** 0: off. */
   plainPort: integer({
     key: "tls.plain_port",
-    standard: "0",
+    default: "0",
     max: 65_535,
-    help: "with tls.enabled: a second port that answers plain HTTP, while clients move over to HTTPS; 0: off",
+    help: "with tls.enabled: a second port for plain HTTP, while clients migrate to HTTPS; 0: off",
   }),
-  /** Empty: those of the API. */
-  plainHosts: list({ key: "tls.plain_host", standard: "", help: "addresses of tls.plain_port; unset: those of host" }),
-  certFile: path({ key: "tls.cert_file", isLive: true, standard: "", help: "certificate of the API" }),
-  keyFile: path({ key: "tls.key_file", isLive: true, standard: "", help: "its key" }),
+  /** Empty: the API's addresses. */
+  plainHosts: list({
+    key: "tls.plain_host",
+    default: "",
+    help: "listen addresses of tls.plain_port; unset: those in host",
+  }),
+  certFile: path({ key: "tls.cert_file", isReloadable: true, default: "", help: "certificate for the API" }),
+  keyFile: path({ key: "tls.key_file", isReloadable: true, default: "", help: "private key of tls.cert_file" }),
   caFile: path({
     key: "tls.ca_file",
-    isLive: true,
-    standard: "",
-    help: "certificate authorities for clients' certificates",
+    isReloadable: true,
+    default: "",
+    help: "CA certificates for verifying clients",
   }),
   areClientsChecked: mapped(
     choice({
       key: "tls.client_auth",
-      standard: "off",
+      default: "off",
       choices: ["off", "require"],
       help: "whether clients must show a certificate; its rights come from tokens alone",
     }),

@@ -1,9 +1,10 @@
-export { CATALOGUE, type MetricEntry } from "./catalogue.ts";
-export { createLogger, type Logger, type LogFields, type LogReader } from "./logger.ts";
 export type { BoundHistogram } from "./bound-histogram.ts";
+export { CATALOGUE, type MetricEntry } from "./catalogue.ts";
+export { profileCpu } from "./cpu-profile.ts";
+export { createLogger, type LogFields, type Logger, type LogReader } from "./logger.ts";
 export { Metrics, type BoundCounter } from "./metrics.ts";
-export { profileProcessor } from "./processor-profile.ts";
-export { RecentLines } from "./recent-lines.ts";
+export { openTracing } from "./open-tracing.ts";
 export { observeProcess } from "./process-gauges.ts";
+export { RecentLines } from "./recent-lines.ts";
 export { TracedEntries, type TracedEntry } from "./traced-entries.ts";
-export { openTracing, type Span, type Tracing } from "./tracing.ts";
+export type { Span, Tracing } from "./tracing.ts";

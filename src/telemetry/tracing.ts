@@ -43,8 +43,3 @@ export interface TracingOptions {
   /** Spans cannot be sent. Called for every failure. */
   readonly onFailure: (reason: string) => void;
 }
-
-/** Loads the SDK on demand, so that a node without tracing starts without it. */
-export async function openTracing(options: TracingOptions): Promise<Tracing> {
-  return (await import("./open-telemetry.ts")).createTracing(options);
-}

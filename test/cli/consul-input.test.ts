@@ -51,7 +51,10 @@ test("files that are missing, empty or broken are named with the cause", async (
     [["kv", "import", "@empty.json"], "There is nothing in empty.json: did the export fail?"],
     [["kv", "import", "@value.json"], 'Line 2 of value.json, key "a": the value must be base64 with padding'],
     [["services", "register", "broken.hcl"], "Error parsing broken.hcl: "],
-    [["kv", "get", "-token-file=commented", "a"], "commented (-token-file) must hold tokens only, one a line: remove"],
+    [
+      ["kv", "get", "-token-file=commented", "a"],
+      "commented (-token-file) must contain only tokens, one per line: remove",
+    ],
     [["kv", "get", "-token=é", "a"], "-token must be a token of visible ASCII characters"],
     [["kv", "put", "-base64", "a", "no base64"], "Cannot base64 decode data"],
     [["snapshot", "save", "none/file"], "Cannot write none/file: there is no folder"],

@@ -12,7 +12,14 @@ afterEach(cleanUp);
 const CHART = join(import.meta.dir, "..", "..", "deploy", "helm", "konsul");
 /** The only name in the certificate. The certificate has no address, and this machine cannot resolve the name. */
 const NAME = "k-0.k-peers.default.svc";
-const VALUES = ["tls.api.enabled=true", "tls.api.secret=api", "tls.api.requireClientCertificate=true", "agents.enabled=true", "agents.joinTokenSecret.name=agents", "agents.apiTlsSecret=agents-api"];
+const VALUES = [
+  "tls.api.enabled=true",
+  "tls.api.secret=api",
+  "tls.api.requireClientCertificate=true",
+  "agents.enabled=true",
+  "agents.joinTokenSecret.name=agents",
+  "agents.apiTlsSecret=agents-api",
+];
 
 interface Probe {
   readonly exec?: { readonly command: readonly string[] };

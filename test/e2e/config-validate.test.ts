@@ -17,14 +17,14 @@ const WRONG = {
   limits: { max_value_bytes: "3 apples" },
 };
 const MISTAKES = [
-  "prot: is no setting (did you mean port?)",
+  "prot: is not a setting (did you mean port?)",
   "data_dir: has no value",
-  "raft.zoen: is no setting (did you mean raft.zone?)",
+  "raft.zoen: is not a setting (did you mean raft.zone?)",
   "log_level: must be one of debug, info, warn, error",
   "raft.heartbeat_timeout: must be from ",
   "raft.trailing_logs: must be a whole number",
   "limits.max_value_bytes: must be a number with one of the units",
-  "host: 0.0.0.0 is no loopback address",
+  "host: 0.0.0.0 is not a loopback address",
 ];
 
 const FORMATS: readonly (readonly [string, (settings: object) => string])[] = [
@@ -87,7 +87,7 @@ describe("konsul config validate", () => {
     const missing = join(temporaryFolder(), "none.yaml");
     const cases: readonly (readonly [string, string])[] = [
       [missing, `Cannot read ${missing}: there is no such file`],
-      ["/", "Cannot read /: it is a folder"],
+      ["/", "Cannot read /: it is a directory"],
       [fileWith("cut.json", '{"port": 1, "raft": {'), "cut.json: is neither JSON nor YAML: "],
       [fileWith("tabs.yaml", "raft:\n\tzone: x\n"), "tabs.yaml: is neither JSON nor YAML: "],
       [fileWith("twice.yaml", "port: 1\nport: 2\n"), "twice.yaml: is neither JSON nor YAML: Map keys must be unique"],

@@ -45,7 +45,7 @@ describe("bootstrap_expect", () => {
     const few = await konsul(["agent", ...flags(0, "--bootstrap-expect=2", join5)], {});
     expect([few.code, few.problems]).toEqual([2, expect.stringContaining("more than half")]);
     const both = await konsul(["agent", ...flags(0, "--bootstrap-expect=3", "--bootstrap", join5)], {});
-    expect([both.code, both.problems]).toEqual([2, expect.stringContaining("does not go with raft.bootstrap")]);
+    expect([both.code, both.problems]).toEqual([2, expect.stringContaining("conflicts with raft.bootstrap")]);
   });
 });
 

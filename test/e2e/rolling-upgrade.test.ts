@@ -202,9 +202,7 @@ describe("scripts/rolling-upgrade.sh", () => {
     const command = nodes.with(KONSUL);
     const failed = await upgrade([...nodesOf(cluster), "--upgrade-cmd", "exit 7", "--rollback-cmd", command]);
     expect(failed.code).toBe(1);
-    expect(failed.problems).toContain(
-      "failed to upgrade (the command exited with 7) and was rolled back",
-    );
+    expect(failed.problems).toContain("failed to upgrade (the command exited with 7) and was rolled back");
     expect(done).toHaveLength(1);
     const two = await upgrade([...nodesOf(cluster).slice(0, 4), "--upgrade-cmd", command, "--timeout", "1"]);
     expect([two.code, two.problems]).toEqual([1, expect.stringContaining("has 3 voters, but --node names 2")]);

@@ -122,8 +122,8 @@ test("a read that breaks says nothing of a write, and no message speaks of the r
 test("a file that is not what its flag wants is named with the flag", () => {
   const clientWith = (flag: string, file: string) => () => new Client(new Call([], new Map([[flag, [file]]])));
   expect(clientWith("ca-cert", "/nowhere")).toThrow("Cannot read /nowhere (--ca-cert): there is no such file");
-  expect(clientWith("ca-cert", "/dev/null")).toThrow("/dev/null (--ca-cert) holds no certificate in PEM");
-  expect(clientWith("token-file", "/dev/null")).toThrow("/dev/null (--token-file) holds no token");
+  expect(clientWith("ca-cert", "/dev/null")).toThrow("/dev/null (--ca-cert) contains no PEM certificate");
+  expect(clientWith("token-file", "/dev/null")).toThrow("/dev/null (--token-file) contains no token");
 });
 
 test("a token that no header can carry is named, and not taken for an agent that is away", () => {

@@ -7,7 +7,7 @@ const SETTING_FLAGS: readonly Flag[] = [
   ...SETTINGS.map((setting) => ({
     name: flagOf(setting),
     ...(setting.kind === "flag" ? {} : { value: setting.choices?.join("|") ?? setting.kind.toUpperCase() }),
-    help: setting.standard === undefined ? setting.help : `${setting.help} (${setting.standard})`,
+    help: setting.default === undefined ? setting.help : `${setting.help} (${setting.default})`,
     isRepeatable: setting.isRepeatable,
     isSetting: true,
   })),

@@ -1,5 +1,5 @@
+import { misspeltCliVariables } from "../../config/index.ts";
 import { ConsulClient, VARIABLES } from "../index.ts";
-import { misspeltForCommands } from "../../config/index.ts";
 import { text, truth, type Command, type Flags } from "./declaration.ts";
 import { problem } from "./output.ts";
 import type { Words } from "./words.ts";
@@ -37,7 +37,7 @@ export function asking({ name, summary, takes = "", flags = {}, run }: Asking): 
     flags: { ...flags, ...AGENT_FLAGS },
     run: (words) => {
       // A misspelt one would quietly ask another agent, or come without its token.
-      for (const { source, message } of misspeltForCommands(process.env, VARIABLES)) problem(`${source} ${message}`);
+      for (const { source, message } of misspeltCliVariables(process.env, VARIABLES)) problem(`${source} ${message}`);
       return run(new ConsulClient(words), words);
     },
   };

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { type HclBody, parseHcl, plainObject, type PlainObject, messageOf } from "../../base/index.ts";
-import { readTextFile, whyUnreadable } from "../index.ts";
+import { messageOf, parseHcl, plainObject, type HclBody, type PlainObject } from "../../base/index.ts";
+import { readErrorReason, readTextFile } from "../index.ts";
 import { SettingsError } from "./settings-error.ts";
 
 export interface FoundFiles {
@@ -43,7 +43,7 @@ function fromSystem<T>(path: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    throw new SettingsError(`Cannot read ${path}: ${whyUnreadable(cause)}`);
+    throw new SettingsError(`Cannot read ${path}: ${readErrorReason(cause)}`);
   }
 }
 

@@ -1,8 +1,8 @@
-import { loadConfig, type Config, type Mistake } from "../index.ts";
-import { SettingsError } from "./settings-error.ts";
+import { loadConfig, type Config, type ConfigError } from "../index.ts";
 import type { PeerAddresses } from "./addresses.ts";
 import { KEPT } from "./kept.ts";
 import { ownAddresses } from "./own-addresses.ts";
+import { SettingsError } from "./settings-error.ts";
 import type { Settings } from "./settings.ts";
 import { FATES } from "./table.ts";
 import { tlsSource } from "./tls.ts";
@@ -29,7 +29,7 @@ export function loadSettings(settings: Settings, role: Role): Loaded {
   const { isDev } = role;
   const { values, peers } = toKonsul(settings, { ...role, own: ownAddresses() });
   const file = { name: "consul", text: JSON.stringify(values) };
-  const config = loadConfig({ flags: new Map(), environment: {}, isDev, file, arePeersFound: true });
+  const config = loadConfig({ flags: new Map(), environment: {}, isDev, file, arePeersDiscovered: true });
   if (config.ok) return { config: config.value, peers };
   throw new SettingsError(config.error.map((mistake) => inWordsOfConsul(settings, mistake)).join("\n"));
 }
@@ -37,7 +37,7 @@ export function loadSettings(settings: Settings, role: Role): Loaded {
 /** The settings of Consul behind each of Konsul's. */
 const SOURCES = Map.groupBy(Object.keys(KEPT), (name) => KEPT[name] ?? "");
 
-function inWordsOfConsul(settings: Settings, { source, message }: Mistake): string {
+function inWordsOfConsul(settings: Settings, { source, message }: ConfigError): string {
   const named = (key: string): string | undefined => {
     const ofTls = tlsSource(settings, key);
     if (ofTls !== undefined) return ofTls;

@@ -31,7 +31,10 @@ export class Machines {
       for (const directory of ["etc/konsul", "var/lib", "usr/local/bin"])
         mkdirSync(join(this.#root(on), directory), { recursive: true });
       writeFileSync(join(this.#root(on), "usr/local/bin/konsul"), EXECUTABLE, { mode: 0o755 });
-      symlinkSync(join(TOP, "scripts/rolling-upgrade.sh"), join(this.#root(on), "usr/local/bin/konsul-rolling-upgrade"));
+      symlinkSync(
+        join(TOP, "scripts/rolling-upgrade.sh"),
+        join(this.#root(on), "usr/local/bin/konsul-rolling-upgrade"),
+      );
       writeFileSync(this.variablesFile(on), "");
     }
   }

@@ -2,7 +2,7 @@ import { heapStats } from "bun:jsc";
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, type Context } from "../../../app/index.ts";
 import { COMMIT } from "../../../base/index.ts";
-import { profileProcessor } from "../../../telemetry/index.ts";
+import { profileCpu } from "../../../telemetry/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
@@ -59,7 +59,7 @@ function heapByType(): unknown {
 }
 
 async function takeProfile(seconds: number): Promise<unknown> {
-  const profile = await profileProcessor(seconds * 1000);
+  const profile = await profileCpu(seconds * 1000);
   if (profile !== undefined) return profile;
   throw new ApiError("conflict", "A profile of this node is being taken already: try again when it is done");
 }

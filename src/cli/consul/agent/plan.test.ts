@@ -218,7 +218,7 @@ describe("TLS", () => {
       "tls.internal_rpc.ca_file is missing: verify_outgoing needs it",
     );
     expect(() => tls('tls { defaults { ca_file = "/no" verify_incoming = true } }')).toThrow(
-      "-hcl line 1: tls.defaults.ca_file there is no file /no",
+      "-hcl line 1: tls.defaults.ca_file /no does not exist",
     );
     expect(() => tls('ca_path = "/etc/ca" verify_outgoing = true')).toThrow("ca_path is a folder");
   });

@@ -1,12 +1,11 @@
-import type { Mistake } from "./mistake.ts";
-import { variableOf } from "./setting.ts";
+import { variableOf, type ConfigError } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
 import { closest, suggestion } from "./suggestion.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Variables that client commands and tests read. The agent has no such settings. */
-const OTHERS = [
+/** Variables that the CLI and tests read. They are not agent settings. */
+const CLI_VARIABLES = [
   "KONSUL_HTTP_ADDR",
   "KONSUL_TOKEN",
   "KONSUL_CA_CERT",
@@ -18,13 +17,12 @@ const OTHERS = [
 ];
 
 const VARIABLES = SETTINGS.map(variableOf);
-const KNOWN: ReadonlySet<string> = new Set([...VARIABLES, ...OTHERS]);
+const KNOWN: ReadonlySet<string> = new Set([...VARIABLES, ...CLI_VARIABLES]);
 const SECTIONS = SETTINGS.filter(({ key }) => key.includes(".")).map(({ key }) => key.split(".")[0]?.toUpperCase());
 const IN_SECTION = new RegExp(`^KONSUL_(?:${[...new Set(SECTIONS), "LOG"].join("|")})_`);
 
 /**
- * The value of a variable; undefined: it is unset, empty, or the address that Kubernetes gives of a service named
- * konsul.
+ * The value of a variable. Undefined if it is unset, empty, or a Kubernetes service link for a Service named konsul.
  */
 export function readVariable(environment: Environment, name: string): string | undefined {
   const text = environment[name];
@@ -35,28 +33,28 @@ function isServiceAddress(text: string): boolean {
   return /^(?:tcp|udp|sctp):\/\//.test(text);
 }
 
-/** Reports variables that begin like the ones of a section of settings but do not exist. */
-export function unknownVariables(environment: Environment): readonly Mistake[] {
+/** Reports unknown variables that have the prefix of a settings section. */
+export function unknownVariables(environment: Environment): readonly ConfigError[] {
   return unknown(environment)
     .filter((name) => IN_SECTION.test(name))
-    .map((name) => ({ source: name, message: `is no setting${suggestion(name, VARIABLES)}` }));
+    .map((name) => ({ source: name, message: `is not a setting${suggestion(name, VARIABLES)}` }));
 }
 
-/**
- * Reports other variables that look like a misspelt setting, such as KONSUL_PROT. The agent starts in spite of them.
- */
-export function doubtfulVariables(environment: Environment): readonly Mistake[] {
+/** Warns of other variables that look like a misspelt setting, such as KONSUL_PROT. The agent still starts. */
+export function misspeltSettingVariables(environment: Environment): readonly ConfigError[] {
   return unknown(environment).flatMap((source) => {
     const meant = IN_SECTION.test(source) ? undefined : closestVariable(source, VARIABLES);
-    return meant === undefined ? [] : [{ source, message: `is no setting (did you mean ${meant}?)` }];
+    return meant === undefined ? [] : [{ source, message: `is not a setting (did you mean ${meant}?)` }];
   });
 }
 
 /**
- * Reports variables that look like a misspelt one of the commands that ask an agent, such as KONSUL_HTTP_ADRR. `known`:
- * those that the commands read, which begin with the same word.
+ * Warns of variables that look like a misspelt CLI variable, such as KONSUL_HTTP_ADRR. All of `known` share one prefix.
  */
-export function misspeltForCommands(environment: Environment, known: readonly string[] = OTHERS): readonly Mistake[] {
+export function misspeltCliVariables(
+  environment: Environment,
+  known: readonly string[] = CLI_VARIABLES,
+): readonly ConfigError[] {
   const prefix = /^[A-Z]+_/.exec(known[0] ?? "")?.[0] ?? "";
   return unknown(environment, prefix).flatMap((source) => {
     const meant = known.includes(source) ? undefined : closestVariable(source, known);

@@ -1,27 +1,29 @@
 import { parseDocument, visit } from "yaml";
 import { err, isObject, ok, type Result } from "../base/index.ts";
-import type { Mistake } from "./mistake.ts";
-import type { Setting } from "./setting.ts";
+import { splitValue, type RawValue } from "./raw-value.ts";
+import type { ConfigError, Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
 import { suggestion } from "./suggestion.ts";
-import { textsOf, type Written } from "./written.ts";
 
 export interface FileValues {
-  /** What the file says of each key. */
-  readonly values: ReadonlyMap<string, Written>;
-  /** Keys whose values cannot be read. If a section is no mapping, all of its settings. */
-  readonly unread: readonly string[];
-  readonly mistakes: readonly Mistake[];
+  /** The raw values by key. */
+  readonly values: ReadonlyMap<string, RawValue>;
+  /** Keys with an invalid value. For a section that is not a mapping, all its settings. */
+  readonly invalid: readonly string[];
+  readonly errors: readonly ConfigError[];
 }
 
-/** The settings in a file of YAML or JSON. The error is a file that is neither. */
-export function readSettings(file: { readonly name: string; readonly text: string }): Result<FileValues, Mistake> {
+/** Reads the settings from a YAML or JSON file. Fails if the file is neither. */
+export function parseConfigFile(file: {
+  readonly name: string;
+  readonly text: string;
+}): Result<FileValues, ConfigError> {
   const parsed = parse(file.text);
   if (!parsed.ok) return err({ source: file.name, message: parsed.error });
-  const values = new Map<string, Written>();
-  const unread: string[] = [];
-  const mistakes: Mistake[] = [];
-  if (parsed.value === null || parsed.value === undefined) return ok({ values, unread, mistakes });
+  const values = new Map<string, RawValue>();
+  const invalid: string[] = [];
+  const errors: ConfigError[] = [];
+  if (parsed.value === null || parsed.value === undefined) return ok({ values, invalid, errors });
   if (!isObject(parsed.value)) return err({ source: file.name, message: "must be a mapping of settings" });
   const known = new Map(SETTINGS.map((setting) => [setting.key, setting]));
   walk([parsed.value], "", (key, value) => {
@@ -29,20 +31,20 @@ export function readSettings(file: { readonly name: string; readonly text: strin
     const setting = known.get(key);
     const texts = setting === undefined ? err(unknownKey(key)) : toTexts(value, setting);
     // As `acl.enabled`, and as `enabled` in the section `acl`.
-    if (values.has(key)) mistakes.push({ source, message: "stands twice: keep one" });
+    if (values.has(key)) errors.push({ source, message: "is set twice: keep one" });
     else if (texts.ok) values.set(key, { texts: texts.value, source });
     else {
-      unread.push(key, ...settingsIn(key));
-      mistakes.push({ source, message: texts.error });
+      invalid.push(key, ...settingsIn(key));
+      errors.push({ source, message: texts.error });
     }
   });
-  return ok({ values, unread, mistakes });
+  return ok({ values, invalid, errors });
 }
 
 /** Parses the file. Numbers stay text, because `007` and `1.10` may be names. */
 function parse(text: string): Result<unknown, string> {
   try {
-    // Silence its warnings, because the checks below report the same faults.
+    // Silence the parser's warnings, because the checks below report the same problems.
     const document = parseDocument(text, { logLevel: "error" });
     const [problem] = document.errors;
     if (problem !== undefined) throw problem;
@@ -54,10 +56,12 @@ function parse(text: string): Result<unknown, string> {
     return ok(document.toJS());
   } catch (cause) {
     const message = cause instanceof Error ? (cause.message.split("\n")[0] ?? "") : String(cause);
-    // The parser reports its own full stack as a fault of the text.
+    // The parser reports its own stack overflow as a syntax error.
     if (cause instanceof RangeError || /call stack/i.test(message)) return err("is nested too deeply");
     const copied = text.slice(0, text.indexOf("\u00A0") + 1).split("\n").length;
-    const hint = text.includes("\u00A0") ? ` (line ${copied} has a no-break space, as texts copied from pages do)` : "";
+    const hint = text.includes("\u00A0")
+      ? ` (line ${copied} has a no-break space, which is common in text copied from a web page)`
+      : "";
     return err(`is neither JSON nor YAML: ${message}${hint}`);
   }
 }
@@ -76,12 +80,12 @@ function settingsIn(key: string): readonly string[] {
 
 function unknownKey(key: string): string {
   const [one] = settingsIn(key);
-  if (one !== undefined) return `is a section of settings, such as ${one}: it has no value of its own`;
+  if (one !== undefined) return `is a section and takes no value: set a key in it, such as ${one}`;
   const keys = SETTINGS.map((setting) => setting.key);
-  return `is no setting${suggestion(key, keys)}`;
+  return `is not a setting${suggestion(key, keys)}`;
 }
 
-/** A section of which every setting is left out. */
+/** A section without any settings. */
 function isEmptySection(key: string, value: unknown): boolean {
   return isEmpty(value) && settingsIn(key).length > 0;
 }
@@ -105,19 +109,19 @@ function walk(
 }
 
 function toTexts(value: unknown, setting: Setting): Result<readonly string[], string> {
-  if (isEmpty(value)) return err("has no value: give it one, or leave it out");
+  if (isEmpty(value)) return err("has no value: set one, or remove the key");
   if (isObject(value)) return pairsOf(value, setting);
-  if (!Array.isArray(value)) return ok(textsOf(setting, String(value)));
+  if (!Array.isArray(value)) return ok(splitValue(setting, String(value)));
   const parts: readonly unknown[] = value;
-  if (!setting.isRepeatable) return err("must be one value: it is a list");
-  if (parts.some((part) => typeof part === "object")) return err("must be a list of texts");
-  // A secret may hold a comma.
-  return ok(parts.flatMap((part) => (setting.isSecret === true ? [String(part)] : textsOf(setting, String(part)))));
+  if (!setting.isRepeatable) return err("must be a single value, not a list");
+  if (parts.some((part) => typeof part === "object")) return err("must be a list of strings");
+  // A secret may contain a comma.
+  return ok(parts.flatMap((part) => (setting.isSecret === true ? [String(part)] : splitValue(setting, String(part)))));
 }
 
 function pairsOf(mapping: object, { kind }: Setting): Result<readonly string[], string> {
   const pairs: readonly (readonly [string, unknown])[] = Object.entries(mapping);
-  if (kind !== "k=v") return err("must be one value: it is a mapping");
-  if (pairs.some(([, value]) => typeof value === "object")) return err("must be a mapping of texts");
+  if (kind !== "k=v") return err("must be a single value, not a mapping");
+  if (pairs.some(([, value]) => typeof value === "object")) return err("must be a mapping of strings");
   return ok(pairs.map(([name, value]) => `${name}=${String(value)}`));
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "bun:test";
 import { requires } from "../../test/requires.ts";
-import { mountPoints, raftFolderProblem } from "./raft-folder.ts";
+import { mountPoints, raftDirectoryError } from "./raft-directory.ts";
 
 test("the kernel's list of mount points is read with its spaces", () => {
   const line = String.raw`36 35 98:0 / /srv/my\040volume\134x rw,noatime master:1 - ext4 /dev/root rw`;
@@ -16,12 +16,12 @@ test.if(requires("permission to mount"))(
     const data = mkdtempSync(join(tmpdir(), "konsul-mount-"));
     const [raft, volume] = [join(data, "raft"), join(data, "a volume")];
     for (const folder of [raft, volume]) mkdirSync(folder);
-    expect(raftFolderProblem(raft, data)).toBeUndefined();
-    const ask = `console.log((await import(${JSON.stringify(join(import.meta.dir, "raft-folder.ts"))})).raftFolderProblem(${JSON.stringify(raft)}, ${JSON.stringify(data)}))`;
+    expect(raftDirectoryError(raft, data)).toBeUndefined();
+    const ask = `console.log((await import(${JSON.stringify(join(import.meta.dir, "raft-directory.ts"))})).raftDirectoryError(${JSON.stringify(raft)}, ${JSON.stringify(data)}))`;
     const script = 'mount --bind "$0" "$1" && exec "$2" -e "$3"';
     const found = (): string =>
       Bun.spawnSync(["unshare", "--mount", "sh", "-c", script, volume, raft, process.execPath, ask]).stdout.toString();
-    expect(found()).toContain(`name ${join(raft, "raft")}\n`);
+    expect(found()).toContain(`use ${join(raft, "raft")}\n`);
     // Data that an earlier release stored there opens.
     writeFileSync(join(volume, "raft.db"), "");
     expect(found()).toBe("undefined\n");

@@ -4,7 +4,7 @@ let isRunning = false;
  * Profiles this process. The result is a `.cpuprofile`, which the tools of browsers can open. Undefined: another
  * profile is being taken, and a process has only one profiler.
  */
-export async function profileProcessor(durationMs: number): Promise<unknown> {
+export async function profileCpu(durationMs: number): Promise<unknown> {
   if (isRunning) return undefined;
   isRunning = true;
   const { Session } = await import("node:inspector");

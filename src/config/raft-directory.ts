@@ -1,0 +1,40 @@
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+
+/** The directory of the Raft log and snapshots, unless `raft.data_dir` is set. */
+export function defaultRaftDirectory(dataDir: string): string {
+  return join(dataDir, "raft");
+}
+
+/**
+ * Why this directory cannot hold the log and snapshots, if so. A corrupt one is quarantined by renaming it, so it must
+ * be renamable.
+ */
+export function raftDirectoryError(raftDir: string, dataDir: string): string | undefined {
+  if (!relative(resolve(raftDir), resolve(dataDir)).startsWith(".."))
+    return `must not be data_dir (${dataDir}) or one of its parents: use a separate directory`;
+  if (!existsSync(raftDir)) return undefined;
+  const isInUse = existsSync(join(raftDir, "raft.db"));
+  const isOtherDisk = statSync(raftDir).dev !== statSync(dirname(resolve(raftDir))).dev;
+  // Releases up to 0.2.0 accepted a mount point on the same disk, and their data must still open.
+  if (!isOtherDisk && (isInUse || !isInMountTable(raftDir))) return undefined;
+  const move = isInUse ? ", and move the existing files there" : "";
+  return `must not be a mount point, which cannot be renamed if its data is corrupt: use ${defaultRaftDirectory(raftDir)}${move}`;
+}
+
+/** Two container volumes may be on one device. Then only the kernel's mount table shows the mount point. */
+function isInMountTable(directory: string): boolean {
+  const list = "/proc/self/mountinfo";
+  return existsSync(list) && mountPoints(readFileSync(list, "utf8")).includes(realpathSync(directory));
+}
+
+/** The fifth field of each line, where spaces and backslashes are octal numbers. */
+export function mountPoints(mountinfo: string): readonly string[] {
+  return mountinfo
+    .split("\n")
+    .map((line) =>
+      (line.split(" ")[4] ?? "").replaceAll(/\\(\d{3})/g, (_, code: string) =>
+        String.fromCharCode(Number.parseInt(code, 8)),
+      ),
+    );
+}

@@ -1,0 +1,59 @@
+import { existsSync } from "node:fs";
+import type { Setting } from "./setting.ts";
+
+/** An unparsed value and its source. */
+export interface RawValue {
+  /** One text, or the parts of a list. */
+  readonly texts: readonly string[];
+  /** Such as `--port`, `KONSUL_PORT` or `konsul.yaml: port`. */
+  readonly source: string;
+}
+
+/**
+ * Splits a comma-separated list, or returns one text. Surrounding whitespace is removed, except from a path, where it
+ * is an error.
+ */
+export function splitValue(
+  { isRepeatable, kind }: Pick<Setting, "isRepeatable" | "kind">,
+  text: string,
+): readonly string[] {
+  if (!isRepeatable) return [kind === "path" ? text : text.trim()];
+  return text
+    .split(",")
+    .map((part) => part.trim())
+    .filter((part) => part !== "");
+}
+
+/**
+ * Finds characters that environment files, scripts and editors leave in a value by accident, such as quotes, which
+ * would make a path name another directory. Returns words that complete "KEY …", or undefined.
+ */
+export function strayCharactersError(setting: Setting, texts: readonly string[]): string | undefined {
+  // Secrets are used unchanged, because all members of a cluster must have the same ones, whatever their release.
+  if (setting.isSecret === true) return undefined;
+  // Quotes around a comma list are at the ends of two of its parts.
+  for (const text of [...texts, texts.join(",")]) {
+    const error = textError(text) ?? (setting.kind === "path" ? pathError(text) : undefined);
+    if (error === undefined) continue;
+    // Release 0.1.0 accepted such a path and created the directory.
+    const isUsed = setting.kind === "path" && existsSync(text);
+    return isUsed
+      ? `${error}. A directory with exactly this name exists: move its contents to the intended path`
+      : error;
+  }
+  return undefined;
+}
+
+function textError(text: string): string | undefined {
+  if (/\p{Cc}/u.test(text)) return "must not contain control characters";
+  if (text.includes("\uFFFD")) return "must be UTF-8: \uFFFD replaces characters in another encoding";
+  return /^(["']).*\1$/s.test(text) && text.length > 1 ? "must not be in quotes" : undefined;
+}
+
+function pathError(text: string): string | undefined {
+  if (text !== text.trim()) return "must not begin or end with whitespace";
+  if (/^~(?:\/|$)/.test(text)) return "must not begin with ~, which only a shell expands";
+  // Neither environment files nor the configuration expand variables, and Kubernetes leaves an unknown `$(NAME)` as it
+  // is.
+  return /\$(?:\w|\{|\()/.test(text) ? "must not contain a variable, because it is not expanded" : undefined;
+}

@@ -1,0 +1,274 @@
+import { existsSync } from "node:fs";
+import { ok } from "../base/index.ts";
+import type { Config } from "./config.ts";
+import { isLoopback, parseNetwork } from "./network.ts";
+import { raftDirectoryError } from "./raft-directory.ts";
+import type { RawValue } from "./raw-value.ts";
+import { withoutPassword } from "./redact.ts";
+import type { ConfigError } from "./setting.ts";
+import { readSingleToken, readTokenFile } from "./text-file.ts";
+
+/** At a lower rate, a follower would need the next snapshot before it has received this one. */
+const RATE_MIN = 16 * 1024;
+
+/** HOST of HOST:PORT, without the brackets of an IPv6 one. */
+function hostOf(address: string): string {
+  return address.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1");
+}
+
+function isUnspecified(host: string): boolean {
+  return host === "0.0.0.0" || host === "::" || host === "";
+}
+
+function isHostPort(address: string): boolean {
+  const port = /^(?:\[[0-9a-fA-F:.]+\]|[^:[\]/\s]+):(\d{1,5})$/.exec(address)?.[1];
+  return port !== undefined && Number(port) <= 65_535;
+}
+
+/** Reports an error, unless the setting or one in `related`, which could make its value valid, failed to parse. */
+type Report = (key: string, message: string, related?: readonly string[]) => void;
+
+export interface ValidationContext {
+  readonly rawValues: ReadonlyMap<string, RawValue>;
+  /** Keys whose values failed to parse. They are already reported. */
+  readonly invalid: ReadonlySet<string>;
+  readonly isFileOnly: boolean;
+  readonly arePeersDiscovered: boolean;
+}
+
+/** Finds settings that are valid on their own but conflict with each other. */
+export function validateConfig(
+  config: Config,
+  { rawValues, invalid, isFileOnly, arePeersDiscovered }: ValidationContext,
+): readonly ConfigError[] {
+  const errors: ConfigError[] = [];
+  const report: Report = (key, message, related = []) => {
+    if (![key, ...related].some((name) => invalid.has(name)))
+      errors.push({ source: rawValues.get(key)?.source ?? key, message });
+  };
+  checkNode(config, report);
+  checkCertificates(config, report);
+  checkCertificateTokens(config, report);
+  checkApi(config, report);
+  // A file may be validated on a machine that does not have the tokens.
+  if (!isFileOnly) checkTokenFiles(config, report);
+  if (config.tracing.isEnabled) checkTracing(config, report);
+  if (!config.isClient) checkNoClient(rawValues, report);
+  if (config.isClient) checkClient(config, rawValues, report, isFileOnly);
+  else if (config.raft.isEnabled) {
+    checkPeers(config, report);
+    checkExpected(config, report, arePeersDiscovered);
+  }
+  // Skipped when only a file is validated, because flags and environment variables may still add the peers.
+  else if (!isFileOnly && !rawValues.has("raft.enabled")) checkNoPeers(rawValues, report);
+  return errors;
+}
+
+/**
+ * A leader sends a heartbeat every tenth of the heartbeat timeout. A limit below three of them would make healthy nodes
+ * look unreachable.
+ */
+const CONTACT_FRACTION_MIN = 3 / 10;
+
+function checkNode({ dataDir, raft, snapshots, health }: Config, report: Report): void {
+  if (raft.leaderLeaseTimeoutMs > raft.heartbeatTimeoutMs) {
+    report(
+      "raft.leader_lease_timeout",
+      `must not be above the heartbeat timeout of ${raft.heartbeatTimeoutMs} ms: current value is ${raft.leaderLeaseTimeoutMs} ms`,
+    );
+  }
+  if (raft.heartbeatTimeoutMs > raft.electionTimeoutMs) {
+    report(
+      "raft.heartbeat_timeout",
+      `must not be above the election timeout of ${raft.electionTimeoutMs} ms: current value is ${raft.heartbeatTimeoutMs} ms`,
+    );
+  }
+  const contactMsMin = Math.ceil(raft.heartbeatTimeoutMs * CONTACT_FRACTION_MIN);
+  if (health.lastContactMsMax < contactMsMin) {
+    report(
+      "health.max_last_contact",
+      `must be at least ${contactMsMin} ms, three tenths of the heartbeat timeout: current value is ${health.lastContactMsMax} ms`,
+      ["raft.heartbeat_timeout"],
+    );
+  }
+  const directoryError = raftDirectoryError(raft.dataDir, dataDir);
+  if (directoryError !== undefined) report("raft.data_dir", `${directoryError}: current value is "${raft.dataDir}"`);
+  if (snapshots.bytesPerSecond < RATE_MIN) {
+    report(
+      "snapshots.max_bytes_per_second",
+      `must be at least ${RATE_MIN} bytes, or 0 for no limit: current value is ${snapshots.bytesPerSecond}`,
+    );
+  }
+}
+
+/** Limit for the names that a node sends to each peer. */
+const NAME_BYTES_MAX = 256;
+
+function checkTracing({ tracing }: Config, report: Report): void {
+  if (!/^https?:$/.test(URL.parse(tracing.endpoint)?.protocol ?? "")) {
+    const wanted = "must be an OTLP/HTTP URL such as http://127.0.0.1:4318/v1/traces";
+    report("tracing.endpoint", `${wanted}: current value is "${withoutPassword(tracing.endpoint)}"`);
+  }
+}
+
+function checkCertificates(config: Config, report: Report): void {
+  for (const [key, tls, isCaNeeded] of [
+    ["tls", config.tls, config.tls.areClientsChecked],
+    ["raft.tls", config.raft.tls, true],
+  ] as const) {
+    if (!tls.isEnabled) continue;
+    const missing = { cert_file: tls.certFile, key_file: tls.keyFile, ...(isCaNeeded ? { ca_file: tls.caFile } : {}) };
+    for (const [name, path] of Object.entries(missing)) {
+      if (path === "") report(`${key}.${name}`, `is missing: ${key}.enabled needs it`);
+      else if (!existsSync(path)) report(`${key}.${name}`, `${path} does not exist`);
+    }
+  }
+}
+
+/** The files may be missing, as their tokens can be created only once the cluster runs. */
+function checkCertificateTokens({ etcd, tls }: Config, report: Report): void {
+  const files = Object.entries(etcd.certificateTokenFiles);
+  if (files.length > 0 && !(etcd.port !== 0 && tls.isEnabled && tls.areClientsChecked)) {
+    const needed = ["etcd.port", "tls.enabled", "tls.client_auth"];
+    report("etcd.certificate_tokens", "needs etcd.port, tls.enabled, and tls.client_auth set to require", needed);
+  }
+  for (const [name] of files.filter(([, file]) => file === ""))
+    report("etcd.certificate_tokens", `names no file for ${name}`);
+}
+
+function checkTokenFiles({ acl, raft, agents, isClient }: Config, report: Report): void {
+  const { initialManagementTokenFile: initial } = acl;
+  const token = initial === "" ? ok("") : readSingleToken(initial);
+  if (!token.ok) report("acl.initial_management_token_file", token.error);
+  // Without a token, every peer would reject this node.
+  const hasPeers = raft.isEnabled || isClient;
+  for (const [key, { joinTokens, joinTokenFile }] of [
+    ["raft.join_token_file", raft],
+    ["agents.join_token_file", agents],
+  ] as const) {
+    const isNeeded = hasPeers && joinTokenFile !== "" && joinTokens.length === 0;
+    const tokens = isNeeded ? readTokenFile(joinTokenFile) : ok([]);
+    if (!tokens.ok) report(key, tokens.error);
+  }
+}
+
+function checkApi(config: Config, report: Report): void {
+  const { hosts, isInsecure } = config;
+  for (const network of config.checks.allow.filter((text) => parseNetwork(text) === undefined)) {
+    report("checks.allow", `must be a list of networks such as 10.0.0.0/8 or fd00::/8: "${network}" is not a network`);
+  }
+  const isApiProtected =
+    config.acl.isEnabled || (config.tls.isEnabled && config.tls.areClientsChecked && config.tls.plainPort === 0);
+  const open = hosts.find((host) => !isLoopback(host));
+  if (open !== undefined && !isInsecure && !isApiProtected) {
+    report(
+      "host",
+      `${open} is not a loopback address, and the HTTP API would be open to anyone: set acl.enabled or tls.client_auth, or set insecure to allow this`,
+      ["acl.enabled", "tls.enabled", "tls.client_auth", "insecure"],
+    );
+  }
+}
+
+/** Rejects peer settings on a standalone node, unless `raft.enabled: false` is explicit. */
+function checkNoPeers(rawValues: ReadonlyMap<string, RawValue>, report: Report): void {
+  for (const key of ["raft.bind_addr", "raft.advertise_addr"]) {
+    if (!rawValues.has(key)) continue;
+    report(
+      key,
+      "has no effect, because a standalone node opens no peer port: set raft.enabled (--raft), raft.bootstrap, raft.bootstrap_expect or raft.join_addresses, or remove it",
+      ["raft.enabled", "raft.bootstrap", "raft.bootstrap_expect", "raft.join_addresses"],
+    );
+  }
+}
+
+const SERVER_ONLY: ReadonlySet<string> = new Set([
+  "raft.enabled",
+  "raft.bind_addr",
+  "raft.advertise_addr",
+  "raft.bootstrap",
+  "raft.bootstrap_expect",
+  "raft.non_voter",
+]);
+
+/** A server would ignore these settings, so they were probably meant for another machine. */
+function checkNoClient(rawValues: ValidationContext["rawValues"], report: Report): void {
+  for (const key of rawValues.keys())
+    if (key.startsWith("machine."))
+      report(key, "applies only to client agents: set client (--client), or remove it", ["client"]);
+}
+
+function checkClient(
+  { raft }: Config,
+  rawValues: ValidationContext["rawValues"],
+  report: Report,
+  isFileOnly: boolean,
+): void {
+  for (const key of rawValues.keys())
+    if (SERVER_ONLY.has(key) || key.startsWith("agents."))
+      report(key, "applies only to servers, but client is set: remove one of the two", ["client"]);
+  if (raft.joinAddresses.length === 0 && !isFileOnly)
+    report("client", "needs the servers' addresses: set raft.join_addresses (--join)", ["raft.join_addresses"]);
+  checkJoinAddresses(raft, report);
+  checkNames(raft, report);
+}
+
+function checkNames(raft: Config["raft"], report: Report): void {
+  for (const [key, name] of [
+    ["raft.node_name", raft.nodeName],
+    ["raft.zone", raft.zone],
+  ] as const) {
+    const bytes = Buffer.byteLength(name);
+    if (bytes > NAME_BYTES_MAX) report(key, `must be at most ${NAME_BYTES_MAX} bytes: it has ${bytes}`);
+  }
+}
+
+function checkJoinAddresses({ joinAddresses }: Config["raft"], report: Report): void {
+  for (const address of joinAddresses) {
+    if (!isHostPort(address)) report("raft.join_addresses", `must be HOST:PORT: current value is "${address}"`);
+  }
+}
+
+function checkPeers({ raft, isInsecure }: Config, report: Report): void {
+  for (const [key, address] of [
+    ["raft.bind_addr", raft.bindAddress],
+    ["raft.advertise_addr", raft.advertiseAddress],
+  ] as const) {
+    if (!isHostPort(address)) report(key, `must be HOST:PORT: current value is "${address}"`);
+  }
+  checkJoinAddresses(raft, report);
+  checkNames(raft, report);
+  if (/:0+$/.test(raft.advertiseAddress)) {
+    const wanted = "needs a fixed port, because peers store this node's address";
+    report("raft.advertise_addr", `${wanted}: current value is "${raft.advertiseAddress}"`);
+  }
+  if (isUnspecified(hostOf(raft.advertiseAddress))) {
+    report(
+      "raft.advertise_addr",
+      `${raft.advertiseAddress} is not an address that peers can connect to: set raft.advertise_addr`,
+    );
+  }
+  const hasToken = raft.joinTokens.length > 0 || raft.joinTokenFile !== "";
+  if (!isLoopback(hostOf(raft.bindAddress)) && !hasToken && !raft.tls.isEnabled && !isInsecure) {
+    report(
+      "raft.bind_addr",
+      `${raft.bindAddress} is not a loopback address, and peers would not be authenticated: set a join token or raft.tls, or set insecure to allow this`,
+      ["raft.tls.enabled", "raft.join_tokens", "raft.join_token_file", "insecure"],
+    );
+  }
+}
+
+function checkExpected({ raft }: Config, report: Report, arePeersDiscovered: boolean): void {
+  const { bootstrapExpect: expected, joinAddresses } = raft;
+  const serverCount = new Set([...joinAddresses, raft.advertiseAddress]).size;
+  if (expected > 0 && raft.isBootstrap) {
+    report("raft.bootstrap_expect", "conflicts with raft.bootstrap: set only one of them");
+  }
+  if (expected > 1 && joinAddresses.length === 0 && !arePeersDiscovered) {
+    report("raft.bootstrap_expect", "needs the other servers' addresses: set raft.join_addresses (--join)");
+  } else if (expected > 0 && (expected * 2 <= serverCount || (expected > serverCount && !arePeersDiscovered))) {
+    report(
+      "raft.bootstrap_expect",
+      `must be more than half of, and at most, the ${serverCount} servers (the join addresses and this node): current value is ${expected}`,
+    );
+  }
+}
