@@ -22,11 +22,11 @@ export interface ActiveChecksOptions {
   readonly node: RaftNode;
   readonly replica: Replica;
   readonly metrics: Metrics;
-  /** The name of this server's node in the registry. */
+  /** The name of this agent's node in the catalog. */
   readonly ownNode: () => string;
 }
 
-/** Runs checks of services, as the settings allow at the moment. */
+/** Runs health checks, as far as the current configuration allows. */
 export class ActiveChecks {
   readonly #options: ActiveChecksOptions;
   readonly #runner: CheckRunner;
@@ -52,12 +52,12 @@ export class ActiveChecks {
     });
   }
 
-  /** Checks that this server would have to run, but may not. */
+  /** Checks that this agent should run, but its configuration forbids. */
   get unrun(): UnrunChecks {
     return this.#runner.unrun;
   }
 
-  /** Takes over `checks.allow` and `checks.scripts`. */
+  /** Applies `checks.allow` and `checks.scripts`. */
   reload(): void {
     const { checks, isClient } = this.#options.config;
     const allow = isClient ? [...localNetworks(), ...checks.allow] : checks.allow;
@@ -88,7 +88,7 @@ export class ActiveChecks {
     const { metrics, logger } = this.#options;
     metrics.set("konsul_checks_unrun", count);
     if (count > 0 && !this.#hasUnrun) {
-      logger.warn("This server cannot run checks that are registered: their state is not known", { reason });
+      logger.warn("This agent cannot run checks that are registered: their state is not known", { reason });
     }
     this.#hasUnrun = count > 0;
   }

@@ -3,7 +3,7 @@ import type { AuditLine } from "../api/http/index.ts";
 import { messageOf } from "../base/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 
-/** Lines that wait for a slow disk. Above it they are counted and left out. */
+/** The number of lines that may wait for a slow disk. Further lines are counted and dropped. */
 const WAITING_MAX = 100_000;
 
 /**
@@ -28,7 +28,7 @@ export class AuditFile {
     this.#writing ??= this.#append().finally(() => (this.#writing = undefined));
   }
 
-  /** Resolves when everything so far is written, or could not be. */
+  /** Resolves when all lines so far have been written or dropped. */
   async settle(): Promise<void> {
     await this.#writing;
   }

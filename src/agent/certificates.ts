@@ -27,7 +27,7 @@ export function openTlsFiles({ config, clock, logger }: CertificateOptions): Res
     ? TlsFiles.open({ ...common, use: "http", paths: tls, uses: ["serverAuth"] })
     : ok(undefined);
   if (!http.ok) return http;
-  // Servers dial each other. A machine only dials them.
+  // Servers dial and accept. A client agent only dials.
   const uses = isClient ? (["clientAuth"] as const) : (["serverAuth", "clientAuth"] as const);
   const peer =
     raft.tls.isEnabled && (raft.isEnabled || isClient)

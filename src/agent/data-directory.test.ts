@@ -3,53 +3,53 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { dataFolderProblem } from "./data-directory.ts";
+import { dataDirectoryProblem } from "./data-directory.ts";
 
 const top = mkdtempSync(join(tmpdir(), "konsul-folder-"));
 afterAll(() => rmSync(top, { recursive: true }));
 
-test("a folder that is there, or can be made, is fine", () => {
-  expect(dataFolderProblem(top)).toBeUndefined();
-  expect(dataFolderProblem(join(top, "new", "data"))).toBeUndefined();
+test("a directory that is there, or can be made, is fine", () => {
+  expect(dataDirectoryProblem(top)).toBeUndefined();
+  expect(dataDirectoryProblem(join(top, "new", "data"))).toBeUndefined();
 });
 
-test("a file in the folder's place is named", () => {
+test("a file in the directory's place is named", () => {
   const file = join(top, "file");
   writeFileSync(file, "");
-  expect(dataFolderProblem(join(file, "data"))).toBe(
-    `Cannot keep data in ${join(file, "data")}, as ${file} is a file: set another data_dir`,
+  expect(dataDirectoryProblem(join(file, "data"))).toBe(
+    `Cannot store data in ${join(file, "data")}, as ${file} is a file: set another data_dir`,
   );
 });
 
-test("a folder of another user is named, with this process's user", () => {
+test("a directory of another user is named, with this process's user", () => {
   const folder = join(top, "closed");
   mkdirSync(folder);
   chmodSync(folder, 0o500);
   chmodSync(top, 0o755);
   // Permissions do not stop root. Its child becomes another user only after the import: that user may not reach the clone.
   const code = `
-    const { dataFolderProblem } = await import(${JSON.stringify(join(import.meta.dir, "data-directory.ts"))});
+    const { dataDirectoryProblem } = await import(${JSON.stringify(join(import.meta.dir, "data-directory.ts"))});
     if (process.getuid() === 0) process.setuid(65534);
-    console.log(dataFolderProblem(${JSON.stringify(folder)}));`;
+    console.log(dataDirectoryProblem(${JSON.stringify(folder)}));`;
   const problem = spawnSync(process.execPath, ["-e", code], { encoding: "utf8" }).stdout;
   expect(problem).toMatch(/may not write to .*closed: chown \S+ .*closed, or set another data_dir/);
 });
 
-test("the data of Consul is not taken for damaged data, nor for an empty folder", () => {
+test("the data of Consul is not taken for damaged data, nor for an empty directory", () => {
   const bolt = Buffer.concat([Buffer.alloc(16), Buffer.from([0xed, 0xda, 0x0c, 0xed]), Buffer.alloc(4096)]);
   for (const log of ["raft/raft.db", "raft/wal/wal-meta.db"]) {
     const folder = mkdtempSync(join(top, "consul-"));
     mkdirSync(join(folder, log, ".."), { recursive: true });
     writeFileSync(join(folder, log), "another file");
-    expect(dataFolderProblem(folder)).toBeUndefined();
+    expect(dataDirectoryProblem(folder)).toBeUndefined();
     writeFileSync(join(folder, log), bolt);
-    expect(dataFolderProblem(folder)).toBe(
+    expect(dataDirectoryProblem(folder)).toBe(
       `${folder} holds the data of Consul: name another data_dir, and copy the data with konsul migrate`,
     );
   }
 });
 
 test("macOS and Windows keep no data, and say so at once", () => {
-  expect(dataFolderProblem(top, "darwin")).toContain("Cannot keep data on macOS");
-  expect(dataFolderProblem(top, "win32")).toContain("Cannot keep data on Windows");
+  expect(dataDirectoryProblem(top, "darwin")).toContain("Cannot store data on macOS");
+  expect(dataDirectoryProblem(top, "win32")).toContain("Cannot store data on Windows");
 });

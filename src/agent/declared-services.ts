@@ -46,8 +46,8 @@ export async function readDeclared(paths: readonly string[], options: DeclaringO
     const text = readTextFile(file);
     if (!text.ok) throw new SettingsError(text.error);
     const content = file.endsWith(".hcl") ? undefined : parsedYaml(file, text.value);
-    const isOfConsul = isObject(content) && Object.keys(content).some((key) => OF_CONSUL.test(key));
-    if (content === undefined || (isOfConsul && file.endsWith(".json"))) settings.addFile(file, parseHcl(text.value));
+    const isConsuls = isObject(content) && Object.keys(content).some((key) => OF_CONSUL.test(key));
+    if (content === undefined || (isConsuls && file.endsWith(".json"))) settings.addFile(file, parseHcl(text.value));
     else for (const body of bodiesIn(file, content)) own.push({ file, body });
   }
   const commands: Found[] = [];
@@ -92,13 +92,13 @@ function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared
     const result = apply(command);
     if (result.kind === "registry-no-service")
       throw new SettingsError(`${at}: no file has the service ${JSON.stringify(result.serviceId)}`);
-    const isOfConsul = command.kind === "registry-register";
-    const service = isOfConsul ? command.service : fsm.registry.instance(command.name, command.id)?.instance;
+    const isConsuls = command.kind === "registry-register";
+    const service = isConsuls ? command.service : fsm.registry.instance(command.name, command.id)?.instance;
     const twin = known.get(service?.id ?? "");
     if (twin !== undefined && !isDeepStrictEqual(twin.command, command))
       throw new SettingsError(`${at}: ${twin.at} has the same id: give each an id of its own`);
     if (service !== undefined) known.set(service.id, found);
-    const id = service?.id ?? (isOfConsul ? command.checks[0]?.serviceId : undefined) ?? "";
+    const id = service?.id ?? (isConsuls ? command.checks[0]?.serviceId : undefined) ?? "";
     if (token !== undefined) tokens.set(id, token);
   }
   const { instances, checks } = rowsOn(fsm.registry, node);

@@ -25,7 +25,7 @@ import {
 import { mintPeerKey, peerKeyOf, type PeerKey } from "../transport/index.ts";
 import { randomHex } from "./random-hex.ts";
 
-/** The registry of a new cluster is that of the newest version from the first registration on. */
+/** A new cluster's catalog has the newest format from its first registration on. */
 const FIRST_COMMANDS = [encodeCommand({ kind: "registry-convert" })];
 
 export function mintBootId(): BootId {
@@ -54,7 +54,7 @@ export interface Identifying {
 
 export type Identified = Result<{ readonly identity: Identity; readonly stored: StoredState }, string>;
 
-/** Finds the identity of this folder. A folder without one first joins a cluster or makes a new one. */
+/** Returns the identity in the data directory. Without one, the node first joins or bootstraps a cluster. */
 export async function identify(config: Config, { log, self, peerKey, form }: Identifying): Promise<Identified> {
   const { initial } = log;
   if (initial.identity !== undefined) return ok({ identity: initial.identity, stored: initial });
@@ -66,7 +66,7 @@ export async function identify(config: Config, { log, self, peerKey, form }: Ide
   return new Promise((resolve) => {
     log.bootstrap(identity, { hard: first.hard, entries: first.entries }, (result) => {
       if (result.ok) resolve(ok({ identity, stored: { ...first, seq: result.value.seq } }));
-      else resolve(err(`Cannot write to the data folder ${config.dataDir}: ${result.error.message}`));
+      else resolve(err(`Cannot write to the data directory ${config.dataDir}: ${result.error.message}`));
     });
   });
 }

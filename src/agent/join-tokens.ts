@@ -7,9 +7,9 @@ export interface JoinTokenSettings {
 }
 
 /**
- * Reads the join tokens: those in the settings, then those in the file, one a line. The file is read each time, so that
- * tokens can change without a restart. While the file is empty or unreadable, its last tokens count, as a node without
- * any token admits every node.
+ * Reads the join tokens: those in the configuration, then those in the file, one per line. The file is read each time,
+ * so tokens can be rotated without a restart. While it is empty or unreadable, its previous tokens stay valid, since a
+ * node without any token admits everyone.
  */
 export function joinTokens(settings: JoinTokenSettings, warn: (why: string) => void): () => readonly string[] {
   const { joinTokenFile } = settings;

@@ -28,7 +28,7 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
     // With port 0 the system chooses a port for the first address. The other addresses use the same one.
     const at = wanted === 0 ? (servers[0]?.port ?? 0) : wanted;
     try {
-      // Answer from the start: a node that waits for a cluster is alive and can say what it is waiting for.
+      // Respond from the start: a node that waits for a cluster is alive, and can say what it is waiting for.
       const waiting = composeStarting(() => STARTING, options.config);
       const listening = { host, port: at, ...secure };
       servers.push(start(waiting, listening));
@@ -49,7 +49,7 @@ function reasonOf(cause: unknown): string {
   return messageOf(cause);
 }
 
-/** Several servers of one application as one. */
+/** Combines the listeners of one application. */
 function together(servers: readonly HttpServer[], port: number): HttpServer {
   return {
     port: servers[0]?.port ?? port,

@@ -37,7 +37,7 @@ export interface PeerPortOptions {
   readonly tls: TlsFiles | undefined;
 }
 
-/** The cluster of this node, as each handshake tells it. */
+/** This node's cluster, as it is announced in each handshake. */
 export interface OwnCluster {
   /** Undefined: it belongs to none. */
   readonly identity: Identity | undefined;
@@ -73,10 +73,9 @@ export function createPeerPort(
   );
 }
 
-/** The tokens of members let machines in, too. The reverse does not hold. */
+/** A server's join token also admits client agents, but not the reverse. */
 export function tokensFor({ config, logger }: Pick<PeerPortOptions, "config" | "logger">): TokensFor {
-  const warn = (why: string): void =>
-    logger.warn("Cannot read the join tokens: the last ones that were read still count", { why });
+  const warn = (why: string): void => logger.warn("Cannot read the join tokens: the previous ones stay valid", { why });
   const [ofMembers, ofMachines] = [joinTokens(config.raft, warn), joinTokens(config.agents, warn)];
   return (purpose) => (purpose === "agent" ? [...ofMachines(), ...ofMembers()] : ofMembers());
 }

@@ -16,8 +16,8 @@ function connect(fetch: (request: Request) => Response | Promise<Response>) {
     setImmediate(() => isOpen && to().onMessage(format.decode(messageFormat, bytes)));
     return true;
   };
-  const asking: RequestSender = new RequestSender(carry(() => answering));
-  const answering = new RequestReceiver({
+  const asking: RequestSender = new RequestSender(carry(() => requests));
+  const requests = new RequestReceiver({
     clock: { defer: (task: () => void) => void setImmediate(task) },
     send: carry(() => asking),
     fetch,
@@ -26,7 +26,7 @@ function connect(fetch: (request: Request) => Response | Promise<Response>) {
   const close = () => {
     isOpen = false;
     asking.endAll("closed");
-    answering.endAll();
+    requests.endAll();
   };
   return { asking, log, close };
 }
@@ -50,13 +50,13 @@ const long = (count: number, given = { parts: 0 }) =>
     },
   });
 
-describe("a request that a machine hands on", () => {
-  test("arrives as the client sent it, and its answer comes back in one message", async () => {
+describe("a request that a client agent forwards", () => {
+  test("arrives as the client sent it, and its response comes back in one message", async () => {
     const { asking, log } = connect(async (request) => {
       const text = `${request.method} ${new URL(request.url).pathname} ${request.headers.get("x-a")} ${await request.text()}`;
       return new Response(text, { status: 201, headers: { "x-b": "2" } });
     });
-    const outcome = await asking.ask(ask("/a%2Fb?c", { method: "PUT", body: Buffer.from("text") }));
+    const outcome = await asking.forward(ask("/a%2Fb?c", { method: "PUT", body: Buffer.from("text") }));
     if (outcome.kind !== "answer") throw new Error(outcome.kind);
     expect([outcome.response.status, outcome.response.headers.get("x-b"), await outcome.response.text()]).toEqual([
       201,
@@ -66,13 +66,13 @@ describe("a request that a machine hands on", () => {
     expect(log.map(({ kind }) => kind)).toEqual(["request", "answer"]);
   });
 
-  test("may have a body and an answer of any length: neither side sends more than the other reads", async () => {
+  test("may have a body and a response of any length: neither side sends more than the other reads", async () => {
     const given = { parts: 0 };
     const { asking } = connect(async (request) => {
       const { length } = await request.bytes();
       return new Response(long(200, given), { headers: { length: String(length) } });
     });
-    const outcome = await asking.ask(ask("/", { method: "PUT", rest: long(70) }));
+    const outcome = await asking.forward(ask("/", { method: "PUT", rest: long(70) }));
     if (outcome.kind !== "answer") throw new Error(outcome.kind);
     expect(outcome.response.headers.get("length")).toBe("7000000");
     await until("more parts are given", () => given.parts > 8);
@@ -83,7 +83,7 @@ describe("a request that a machine hands on", () => {
     expect([bytes[0], bytes.at(-1)]).toEqual([1, 200]);
   });
 
-  test("ends at the server when the client goes away", async () => {
+  test("ends at the server when the client disconnects", async () => {
     let isAborted = false;
     const { asking } = connect(
       async ({ signal }) =>
@@ -95,27 +95,27 @@ describe("a request that a machine hands on", () => {
         ),
     );
     const client = new AbortController();
-    const asked = asking.ask(ask("/", { signal: client.signal }));
+    const asked = asking.forward(ask("/", { signal: client.signal }));
     await new Promise((resolve) => void setImmediate(resolve));
     client.abort();
     expect((await asked).kind).toBe("lost");
     await until("the request is aborted", () => isAborted);
   });
 
-  test("is lost with the connection, and an answer that had begun breaks off", async () => {
+  test("is lost with the connection, and a response that had begun breaks off", async () => {
     const { asking, close } = connect(async (request) =>
       request.url.endsWith("/long") ? new Response(long(200)) : new Promise(() => undefined),
     );
-    const [begun, waiting] = [asking.ask(ask("/long")), asking.ask(ask("/"))];
+    const [begun, waiting] = [asking.forward(ask("/long")), asking.forward(ask("/"))];
     const answer = await begun;
     if (answer.kind !== "answer") throw new Error(answer.kind);
     close();
     expect(await waiting).toEqual({ kind: "lost", reason: "closed" });
     expect(await answer.response.bytes().then(() => "", String)).toContain("closed");
-    expect(await asking.ask(ask("/"))).toEqual({ kind: "not-sent" });
+    expect(await asking.forward(ask("/"))).toEqual({ kind: "not-sent" });
   });
 
-  test("gets no whole answer where the server's own breaks off", async () => {
+  test("gets no whole response where the server's own breaks off", async () => {
     const begun = Promise.withResolvers();
     const broken = new ReadableStream({
       pull: async (controller) => {
@@ -124,9 +124,9 @@ describe("a request that a machine hands on", () => {
       },
     });
     const { asking } = connect(() => new Response(broken));
-    const answer = await asking.ask(ask("/"));
+    const answer = await asking.forward(ask("/"));
     if (answer.kind !== "answer") throw new Error(answer.kind);
     begun.resolve();
-    expect(await answer.response.text().then(() => "", String)).toContain("broke off");
+    expect(await answer.response.text().then(() => "", String)).toContain("cut off");
   });
 });

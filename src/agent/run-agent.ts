@@ -3,7 +3,7 @@ import { VERSION, type Clock, type Result } from "../base/index.ts";
 import { misspeltSettingVariables, redact, type Config } from "../config/index.ts";
 import { createLogger, RecentLines, type Logger } from "../telemetry/index.ts";
 import type { Agent } from "./running-agent.ts";
-import { tellServiceManager } from "./service-manager.ts";
+import { connectServiceManager } from "./service-manager.ts";
 import { reloadOnSignal, stopOnSignals } from "./signals.ts";
 import { startAgent } from "./start-agent.ts";
 import type { StartOptions } from "./start-options.ts";
@@ -12,13 +12,13 @@ import { createSystemClock } from "./system-clock.ts";
 export interface AgentOptions {
   /** In memory: nothing is written to disk. */
   readonly isDev: boolean;
-  /** Reads the present settings. The error says why they cannot be read. */
+  /** Reads the current configuration. The error says why that failed. */
   readonly readSettings: () => Result<Config, string>;
-  /** Ends when the work that came with the settings is done, too. Returns why it was not. */
+  /** Resolves when the work that follows a reload is done. Returns why it failed. */
   readonly afterReload?: () => Promise<string | undefined>;
   /** See `StartOptions`. */
   readonly consulServices?: StartOptions["consulServices"];
-  /** Takes each line of the log as well. */
+  /** Also receives each line of the log. */
   readonly copyLog?: (line: string) => void;
 }
 
@@ -55,7 +55,7 @@ export async function runAgent(config: Config, options: AgentOptions): Promise<n
   if (options.isDev) logger.info("Nothing is kept: --dev holds all data in memory");
   let agent: Agent | undefined;
   const notReady = (): string | undefined => (agent === undefined ? WAITING_FOR_CLUSTER.reason : agent.notReady());
-  const manager = tellServiceManager({ clock, logger, notReady });
+  const manager = connectServiceManager({ clock, logger, notReady });
   const reloadSettings = reloadOnSignal({
     config,
     logger,

@@ -3,11 +3,11 @@ export interface Agent {
   readonly port: number;
   /** Why this node should not get requests; undefined: it is ready. */
   notReady(): string | undefined;
-  /** Ends the running requests, hands leadership over and closes the stores, by `deadline` at the latest. */
+  /** Drains requests, transfers leadership and closes the stores, by `deadline` at the latest. */
   stop(deadline: number): Promise<void>;
-  /** The node cannot go on, and the process should end. */
+  /** Called when the node cannot continue, and the process should exit. */
   onHalt(listener: (reason: string) => void): void;
-  /** Takes over the settings that changed in `config`, and reads certificates again. */
+  /** Applies the changes in `config`, and reloads the certificates. */
   reload(): void;
   /** Called when a client asks over HTTP that this node stops. */
   onStopRequest(listener: () => void): void;

@@ -4,14 +4,14 @@ import type { Logger } from "../telemetry/index.ts";
 
 /** Of Linux: `AF_UNIX`, `SOCK_DGRAM | SOCK_CLOEXEC`, `MSG_DONTWAIT | MSG_NOSIGNAL`, `CLOCK_MONOTONIC`. */
 const [UNIX, DATAGRAM, AT_ONCE, MONOTONIC] = [1, 2 | 0x80000, 0x40 | 0x4000, 1];
-/** Of `sun_path`, with the zero at its end. */
+/** The size of `sun_path`, with its terminating zero. */
 const PATH_BYTES_MAX = 108;
-const LOOK_MS = 50;
-/** Once the node was ready, only messages that the manager did not take are left to do. */
+const POLL_MS = 50;
+/** The poll interval after the node was ready, when only failed messages remain to be sent. */
 const SEND_AGAIN_MS = 1000;
-/** systemd ends a start that lasts 90 s. A node may wait for other machines much longer, and is no failure. */
+/** systemd fails a start after 90 s. A node may legitimately wait for its peers much longer. */
 const READY_MS_MAX = 30_000;
-/** The manager may be busy, or start again. */
+/** The service manager may be busy or restarting. */
 const SEND_TRIES_MAX = 60;
 
 type Send = (text: string) => boolean;
@@ -19,15 +19,15 @@ type Send = (text: string) => boolean;
 export interface ServiceManagerOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "warn">;
-  /** Why this node takes no requests yet; undefined: it does. */
+  /** Why this node is not ready yet; undefined: it is. */
   readonly notReady: () => string | undefined;
 }
 
 /**
- * Tells the service manager about this process, as sd_notify(3) describes it. Without `NOTIFY_SOCKET` there is nobody to
- * tell. The variable is removed, so that commands of checks cannot speak for this process.
+ * Sends notifications to the service manager, as in sd_notify(3), if `NOTIFY_SOCKET` is set. The variable is removed,
+ * so that script checks cannot notify for this process.
  */
-export function tellServiceManager(options: ServiceManagerOptions): ServiceManager | undefined {
+export function connectServiceManager(options: ServiceManagerOptions): ServiceManager | undefined {
   const address = process.env["NOTIFY_SOCKET"] ?? "";
   delete process.env["NOTIFY_SOCKET"];
   if (address === "") return undefined;
@@ -44,8 +44,8 @@ export class ServiceManager {
   readonly #options: ServiceManagerOptions;
   readonly #send: Send;
   readonly #libc: Libc;
-  readonly #stopLooking: () => void;
-  /** What the manager has not taken yet. */
+  readonly #stopPolling: () => void;
+  /** Messages that the service manager has not accepted yet. */
   readonly #unsent: string[] = [];
   #tries = 0;
   #isReady = false;
@@ -56,14 +56,14 @@ export class ServiceManager {
     this.#libc = libc;
     const { clock } = options;
     const latest = clock.now() + READY_MS_MAX;
-    this.#stopLooking = repeat(
+    this.#stopPolling = repeat(
       clock,
-      () => (this.#isReady ? SEND_AGAIN_MS : LOOK_MS),
+      () => (this.#isReady ? SEND_AGAIN_MS : POLL_MS),
       () => {
         if (this.#isReady) return this.#sendAll();
         if (options.notReady() !== undefined && clock.now() < latest) return;
         this.#isReady = true;
-        this.#tell("READY=1");
+        this.#notify("READY=1");
       },
     );
   }
@@ -72,18 +72,18 @@ export class ServiceManager {
   async reloading<Outcome>(reload: () => Promise<Outcome>): Promise<Outcome> {
     // A start that is under way ends with the first READY=1.
     if (!this.#isReady) return reload();
-    this.#tell(`RELOADING=1\nMONOTONIC_USEC=${monotonicMicroseconds(this.#libc)}`);
+    this.#notify(`RELOADING=1\nMONOTONIC_USEC=${monotonicMicroseconds(this.#libc)}`);
     const outcome = await reload();
-    this.#tell("READY=1");
+    this.#notify("READY=1");
     return outcome;
   }
 
   stopping(): void {
-    this.#stopLooking();
-    this.#tell("STOPPING=1");
+    this.#stopPolling();
+    this.#notify("STOPPING=1");
   }
 
-  #tell(text: string): void {
+  #notify(text: string): void {
     this.#unsent.push(text);
     this.#sendAll();
   }
@@ -94,7 +94,7 @@ export class ServiceManager {
       this.#tries = 0;
     }
     if (this.#unsent.length === 0 || (this.#tries += 1) < SEND_TRIES_MAX) return;
-    this.#options.logger.warn("The service manager does not take messages", { lost: this.#unsent.join(" ") });
+    this.#options.logger.warn("The service manager does not accept notifications", { lost: this.#unsent.join(" ") });
     this.#unsent.length = 0;
     this.#tries = 0;
   }
@@ -105,7 +105,7 @@ function socketAddress(address: string): Uint8Array | undefined {
   const path = Buffer.from(address);
   if (!/^[/@]./.test(address) || path.length >= PATH_BYTES_MAX) return undefined;
   const family = Buffer.from(Uint16Array.of(UNIX).buffer);
-  // An abstract name begins with a zero, and ends with the address.
+  // An abstract name begins with a zero byte, and has no terminator.
   return Buffer.concat(
     address.startsWith("@") ? [family, Buffer.of(0), path.subarray(1)] : [family, path, Buffer.of(0)],
   );
@@ -113,7 +113,7 @@ function socketAddress(address: string): Uint8Array | undefined {
 
 type Libc = NonNullable<ReturnType<typeof openLibc>>;
 
-/** The runtime itself has no datagrams to Unix sockets. */
+/** The runtime cannot send datagrams to Unix sockets. */
 function openLibc() {
   const { i32, u64, ptr: pointer } = FFIType;
   for (const name of ["libc.so.6", `libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`]) {

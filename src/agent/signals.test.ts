@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { stopOnSignals } from "./signals.ts";
 
-test("a stop ends although the disk never answers, and says so", async () => {
+test("a stop ends although the disk never responds, and says so", async () => {
   const timers = [];
   const clock = {
     now: () => 0,
@@ -26,5 +26,5 @@ test("a stop ends although the disk never answers, and says so", async () => {
       if (before[at]?.includes(listener) === false) process.off(signal, listener);
   for (const run of timers) run();
   expect(await ended).toBe(1);
-  expect(lines).toContainEqual(expect.stringContaining("does not answer"));
+  expect(lines).toContainEqual(expect.stringContaining("does not respond"));
 });

@@ -4,8 +4,8 @@ import type { Logger } from "../telemetry/index.ts";
 import type { Agent } from "./running-agent.ts";
 
 /**
- * Closing the files of a node takes much less on a disk that answers. Together with the time of a graceful stop it is
- * less than service managers wait.
+ * Closing a node's files takes much less on a working disk. With the timeout of a graceful stop, it stays below the
+ * timeout of service managers.
  */
 const CLOSE_MS_MAX = 10_000;
 
@@ -18,22 +18,22 @@ export interface SignalOptions {
   readonly onStopping: () => void;
 }
 
-export interface Reloading {
-  /** The settings in force. Changed ones are written into this object. */
+export interface ReloadOptions {
+  /** The active configuration. A reload modifies this object. */
   readonly config: Config;
   readonly logger: Logger;
-  /** Reads the present settings. The error says why they cannot be read. */
+  /** Reads the current configuration. The error says why that failed. */
   readonly read: () => Result<Config, string>;
   readonly afterReload: (() => Promise<string | undefined>) | undefined;
-  /** Called after a change, for parts that were built from settings. */
+  /** Called after a reload, for parts that were built from the configuration. */
   readonly onReload: () => void;
   /** Tells the service manager when a reload begins and ends. */
   readonly around: (reload: () => Promise<string | undefined>) => Promise<string | undefined>;
 }
 
 /**
- * From the first moment on SIGHUP reads the settings again: a node that waits for others must not end at it. Returns the
- * function that does so at once. Its result is what was not taken over, and why.
+ * Reloads the configuration on SIGHUP. It is installed first, so that the signal cannot kill a node that waits for its
+ * peers. Returns the function that reloads, whose result is what was not applied, and why.
  */
 export function reloadOnSignal({
   config,
@@ -42,24 +42,24 @@ export function reloadOnSignal({
   onReload,
   afterReload,
   around,
-}: Reloading): () => Promise<string | undefined> {
-  const takeOverSettings = async (): Promise<string | undefined> => {
+}: ReloadOptions): () => Promise<string | undefined> {
+  const applySettings = async (): Promise<string | undefined> => {
     const next = read();
     if (!next.ok) {
-      logger.warn("The settings stay as they are: they cannot be read again", { why: next.error });
+      logger.warn("Cannot reload the configuration: it is unchanged", { why: next.error });
       return next.error;
     }
     const { changed, waiting } = applyReload(config, next.value);
     logger.setLevel(config.logLevel);
     onReload();
-    logger.info("Read the settings again", { changed: changed.length === 0 ? "none" : changed.join(", ") });
+    logger.info("Configuration reloaded", { changed: changed.length === 0 ? "none" : changed.join(", ") });
     if (waiting.length > 0)
-      logger.warn("Some settings changed, and have their old value until the next start", {
+      logger.warn("Some changed settings need a restart", {
         settings: waiting.join(", "),
       });
     return afterReload?.();
   };
-  const reload = async (): Promise<string | undefined> => around(takeOverSettings);
+  const reload = async (): Promise<string | undefined> => around(applySettings);
   process.on("SIGHUP", () => void reload());
   return reload;
 }
@@ -75,7 +75,7 @@ export async function stopOnSignals(options: SignalOptions): Promise<number> {
     const finish = async (): Promise<void> => {
       const deadline = clock.now() + config.limits.shutdownTimeoutMs;
       const hanging = clock.at(deadline + CLOSE_MS_MAX, () => {
-        logger.error("Stopping without closing the data folder, as its disk does not answer");
+        logger.error("Stopping without closing the data directory: its disk does not respond");
         resolve(1);
       });
       await agent.stop(deadline);

@@ -1,20 +1,20 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
-import { Announcement } from "./announcement.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
-import { dataFolderProblem } from "./data-directory.ts";
+import { dataDirectoryProblem } from "./data-directory.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
 import type { NodeAgent } from "./server/start-application.ts";
 import { startNode } from "./server/start-node.ts";
 import type { StartOptions } from "./start-options.ts";
+import { StickyEvent } from "./sticky-event.ts";
 
-/** Requests that end by themselves have this long before another node leads. */
-const HAND_OVER_MS = 250;
+/** How long running requests may delay the transfer of leadership. */
+const TRANSFER_MS = 250;
 
 /**
  * Opens the HTTP port and starts the node. If the disk loses data that was synced, the node is stopped and started
@@ -24,7 +24,7 @@ const HAND_OVER_MS = 250;
 export async function startAgent(options: StartOptions): Promise<Result<Agent, string>> {
   const { dataDir, raft, isClient } = options.config;
   const problem =
-    options.isDev || isClient ? undefined : (dataFolderProblem(dataDir) ?? dataFolderProblem(raft.dataDir));
+    options.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
   if (problem !== undefined) return err(problem);
   const files = openTlsFiles(options);
   if (!files.ok) return files;
@@ -38,9 +38,9 @@ export async function startAgent(options: StartOptions): Promise<Result<Agent, s
   return started;
 }
 
-/** Why the node behind the port is started again. */
+/** Why the node is restarted within the process. */
 interface Reason {
-  /** Why its folder is not trusted. */
+  /** Why its data directory is not trusted. */
   readonly distrust?: string;
   /** The cluster to which it belongs instead of its own. */
   readonly foreign?: ForeignCluster;
@@ -52,8 +52,8 @@ class RestartingAgent implements Agent {
   readonly #server: HttpServer;
   readonly #files: CertificateFiles;
   #node: NodeAgent | undefined;
-  readonly #halt = new Announcement<string>();
-  readonly #stopRequest = new Announcement<undefined>();
+  readonly #halt = new StickyEvent<string>();
+  readonly #stopRequest = new StickyEvent<undefined>();
   readonly onHalt = this.#halt.listen;
   readonly onStopRequest = this.#stopRequest.listen;
 
@@ -88,8 +88,8 @@ class RestartingAgent implements Agent {
     });
     if (!started.ok) return started;
     this.#node = started.value;
-    started.value.onHalt(this.#halt.tell);
-    started.value.onStopRequest(() => this.#stopRequest.tell(undefined));
+    started.value.onHalt(this.#halt.emit);
+    started.value.onStopRequest(() => this.#stopRequest.emit(undefined));
     started.value.onUntrusted((reason) => this.#onUntrusted(reason));
     return ok(undefined);
   }
@@ -100,7 +100,7 @@ class RestartingAgent implements Agent {
     const requestsEnded = this.#server.stop(false);
     const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.
-    const slow = clock.at(clock.now() + HAND_OVER_MS, () => this.#node?.handOver(deadline));
+    const slow = clock.at(clock.now() + TRANSFER_MS, () => this.#node?.handOver(deadline));
     await Promise.race([requestsEnded, late]);
     slow.cancel();
     await this.#server.stop(true);
@@ -117,19 +117,22 @@ class RestartingAgent implements Agent {
     const { config, isDev } = this.#options;
     const hasOthers = config.raft.joinAddresses.length > 0 || readKnownPeers(config.dataDir).length > 0;
     if (isDev) return;
-    if (config.raft.isEnabled && hasOthers) return void this.#startAnew({ distrust });
-    // Without other members there is no source for the data, but the next process may find the folder whole: it holds no
-    // file of a disk that was mounted again.
-    this.#halt.tell(`Cannot go on, as the disk broke a promise: ${distrust}. The next start checks the data folder`);
+    if (config.raft.isEnabled && hasOthers) return void this.#restart({ distrust });
+    // Without other members there is no source for the data. But the next process may find the directory intact, since
+    // it has no open files from before a remount.
+    this.#halt.emit(`Cannot go on, as the disk broke a promise: ${distrust}. The next start checks the data directory`);
   }
 
-  /** Starts again if the node's own cluster may give way: that shows in its log, which must be closed for that. */
+  /**
+   * Restarts the node, which may join the other cluster instead of its own. Its log decides that, and must be closed
+   * first.
+   */
   #onForeign(foreign: ForeignCluster): void {
-    if (this.#options.isDev) this.#halt.tell(foreign.reason);
-    else void this.#startAnew({ foreign });
+    if (this.#options.isDev) this.#halt.emit(foreign.reason);
+    else void this.#restart({ foreign });
   }
 
-  async #startAnew(reason: Reason): Promise<void> {
+  async #restart(reason: Reason): Promise<void> {
     const { config, clock } = this.#options;
     const node = this.#node;
     if (node === undefined) return;
@@ -137,6 +140,6 @@ class RestartingAgent implements Agent {
     node.release();
     await node.stop(clock.now() + config.limits.shutdownTimeoutMs);
     const started = await this.start(reason);
-    if (!started.ok) this.#halt.tell(started.error);
+    if (!started.ok) this.#halt.emit(started.error);
   }
 }

@@ -5,7 +5,7 @@ import type { Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
-import type { ClusterInfo } from "./cluster-info.ts";
+import type { ClusterInfo } from "./client/cluster-info.ts";
 
 export interface DnsParts {
   readonly config: Config;
@@ -50,9 +50,9 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
       });
       if (isStopped) return running.stop();
       server = running;
-      logger.info("Answers DNS questions", { address: `${hosts.join(",")}:${port.value}` });
+      logger.info("DNS server listening", { address: `${hosts.join(",")}:${port.value}` });
     } catch (cause) {
-      const why = `Cannot answer DNS questions on port ${port.value}: ${messageOf(cause)}`;
+      const why = `Cannot listen for DNS on port ${port.value}: ${messageOf(cause)}`;
       if (port.isWritten) failed(`${why}. Stop the program that uses it, or set another dns.port`);
       else logger.warn(`${why}. This node goes on without DNS; dns.port sets another port`);
     }
@@ -71,7 +71,7 @@ function readTerms({ config, replica, access = config.acl, hasRights }: DnsParts
   const rights = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
   return {
     // Answers are remembered until this number changes.
-    rightsVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
+    aclVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
     mayReadNode: (node: string) => !access.isEnabled || rights().mayReadNode(node),
     mayReadInstance: (service: string, node: string) => !access.isEnabled || rights().mayReadInstance(service, node),
     gate: () => (access.isEnabled ? rights().gate : OutputGate.OPEN),

@@ -6,7 +6,7 @@ import { checkTlsFiles, certificateProblems, type CertificateUse, type TrustEnd 
 
 /** Contents of the files of one port, as PEM. */
 export interface TlsMaterial {
-  /** Empty: no authorities. */
+  /** Empty: no CA. */
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -14,7 +14,7 @@ export interface TlsMaterial {
 
 export interface TlsFilesOptions {
   readonly use: "peer" | "http";
-  /** What others want the certificate to be for. */
+  /** The extended key usages that peers require. */
   readonly uses: readonly CertificateUse[];
   readonly paths: TlsPaths;
   readonly clock: Clock;
@@ -22,11 +22,11 @@ export interface TlsFilesOptions {
   readonly metrics: Metrics;
 }
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 
 /**
- * The certificates of one port. They are read again when a file changes or the operator asks for it. Files that do not
- * fit together are refused with a line in the log, and the old certificates stay in use.
+ * The certificates of one port, which are reloaded when a file changes or on request. Invalid or mismatched files are
+ * rejected with a log line, and the old certificates stay in use.
  */
 export class TlsFiles {
   readonly #options: TlsFilesOptions;
@@ -45,7 +45,7 @@ export class TlsFiles {
       const seconds = (this.#end.at - options.clock.wall()) / 1000;
       options.metrics.set("konsul_tls_certificate_expiry_seconds", seconds, { use: options.use });
     });
-    this.stop = repeat(options.clock, LOOK_MS, () => this.reload());
+    this.stop = repeat(options.clock, POLL_MS, () => this.reload());
   }
 
   /** The error is a sentence for the operator. */
@@ -60,7 +60,7 @@ export class TlsFiles {
     return this.#current;
   }
 
-  /** When the first of the certificates ends on which this port relies. */
+  /** When the first certificate that this port relies on expires. */
   get end(): TrustEnd {
     return this.#end;
   }
@@ -74,9 +74,9 @@ export class TlsFiles {
     const { logger, paths, use } = this.#options;
     const loaded = load(paths);
     if (!loaded.ok) {
-      // Said once: perhaps the files are being replaced one after the other.
+      // Logged once: the files may be being replaced one after the other.
       if (loaded.error !== this.#refused)
-        logger.warn("The certificates changed, but cannot be used: the old ones stay", { use, why: loaded.error });
+        logger.warn("The changed certificates are invalid: the old ones stay in use", { use, why: loaded.error });
       this.#refused = loaded.error;
       return;
     }
@@ -93,7 +93,7 @@ export class TlsFiles {
   #warn(): void {
     const { logger, paths, use, uses, clock } = this.#options;
     for (const why of certificateProblems(this.#current, { now: clock.wall(), uses }))
-      logger.warn("Others refuse the certificate of this port", { use, file: paths.certFile, why });
+      logger.warn("Peers or clients will reject the certificate of this port", { use, file: paths.certFile, why });
   }
 }
 

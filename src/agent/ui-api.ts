@@ -1,7 +1,7 @@
 import type { Api } from "../api/http/index.ts";
 import { pageAnswer } from "../ui/index.ts";
 
-/** The page for people. Its files say nothing about this cluster, and a browser that opens it has no token to send. */
+/** The web UI. Its files reveal nothing about the cluster, and a browser that loads it has no token to send. */
 export const UI_API: Api = {
   name: "The page",
   prefix: "/ui/",

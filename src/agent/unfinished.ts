@@ -8,17 +8,17 @@ import { constants } from "node:os";
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export interface Unfinished {
-  /** It is finished, and stays. */
+  /** Keeps the file, which is complete. */
   keep(): void;
   remove(): void;
 }
 
-/** A file or folder about to be made, that an end of the process does not leave behind, unless it is killed. */
+/** Guards a file or directory that is about to be created: unless it is kept, it is removed when the process exits. */
 export function unfinished(path: string): Unfinished {
   const remove = (): void => {
-    // If the parent is no folder, `existsSync` returns false, but `rmSync` would fail.
+    // If the parent is no directory, `existsSync` returns false, but `rmSync` would fail.
     if (!existsSync(path)) return;
-    // A copy into this folder may still be running and make the removal fail, so retry.
+    // A copy into this directory may still be running and make the removal fail, so retry.
     rmSync(path, { recursive: true, force: true, maxRetries: 5 });
   };
   const ends = SIGNALS.map((signal) => ({ signal, end: () => process.exit(128 + constants.signals[signal]) }));

@@ -1,13 +1,13 @@
 // The leader's side of the failures in docs/machines.md, on a manual clock.
 import { describe, expect, test } from "bun:test";
 import { createKonsulFsm, encodeCommand, SERF_HEALTH, type Command } from "../fsm/index.ts";
-import { MachineKeeper, type MachineTerms } from "./machine-keeper.ts";
+import { MachineKeeper, type FailureDetection } from "./machine-keeper.ts";
 import type { WriteOutcome } from "./outcome.ts";
 import { countLookups } from "./testing/count-lookups.ts";
 
-const TERMS: MachineTerms = { ttlMs: 13_000, holdShare: 0.33, holdMs: 600_000, forgetAfterMs: 86_400_000 };
+const TERMS: FailureDetection = { ttlMs: 13_000, holdShare: 0.33, holdMs: 600_000, forgetAfterMs: 86_400_000 };
 
-function world(count: number, terms: Partial<MachineTerms> = {}) {
+function world(count: number, terms: Partial<FailureDetection> = {}) {
   const fsm = createKonsulFsm();
   let [now, term, index] = [0, 1 as number | undefined, 0];
   const due: { at: number; task: () => void }[] = [];

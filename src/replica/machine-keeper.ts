@@ -19,7 +19,7 @@ import { Leases } from "./leases.ts";
 import type { MachineAnswer, MachineReport, MachineTrouble } from "./machine-report.ts";
 import type { WriteOutcome } from "./outcome.ts";
 
-export interface MachineTerms {
+export interface FailureDetection {
   /** A machine turns critical after this time without a heartbeat. */
   readonly ttlMs: number;
   /**
@@ -38,7 +38,7 @@ export interface MachineKeeperOptions {
   /** Undefined: this node is not the leader. */
   readonly leadingTerm: () => Term | undefined;
   readonly write: (command: Command) => Promise<WriteOutcome>;
-  readonly terms: () => MachineTerms;
+  readonly terms: () => FailureDetection;
   readonly note: (message: string, fields: Readonly<Record<string, number>>) => void;
 }
 
@@ -57,7 +57,7 @@ export interface KnownMachine {
   readonly forMs: number | undefined;
 }
 
-interface Speaker {
+interface ServerReport {
   /** The boot ID of each connected client agent, by lowercase node name. */
   readonly machines: Map<string, string>;
   readonly troubles: readonly MachineTrouble[];
@@ -67,12 +67,12 @@ interface Speaker {
   heardAt: number;
 }
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** Servers report every second. The machines of one that has not reported for longer count as disconnected. */
-const SPEAKER_MS_MAX = 3_000;
-const FORGET_LOOK_MS = 5_000;
+const REPORT_MS_MAX = 3_000;
+const REAP_POLL_MS = 5_000;
 /** The number of nodes that one poll reconciles. After an election or a restore, all are due. */
-const COMPARED_MAX = 500;
+const RECONCILED_MAX = 500;
 /** Fewer unreachable machines never count as a partition. */
 const HELD_MIN = 10;
 const RESULTS_MAX = 1_000;
@@ -90,36 +90,36 @@ export class MachineKeeper {
   readonly #options: MachineKeeperOptions;
   readonly #awake: AwakeClock;
   readonly #time: ClusterTime;
-  readonly #speakers = new Map<MemberKey, Speaker>();
+  readonly #servers = new Map<MemberKey, ServerReport>();
   /** Disconnected machines that are not critical yet. It is normally empty, so a poll costs nothing. */
-  readonly #silent: Leases<"absent" | "away">;
+  readonly #disconnected: Leases<"absent" | "away">;
   /** The boot IDs of machines whose server is unreachable. They may still be running. */
   readonly #orphans = new Map<string, string>();
   /** Nodes whose status in the catalog may differ from the servers' reports. */
-  readonly #doubtful = new Set<string>();
+  readonly #unreconciled = new Set<string>();
   #heldSince: number | undefined;
-  #lookedForDeadAt = 0;
+  #reapedAt = 0;
 
   constructor(options: MachineKeeperOptions) {
     this.#options = options;
     const { fsm, clock } = options;
     this.#awake = new AwakeClock(clock);
     this.#time = new ClusterTime(fsm, this.#awake);
-    this.#silent = new Leases(this.#awake);
+    this.#disconnected = new Leases(this.#awake);
     fsm.registry.onChange((change) => {
       if (this.leading.term === undefined) return;
-      for (const node of changedNodes(change)) this.#doubtful.add(node);
-      if (change.isReset) this.#doubtAll();
+      for (const node of changedNodes(change)) this.#unreconciled.add(node);
+      if (change.isReset) this.#reconcileAll();
     });
     this.leading = new LeaderLoop(
-      { ...options, everyMs: LOOK_MS },
-      { begin: () => this.#begin(), poll: async () => this.#look(), always: () => this.#awake.tick() },
+      { ...options, everyMs: POLL_MS },
+      { begin: () => this.#begin(), poll: async () => this.#poll(), always: () => this.#awake.tick() },
     );
   }
 
   /** Processes a server's report. */
   take(from: MemberKey, { isWhole, troubles, quiet, ...report }: MachineReport): MachineAnswer {
-    const known = this.#speakers.get(from);
+    const known = this.#servers.get(from);
     if (this.leading.term === undefined || (known === undefined && !isWhole))
       return { isKnown: false, moveTo: "", taken: [] };
     // Node names are case-insensitive.
@@ -128,18 +128,18 @@ export class MachineKeeper {
     const taken = named.filter(([name, process]) => this.#isTaken(name, process, from)).map(([name]) => name);
     const here = named.filter(([name]) => !taken.includes(name));
     const machines = isWhole ? new Map(here) : (known?.machines ?? new Map<string, string>());
-    this.#speakers.set(from, { machines, troubles, quiet, heardAt: this.#awake.now() });
+    this.#servers.set(from, { machines, troubles, quiet, heardAt: this.#awake.now() });
     for (const [name, process] of here) {
       machines.set(name, process);
-      this.#silent.delete(name);
+      this.#disconnected.delete(name);
       this.#orphans.delete(name);
     }
     for (const { name } of gone) machines.delete(name);
     const { ttlMs } = this.#options.terms();
     for (const { name, silentMs, awayMs } of gone)
-      this.#lose(name, awayMs > 0 ? "away" : "absent", Math.max(awayMs, ttlMs - silentMs));
+      this.#startTtl(name, awayMs > 0 ? "away" : "absent", Math.max(awayMs, ttlMs - silentMs));
     if (isWhole)
-      for (const name of known?.machines.keys() ?? []) if (!machines.has(name)) this.#lose(name, "absent", ttlMs);
+      for (const name of known?.machines.keys() ?? []) if (!machines.has(name)) this.#startTtl(name, "absent", ttlMs);
     void this.#report(
       here.map(([name]) => name).filter((name) => this.#statusOf(name) === "critical"),
       "passing",
@@ -149,7 +149,7 @@ export class MachineKeeper {
 
   /** The problems that client agents have. */
   get troubles(): readonly MachineTrouble[] {
-    return this.leading.term === undefined ? [] : [...this.#speakers.values()].flatMap(({ troubles }) => troubles);
+    return this.leading.term === undefined ? [] : [...this.#servers.values()].flatMap(({ troubles }) => troubles);
   }
 
   /** The names of machines whose TTL has expired. `held`: they keep their status, since a partition is suspected. */
@@ -157,7 +157,7 @@ export class MachineKeeper {
     if (this.leading.term === undefined) return { held: [], critical: [] };
     const { registry } = this.#options.fsm;
     return {
-      held: this.#silent.expired(Infinity).map(([name]) => registry.node(name)?.name ?? name),
+      held: this.#disconnected.expired(Infinity).map(([name]) => registry.node(name)?.name ?? name),
       critical: this.#dead().map(({ node }) => node),
     };
   }
@@ -166,12 +166,12 @@ export class MachineKeeper {
   states(): (name: string) => KnownMachine | undefined {
     if (this.leading.term === undefined) return () => undefined;
     const servers = new Map(
-      [...this.#speakers].flatMap(([server, { machines }]) =>
+      [...this.#servers].flatMap(([server, { machines }]) =>
         Array.from(machines.keys(), (name) => [name, server] as const),
       ),
     );
-    const silent = new Map(this.#silent.entries());
-    const late = new Set(this.#silent.expired(Infinity).map(([name]) => name));
+    const silent = new Map(this.#disconnected.entries());
+    const late = new Set(this.#disconnected.expired(Infinity).map(([name]) => name));
     const now = this.#time.now();
     return (given) => {
       const name = asciiLower(given);
@@ -191,9 +191,9 @@ export class MachineKeeper {
     const late = new Set(held.map(asciiLower));
     const counts = new Map(MACHINE_STATES.map((state) => [state, 0]));
     // Most are connected. They are not looked up one by one, since each metrics scrape calls this.
-    counts.set("here", new Set([...this.#speakers.values()].flatMap(({ machines }) => [...machines.keys()])).size);
+    counts.set("here", new Set([...this.#servers.values()].flatMap(({ machines }) => [...machines.keys()])).size);
     counts.set("critical", critical.length);
-    for (const [name, why] of this.#silent.entries()) {
+    for (const [name, why] of this.#disconnected.entries()) {
       const state = late.has(name) ? "held" : why;
       counts.set(state, (counts.get(state) ?? 0) + 1);
     }
@@ -202,90 +202,91 @@ export class MachineKeeper {
 
   /** The server with the fewest machines, if `count` is far above the average; otherwise empty. */
   #lessBusy(count: number): MemberKey {
-    const counts = [...this.#speakers].map(([server, { machines }]) => ({ server, size: machines.size }));
+    const counts = [...this.#servers].map(([server, { machines }]) => ({ server, size: machines.size }));
     const share = counts.reduce((sum, { size }) => sum + size, 0) / counts.length;
     const [fewest] = counts.toSorted((a, b) => a.size - b.size);
     return count > share * SHARE_MAX + SPARE_MIN ? (fewest?.server ?? "") : "";
   }
 
   #begin(): void {
-    this.#speakers.clear();
+    this.#servers.clear();
     this.#orphans.clear();
-    this.#silent.begin();
+    this.#disconnected.begin();
     this.#heldSince = undefined;
-    this.#doubtAll();
+    this.#reconcileAll();
   }
 
   /** A machine may be passing although no server reports it: its server may have died before the report. */
-  #doubtAll(): void {
-    for (const name of this.#options.fsm.registry.nodeNames()) this.#doubtful.add(name);
+  #reconcileAll(): void {
+    for (const name of this.#options.fsm.registry.nodeNames()) this.#unreconciled.add(name);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const now = this.#awake.now();
     const { ttlMs } = this.#options.terms();
-    for (const [server, { machines, heardAt }] of this.#speakers) {
-      if (now - heardAt < SPEAKER_MS_MAX) continue;
-      this.#speakers.delete(server);
+    for (const [server, { machines, heardAt }] of this.#servers) {
+      if (now - heardAt < REPORT_MS_MAX) continue;
+      this.#servers.delete(server);
       // They are reconnecting to other servers.
       for (const [name, process] of machines) {
-        this.#lose(name, "absent", ttlMs);
+        this.#startTtl(name, "absent", ttlMs);
         this.#orphans.set(name, process);
       }
     }
-    if (this.#doubtful.size > 0) await this.#compare();
-    if (now - this.#lookedForDeadAt >= FORGET_LOOK_MS) await this.#forgetDead();
-    if (this.#areHeld(now)) return;
-    const late = this.#silent.expired(RESULTS_MAX).map(([name]) => name);
+    if (this.#unreconciled.size > 0) await this.#reconcile();
+    if (now - this.#reapedAt >= REAP_POLL_MS) await this.#reap();
+    if (this.#suspectsPartition(now)) return;
+    const late = this.#disconnected.expired(RESULTS_MAX).map(([name]) => name);
     if (late.length === 0) return;
-    const outcome = await this.#silent.end(late, async () => this.#report(late, "critical"));
+    const outcome = await this.#disconnected.end(late, async () => this.#report(late, "critical"));
     if (outcome.kind !== "done") return;
-    this.#options.note("Machines were silent for too long, and are critical", { machines: late.length });
-    for (const name of late) this.#silent.delete(name);
+    this.#options.note("Unreachable machines turned critical", { machines: late.length });
+    for (const name of late) this.#disconnected.delete(name);
   }
 
   /** Many machines that are unreachable at once are more likely partitioned than down. */
-  #areHeld(now: number): boolean {
+  #suspectsPartition(now: number): boolean {
     const { ttlMs, holdShare, holdMs } = this.#options.terms();
-    const notHere = [...this.#silent.entries()];
+    const notHere = [...this.#disconnected.entries()];
     const absent = notHere.filter(([, why]) => why === "absent").length;
-    const speakers = [...this.#speakers.values()];
-    const here = speakers.reduce((sum, { machines }) => sum + machines.size, 0);
+    const servers = [...this.#servers.values()];
+    const here = servers.reduce((sum, { machines }) => sum + machines.size, 0);
     // Overdue heartbeats count too, since the first TTLs expire before the servers have disconnected the last machines.
-    const silent = speakers.reduce((sum, { quiet }) => sum + quiet, absent);
+    const silent = servers.reduce((sum, { quiet }) => sum + quiet, absent);
     const areMany = holdShare > 0 && silent >= HELD_MIN && silent > (absent + here) * holdShare;
     if (areMany) this.#heldSince ??= now;
     else if (this.#heldSince !== undefined) {
       this.#heldSince = undefined;
       // The partition has healed, and some machines reconnect later than others. So all get their full TTL again.
-      for (const [name, why] of notHere) this.#lose(name, why, Math.max(ttlMs, this.#silent.leftMs(name) ?? 0));
+      for (const [name, why] of notHere)
+        this.#startTtl(name, why, Math.max(ttlMs, this.#disconnected.leftMs(name) ?? 0));
     }
     return this.#heldSince !== undefined && now - this.#heldSince < holdMs;
   }
 
   /** Makes connected machines passing, and starts the TTL of the others unless they are critical. */
-  async #compare(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const { registry } = this.#options.fsm;
     const { ttlMs } = this.#options.terms();
     const back: string[] = [];
-    for (const name of this.#doubtful.values().take(COMPARED_MAX)) {
-      this.#doubtful.delete(name);
+    for (const name of this.#unreconciled.values().take(RECONCILED_MAX)) {
+      this.#unreconciled.delete(name);
       const isMachine = registry.node(name)?.kind === "machine";
       const status = this.#statusOf(name);
-      if (isMachine && this.#isHere(name)) {
+      if (isMachine && this.#isConnected(name)) {
         if (status !== "passing") back.push(name);
-      } else if (!isMachine || status === "critical") this.#silent.delete(name);
+      } else if (!isMachine || status === "critical") this.#disconnected.delete(name);
       // planted: machines-without-time
-      else if (this.#silent.leftMs(name) === undefined) this.#silent.set(name, ttlMs, "absent");
+      else if (this.#disconnected.leftMs(name) === undefined) this.#disconnected.set(name, ttlMs, "absent");
     }
     const outcome = await this.#report(back, "passing");
-    if (outcome.kind !== "done") for (const name of back) this.#doubtful.add(name);
+    if (outcome.kind !== "done") for (const name of back) this.#unreconciled.add(name);
   }
 
   /** Deregisters machines that have been critical for too long. */
-  async #forgetDead(): Promise<void> {
+  async #reap(): Promise<void> {
     const { fsm, terms, write } = this.#options;
-    this.#lookedForDeadAt = this.#awake.now();
+    this.#reapedAt = this.#awake.now();
     const since = this.#time.now() - terms().forgetAfterMs;
     const over = this.#dead()
       .filter(({ statusAt }) => statusAt <= since)
@@ -298,10 +299,10 @@ export class MachineKeeper {
     );
   }
 
-  #lose(name: string, why: "absent" | "away", ttlMs: number): void {
-    if (this.#isHere(name) || this.#statusOf(name) === "critical") return;
-    this.#silent.delete(name);
-    this.#silent.set(name, Math.max(1, ttlMs), why);
+  #startTtl(name: string, why: "absent" | "away", ttlMs: number): void {
+    if (this.#isConnected(name) || this.#statusOf(name) === "critical") return;
+    this.#disconnected.delete(name);
+    this.#disconnected.set(name, Math.max(1, ttlMs), why);
   }
 
   /** The `serfHealth` check of each critical machine. */
@@ -309,11 +310,13 @@ export class MachineKeeper {
     const { registry } = this.#options.fsm;
     return registry
       .criticalOfNodes()
-      .filter(({ id, node }) => id === SERF_HEALTH && registry.node(node)?.kind === "machine" && !this.#isHere(node));
+      .filter(
+        ({ id, node }) => id === SERF_HEALTH && registry.node(node)?.kind === "machine" && !this.#isConnected(node),
+      );
   }
 
-  #isHere(name: string): boolean {
-    return [...this.#speakers.values()].some(({ machines }) => machines.has(asciiLower(name)));
+  #isConnected(name: string): boolean {
+    return [...this.#servers.values()].some(({ machines }) => machines.has(asciiLower(name)));
   }
 
   /**
@@ -322,9 +325,9 @@ export class MachineKeeper {
    */
   #isTaken(name: string, process: string, at: MemberKey): boolean {
     const isOther = (known = process): boolean => known !== process;
-    const isWaitedFor = (this.#silent.leftMs(name) ?? 0) > 0;
+    const isWaitedFor = (this.#disconnected.leftMs(name) ?? 0) > 0;
     if (isWaitedFor && isOther(this.#orphans.get(name))) return true;
-    return [...this.#speakers].some(([server, { machines }]) => server !== at && isOther(machines.get(name)));
+    return [...this.#servers].some(([server, { machines }]) => server !== at && isOther(machines.get(name)));
   }
 
   #statusOf(name: string): string | undefined {

@@ -75,7 +75,7 @@ test.concurrent("what the servers forgot or lost is right again by itself, and s
   await untilBody(nodes[0], "GET /v1/health/service/new?passing", (body) => body.length === 1);
 });
 
-test.concurrent("an agent that starts again goes on with its services, with or without a data folder", async () => {
+test.concurrent("an agent that starts again goes on with its services, with or without a data directory", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   for (const folder of [undefined, temporaryFolder()]) {
     const settings = {
@@ -207,7 +207,7 @@ test.concurrent("a machine that moves from Consul keeps the services that were c
   expect(found.map(({ Node, Service }) => [Node.Address, Service.ID])).toEqual([["127.0.0.1", "api"]]);
 });
 
-test.concurrent("an agent that starts without any server is not open to everybody where the cluster has access control", async () => {
+test.concurrent("an agent that starts without any server is not open to everybody where the cluster has ACLs", async () => {
   const { peers, nodes, token } = await startCluster({ "dns.port": 0, "acl.enabled": true }, 1);
   const given = { client: true, "raft.join_addresses": peers, "raft.join_tokens": ["secret"] };
   const settings = { ...given, "raft.node_name": "m1", data_dir: temporaryFolder() };

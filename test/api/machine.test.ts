@@ -23,7 +23,7 @@ describe("a machine's own agent", () => {
     expect((await machine.call("GET /health/live")).body.status).toBe("live");
   });
 
-  test("hands on bodies and answers of any length, and answers that never end", async () => {
+  test("forwards bodies and responses of any length, and responses that never end", async () => {
     const { peers, nodes } = await startCluster({ "dns.port": 0 });
     const machine = await startMachine(peers);
     const value = "x".repeat(400_000);
@@ -152,7 +152,7 @@ describe("a machine's own agent", () => {
     expect(answer).toEqual(["127.0.0.7"]);
   });
 
-  test("answers in DNS by the access control that its servers have now", async () => {
+  test("answers in DNS by the ACLs that its servers have now", async () => {
     const settings = { "dns.port": 0, data_dir: temporaryFolder() };
     const { peers, nodes } = await startCluster(settings, 1);
     const [port] = freePorts(1);

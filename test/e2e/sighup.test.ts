@@ -37,7 +37,7 @@ describe("SIGHUP", () => {
       const agent = await startAgent(["--dev", "--config", file], {}, ready);
       writeFileSync(file, "log_level: debug\n");
       agent.child.kill("SIGHUP");
-      await untilLogged("Read the settings again changed=log_level", agent);
+      await untilLogged("Configuration reloaded changed=log_level", agent);
       await fetch(`${agent.url}/kv/none`);
       await untilLogged("status=404", agent);
       expect(await agent.end("SIGTERM")).toBe(0);
@@ -72,7 +72,7 @@ describe("SIGHUP", () => {
     const agent = await startAgent(["--dev", "--config", file]);
     writeFileSync(file, "log_level: loud\nprot: 1\n");
     agent.child.kill("SIGHUP");
-    await untilLogged("The settings stay as they are", agent);
+    await untilLogged("Cannot reload the configuration", agent);
     for (const key of ["log_level", "prot"]) expect(agent.log()).toContain(`${file}: ${key}`);
     writeFileSync(file, "");
     agent.child.kill("SIGHUP");
@@ -89,7 +89,7 @@ describe("SIGHUP", () => {
     const waiting = launchAgent(flags(0, "--bootstrap-expect=3", join3));
     await untilLogged("Waiting for 3 empty nodes", waiting);
     waiting.child.kill("SIGHUP");
-    await untilLogged("Read the settings again", waiting);
+    await untilLogged("Configuration reloaded", waiting);
     expect(await waiting.end("SIGTERM")).toBe(0);
   });
 });

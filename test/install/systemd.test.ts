@@ -63,7 +63,7 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     await inside("konsul health --ready; konsul kv put first key; systemctl reload konsul; systemctl restart konsul");
     expect(await inside("konsul kv get first")).toBe("key");
     expect(await state("show --property=NRestarts,ActiveState")).toBe("NRestarts=0\nActiveState=active");
-    expect(await inside("journalctl -u konsul")).toContain("Read the settings again");
+    expect(await inside("journalctl -u konsul")).toContain("Configuration reloaded");
   });
 
   test("its agent runs scripts and asks servers, and the timer's job saves a backup", async () => {

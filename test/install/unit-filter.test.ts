@@ -63,7 +63,7 @@ test.if(requires("systemd-analyze", ["libseccomp", libraries.length > 0]))(
       return false;
     });
     agent.child.kill("SIGHUP");
-    await untilLogged(agent, "Read the settings again");
+    await untilLogged(agent, "Configuration reloaded");
     expect([await agent.end("SIGTERM"), agent.log()]).toEqual([0, expect.stringContaining("Stopped")]);
   },
 );

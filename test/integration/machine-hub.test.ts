@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { RegistryCache } from "../../src/agent/client/registry-cache.ts";
 import { messageFormat, readMessage } from "../../src/agent/protocol/messages.ts";
-import { MachineHub } from "../../src/agent/server/client-agents/hub.ts";
+import { ClientAgentHub } from "../../src/agent/server/client-agents/hub.ts";
 import { ByteReader, ByteWriter, format, utf8 } from "../../src/base/index.ts";
 import { createKonsulFsm, nodeInput, registration } from "../../src/fsm/index.ts";
 import { applyNext, restoreFrom } from "../../src/fsm/testing/log.ts";
@@ -16,7 +16,7 @@ function begin(fsm) {
   const core = { committedMembership: EMPTY_MEMBERSHIP, membership: EMPTY_MEMBERSHIP, term: 1 };
   const status = () => ({ core, now: 0 });
   let events;
-  const hub = new MachineHub({
+  const hub = new ClientAgentHub({
     clock,
     node: { status, observe: () => undefined },
     replica: {
@@ -35,7 +35,7 @@ function begin(fsm) {
       hasAccessControl: false,
       isAllowedByDefault: true,
     },
-    tellLeader: async () => undefined,
+    reportToLeader: async () => undefined,
     onSent: () => undefined,
   });
   const [batches, answers] = [[], []];
@@ -63,7 +63,7 @@ function begin(fsm) {
 const HELLO = { kind: "hello", protocol: 1, version: "1", address: "a", meta: [], lineage: "", index: 0 };
 const change = (fsm, at) => applyNext(fsm, registration(nodeInput(`n${at}`, { address: "a" })));
 
-test("a copy that is larger than the queue of a connection goes out as fast as the machine reads", async () => {
+test("a cache that is larger than the queue of a connection goes out as fast as the machine reads", async () => {
   const fsm = createKonsulFsm();
   applyNext(fsm, { kind: "registry-convert" });
   for (let at = 0; at < 5000; at += 1) change(fsm, at);
@@ -109,7 +109,7 @@ test("a machine that reads slowly while the state is replaced gets the new one, 
   hub.stop();
 });
 
-test("a machine that gets a copy while the state is replaced still hears of all later changes", () => {
+test("a machine that gets a cache while the state is replaced still hears of all later changes", () => {
   const [fsm, ahead] = [2000, 2001].map((count) => {
     const made = createKonsulFsm();
     applyNext(made, { kind: "registry-convert" });

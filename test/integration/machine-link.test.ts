@@ -73,7 +73,7 @@ test("a backup or a watch goes on at the server that a machine has left, until i
   const [first] = all;
   const { server } = link;
   const request = { method: "GET", path: "/snapshot", headers: [], body: new Uint8Array(0) };
-  const asked = server.asking.ask({ ...request, signal: new AbortController().signal });
+  const asked = server.requests.forward({ ...request, signal: new AbortController().signal });
   const part = { number: 1, body: new Uint8Array([1]) };
   first.say({ kind: "answer", ...part, status: 200, headers: [], hasMore: true, index: 1 });
   const { response } = await asked;

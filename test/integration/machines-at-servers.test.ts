@@ -1,6 +1,6 @@
 // Machines without their agents, at the peer port of a real server: they may vanish, or ask for more than is theirs.
 import { afterEach, expect, test } from "bun:test";
-import { meetServers } from "../../src/agent/client/connect.ts";
+import { clientDialer } from "../../src/agent/client/identity.ts";
 import { ServerConnection } from "../../src/agent/client/server-connection.ts";
 import { nodeWritesFormat, writtenFormat } from "../../src/agent/protocol/node-writes.ts";
 import { createSystemClock } from "../../src/agent/system-clock.ts";
@@ -23,7 +23,7 @@ async function pretend(peer: string, name: string) {
   const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: JSON.stringify(settings) } });
   const logger = { warn: () => undefined };
   const clock = createSystemClock();
-  const { connections } = meetServers({ config: config.value, clock, logger, isDev: true }, {});
+  const { connections } = clientDialer({ config: config.value, clock, logger, isDev: true }, {});
   const [host = "", port] = peer.split(":");
   const listed = Promise.withResolvers<string>();
   const server: ServerConnection = await new Promise((resolve) => {

@@ -6,29 +6,29 @@ import type { StartOptions } from "../start-options.ts";
 const FILE = "has-access-control";
 
 /**
- * An empty file that says that the cluster has access control. A machine that starts while no server can be reached would
- * otherwise let everybody change its services.
+ * An empty file that records that the cluster has ACLs. Without it, an agent that starts while no server is reachable
+ * would let anyone change its services.
  */
 export class AclMarker {
   readonly #file: string | undefined;
   readonly #logger: StartOptions["logger"];
-  isThere: boolean;
+  exists: boolean;
 
   constructor({ config, isDev, logger }: Pick<StartOptions, "config" | "isDev" | "logger">) {
     this.#file = isDev ? undefined : join(config.dataDir, FILE);
     this.#logger = logger;
-    this.isThere = this.#file !== undefined && existsSync(this.#file);
+    this.exists = this.#file !== undefined && existsSync(this.#file);
   }
 
-  set(isClosed: boolean): void {
-    if (this.#file === undefined || isClosed === this.isThere) return;
+  set(hasAcls: boolean): void {
+    if (this.#file === undefined || hasAcls === this.exists) return;
     try {
-      if (isClosed) writeFileSync(this.#file, "");
+      if (hasAcls) writeFileSync(this.#file, "");
       else rmSync(this.#file, { force: true });
-      this.isThere = isClosed;
+      this.exists = hasAcls;
     } catch (cause) {
       const why = messageOf(cause);
-      this.#logger.warn("This machine cannot remember whether the cluster has access control", { file: FILE, why });
+      this.#logger.warn("Cannot record whether the cluster has ACLs", { file: FILE, why });
     }
   }
 }

@@ -3,16 +3,16 @@ import { COMMIT, VERSION } from "../../base/index.ts";
 import { redact } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
-import type { ClusterInfo } from "../cluster-info.ts";
 import type { StartOptions } from "../start-options.ts";
-import type { MachineServices } from "./service-host.ts";
+import type { ClusterInfo } from "./cluster-info.ts";
+import type { ServiceHost } from "./service-host.ts";
 
 export interface ClientParts {
   readonly options: StartOptions;
   readonly metrics: Metrics;
   /** Holds the registry cache. */
   readonly replica: Replica;
-  readonly services: Pick<MachineServices, "parts">;
+  readonly services: Pick<ServiceHost, "parts">;
   readonly stopNode: () => void;
 }
 

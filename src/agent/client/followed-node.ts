@@ -6,9 +6,9 @@ import type { MessageOf } from "../protocol/messages.ts";
 export interface FollowedNodeOptions {
   readonly clock: Clock;
   readonly self: MemberKey;
-  /** The index up to which this machine's copy has followed the servers; 0: there is no copy. */
+  /** The index of the cache; 0: there is no cache. */
   readonly index: () => LogIndex;
-  /** When a server last said that the copy is up to date, and had a leader. */
+  /** When a server last confirmed that it had a leader, and so that the cache was current. */
   readonly heardAt: () => number;
 }
 
@@ -18,8 +18,8 @@ const REFUSED: Extract<ProposeOutcome, { kind: "refused" }> = {
 };
 
 /**
- * The cluster as a machine knows it: it has no log, takes no part in votes, and believes what its server tells. So the
- * readers of the replicated state need not know that theirs is a copy.
+ * A client agent's view of the cluster, as a Raft node without log or vote that reports what its server says. So code
+ * that reads the replicated state works on the cache too.
  */
 export class FollowedNode implements RaftNode {
   readonly #options: FollowedNodeOptions;
@@ -32,18 +32,18 @@ export class FollowedNode implements RaftNode {
     this.#options = options;
   }
 
-  /** Takes what a server tells. @throws MalformedBytes */
+  /** Applies a server's membership update. @throws MalformedBytes */
   learn({ membership, leader, term }: MessageOf<"members">): void {
     this.#membership = decodeMembership(membership);
     [this.#leader, this.#term] = [leader === "" ? undefined : leader, term];
-    this.#tellLeader();
+    this.#notifyLeader();
   }
 
-  /** No server is known any more that could hear a leader. */
+  /** Call this when no server is connected. */
   forgetLeader(): void {
     if (this.#leader === undefined) return;
     this.#leader = undefined;
-    this.#tellLeader();
+    this.#notifyLeader();
   }
 
   /** The peer address of the leader; undefined: none is known. */
@@ -105,7 +105,7 @@ export class FollowedNode implements RaftNode {
     this.#options.clock.defer(() => done(REFUSED));
   }
 
-  /** Readers of a copy ask for no more than the copy. Requests for the latest state must go to a server. */
+  /** A local read needs only the cache. Consistent reads must be forwarded to a server. */
   readPoint(_: number, done: Parameters<RaftNode["readPoint"]>[1]): void {
     const index = this.#options.index();
     this.#options.clock.defer(() => done(index === 0 ? { kind: "no-leader" } : { kind: "ready", index }));
@@ -130,7 +130,7 @@ export class FollowedNode implements RaftNode {
     this.#observers.push(observer);
   }
 
-  /** The copy has followed up to this index. */
+  /** Call this when the cache has reached this index. */
   onFollowed(index: LogIndex): void {
     for (const observer of Array.from(this.#observers)) observer.onApplied?.(index);
   }
@@ -151,7 +151,7 @@ export class FollowedNode implements RaftNode {
     this.#options.clock.defer(done);
   }
 
-  // What only members do.
+  // Only Raft members do these.
   start(): void {}
   holdPromotions(): void {}
   tellCommit(): void {}
@@ -159,7 +159,7 @@ export class FollowedNode implements RaftNode {
   onConfession(): void {}
   onRemoved(): void {}
 
-  #tellLeader(): void {
+  #notifyLeader(): void {
     const observation = { kind: "leader", leader: this.#leader, term: this.#term } as const;
     for (const observer of this.#observers) observer.onObservation?.(observation);
   }

@@ -8,7 +8,7 @@ const answer = () => ({ kind: "answer", index: 1, response: new Response("found"
 function begin(...servers) {
   let now = 0;
   const clock = { now: () => now };
-  const made = servers.map((ask) => ({ asking: { ask: async () => ask((ms) => (now += ms)) } }));
+  const made = servers.map((ask) => ({ requests: { forward: async () => ask((ms) => (now += ms)) } }));
   const link = { serverUntil: async () => made.shift(), watch: () => () => undefined };
   return { clock, link, leader: () => undefined };
 }
@@ -32,7 +32,7 @@ test("a read that every server loses at once has an end", async () => {
 
 test("the connection for a long body ends with its client", async () => {
   let isClosed = false;
-  const server = { asking: { ask: async () => answer() }, close: () => void (isClosed = true) };
+  const server = { requests: { forward: async () => answer() }, close: () => void (isClosed = true) };
   const client = new AbortController();
   const headers = { "transfer-encoding": "chunked" };
   const request = new Request("http://m/kv/a", { method: "PUT", body: "long", headers, signal: client.signal });

@@ -6,19 +6,19 @@ import type { Link } from "./link.ts";
 import type { OutgoingRequest, SendOutcome } from "./request-sender.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
-/** Longer bodies are not kept, so they are sent once. */
-const KEPT_BYTES_MAX = 1024 * 1024;
-/** A client waits this long for a server. */
-const PATIENCE_MS = 3_000;
-/** The same where none has been there for a while. So the client learns soon why it waits. */
-const PATIENCE_ALONE_MS = 1_000;
+/** Larger bodies are streamed, so they cannot be retried. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** How long a request waits for a server connection. */
+const WAIT_MS = 3_000;
+/** The same after a longer disconnection, so that the client soon learns the cause. */
+const WAIT_DISCONNECTED_MS = 1_000;
 
 /** `none`: no server was reached, so nothing was done. */
 export type ForwardOutcome = Exclude<SendOutcome, { kind: "not-sent" }> | { readonly kind: "none" };
 
 export interface ForwardOptions {
   readonly clock: Clock;
-  readonly link: Pick<Link, "dialOnce" | "isLongAlone" | "server" | "serverUntil" | "watch">;
+  readonly link: Pick<Link, "dialOnce" | "isLongDisconnected" | "server" | "serverUntil" | "watch">;
   /** The peer address of the leader; undefined: none is known. */
   readonly leader: () => string | undefined;
 }
@@ -37,22 +37,22 @@ export async function forwardToServer(
   request: Request,
   { headers, effect, isStream }: Forwarded,
 ): Promise<ForwardOutcome> {
-  const kept = await keep(request, headers);
+  const buffered = await buffer(request, headers);
   // A streamed body can be read only once.
-  const outgoing = { ...kept, isRetriable: effect !== "write" && kept.rest === undefined };
-  let end = clock.now() + (link.isLongAlone ? PATIENCE_ALONE_MS : PATIENCE_MS);
+  const outgoing = { ...buffered, isRetriable: effect !== "write" && buffered.rest === undefined };
+  let end = clock.now() + (link.isLongDisconnected ? WAIT_DISCONNECTED_MS : WAIT_MS);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
   for (;;) {
     const server = await link.serverUntil(end);
     if (server === undefined) return { kind: "none" };
     const unwatch = link.watch(server);
     const sentAt = clock.now();
-    const outcome = await server.asking.ask(outgoing);
+    const outcome = await server.requests.forward(outgoing);
     unwatch();
     if (outcome.kind === "answer") return outcome;
     if (outcome.kind === "lost" && !outgoing.isRetriable) return effect === "read" ? { kind: "none" } : outcome;
     // It may have been a blocking query. The next server gets as much time as the first.
-    if (clock.now() - sentAt >= PATIENCE_MS) end = clock.now() + PATIENCE_MS;
+    if (clock.now() - sentAt >= WAIT_MS) end = clock.now() + WAIT_MS;
     if (request.signal.aborted || clock.now() >= end) return { kind: "none" };
   }
 }
@@ -65,9 +65,9 @@ async function upload(
 ): Promise<ForwardOutcome> {
   const server: ServerConnection | undefined = leader === undefined ? undefined : await link.dialOnce(leader);
   if (server === undefined) return { kind: "none" };
-  // A client that goes away reads no answer to its end.
+  // A client that disconnects does not read the response to its end.
   outgoing.signal.addEventListener("abort", () => server.close());
-  const outcome = await server.asking.ask(outgoing);
+  const outcome = await server.requests.forward(outgoing);
   if (outcome.kind === "answer") return { ...outcome, response: closingAtEnd(outcome.response, server) };
   server.close();
   return outcome.kind === "not-sent" ? { kind: "none" } : outcome;
@@ -80,11 +80,11 @@ function closingAtEnd(response: Response, server: ServerConnection): Response {
   return new Response(rest ?? null, { status, headers });
 }
 
-async function keep(request: Request, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
+async function buffer(request: Request, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
   const { method, url, signal } = request;
   const path = url.slice(url.indexOf("/", url.indexOf("://") + 3));
   const length = request.headers.get("content-length");
-  const isLong = length === null ? request.headers.has("transfer-encoding") : Number(length) > KEPT_BYTES_MAX;
+  const isLong = length === null ? request.headers.has("transfer-encoding") : Number(length) > BUFFERED_BYTES_MAX;
   const outgoing = { method, path, headers, signal };
   if (isLong && request.body !== null) return { ...outgoing, body: EMPTY_BYTES, rest: request.body };
   return { ...outgoing, body: request.body === null ? EMPTY_BYTES : await request.bytes() };

@@ -1,10 +1,15 @@
 import { createHmac } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { decodeCheckedRecord, encodeCheckedRecord, messageOf } from "../../base/index.ts";
+import { decodeCheckedRecord, encodeCheckedRecord, memberKey, messageOf, type MemberKey } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
-import { mintPeerKey, peerKeyFrom, peerKeyOf, type PeerKey } from "../../transport/index.ts";
+import { Connections, machineId, mintPeerKey, peerKeyFrom, peerKeyOf, type PeerKey } from "../../transport/index.ts";
+import type { CertificateFiles } from "../certificates.ts";
+import { mintBootId } from "../identity.ts";
+import { ownMember } from "../node-settings.ts";
+import { introduce, peerTls, tokensFor } from "../peer-port.ts";
+import type { StartOptions } from "../start-options.ts";
 
 const FILE = "machine.json";
 const BOOT_ID = "/proc/sys/kernel/random/boot_id";
@@ -14,23 +19,23 @@ export interface MachineIdentityOptions {
   readonly logger: Pick<Logger, "warn">;
   /** Nothing is written. */
   readonly isDev: boolean;
-  /** Empty: the cluster has none. */
+  /** Empty: the cluster has no join token. */
   readonly joinToken: string;
 }
 
 /**
- * The key that proves which machine this is. It is made once, and kept in the data folder. Where nothing can be kept, it
- * follows from the boot of the machine: so a container that starts again is still the same machine.
+ * The key that identifies this machine. It is generated once, and stored in the data directory. If it cannot be stored,
+ * it is derived from the kernel's boot ID, so that a restarted container is still the same machine.
  */
 export function machineKey({ config, logger, isDev, joinToken }: MachineIdentityOptions): PeerKey {
-  const ofBoot = (): PeerKey => keyOfBoot(config.raft.nodeName, joinToken);
-  if (isDev) return ofBoot();
+  const fromBootId = (): PeerKey => keyFromBootId(config.raft.nodeName, joinToken);
+  if (isDev) return fromBootId();
   const file = join(config.dataDir, FILE);
   try {
     if (existsSync(file)) {
       const secret = decodeCheckedRecord(readFileSync(file, "utf8"))?.get("secret");
       if (typeof secret === "string") return peerKeyOf(secret);
-      logger.warn("This machine is a new one for the cluster: the file with its key is damaged", { file });
+      logger.warn("The machine's key file is corrupt: it joins with a new identity", { file });
     }
     const made = mintPeerKey();
     mkdirSync(config.dataDir, { recursive: true, mode: 0o700 });
@@ -38,14 +43,39 @@ export function machineKey({ config, logger, isDev, joinToken }: MachineIdentity
     return made;
   } catch (cause) {
     const why = messageOf(cause);
-    logger.warn("This machine is a new one for the cluster after its next boot: its key cannot be kept", { file, why });
-    return ofBoot();
+    logger.warn("Cannot store the machine's key: its identity changes at the next reboot", { file, why });
+    return fromBootId();
   }
 }
 
-/** The join token is part of it, as every program may read the id of the boot. */
-function keyOfBoot(name: string, joinToken: string): PeerKey {
+/** The join token is an input, since any process can read the boot ID. */
+function keyFromBootId(name: string, joinToken: string): PeerKey {
   if (!existsSync(BOOT_ID)) return mintPeerKey();
   const boot = readFileSync(BOOT_ID, "utf8");
   return peerKeyFrom(createHmac("sha256", `konsul ${joinToken}`).update(`machine ${name} ${boot}`).digest());
+}
+
+/** The identity of this client agent, and the dialer that presents it to servers. */
+export function clientDialer(
+  options: StartOptions,
+  { peer }: CertificateFiles,
+): { readonly self: MemberKey; readonly connections: Connections } {
+  const { config, clock } = options;
+  const tokens = tokensFor(options);
+  const peerKey = machineKey({ ...options, joinToken: tokens("agent")[0] ?? "" });
+  const id = machineId(peerKey.publicKey);
+  const incarnation = id.replaceAll("-", "").slice(0, 16);
+  const self = { ...ownMember(config, { nodeId: id, incarnation }), address: "" };
+  const boot = mintBootId();
+  const connections = new Connections({
+    clock,
+    peerKey,
+    clusterVersion: () => 0,
+    self: () => introduce({ self, boot }, undefined),
+    tokens,
+    tls: () => peerTls({ config, tls: peer }),
+    publicKeyOf: () => "",
+    onClosed: () => undefined,
+  });
+  return { self: memberKey(id, incarnation), connections };
 }

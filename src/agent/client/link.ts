@@ -74,7 +74,7 @@ export class Link {
   }
 
   /** No server has been there for some time, so the next one may take long. */
-  get isLongAlone(): boolean {
+  get isLongDisconnected(): boolean {
     return this.server === undefined && this.#options.clock.now() - this.#hadServerAt > LONG_ALONE_MS;
   }
 
@@ -290,7 +290,7 @@ export class Link {
     logger.info("This machine leaves its server", { why });
     this.#forgetMain();
     server.send({ kind: "left" });
-    server.asking.endSome(why, ({ isRetriable }) => isRetriable);
+    server.requests.endSome(why, ({ isRetriable }) => isRetriable);
     this.#closeLater(server);
     this.#connect();
   }
@@ -299,7 +299,7 @@ export class Link {
   #closeLater(server: ServerConnection): void {
     const { clock } = this.#options;
     clock.at(clock.now() + LEFT_MS, () => {
-      if (server.isSilent || server.asking.isIdle || this.#isStopped) return server.close();
+      if (server.isSilent || server.requests.isIdle || this.#isStopped) return server.close();
       server.ping();
       this.#closeLater(server);
     });

@@ -12,7 +12,7 @@ export interface LocalNodeOptions {
 
 const TERM: Term = 1;
 
-/** A cluster of this machine alone, without a log: each command is applied at once. */
+/** A single-node "cluster" without a log: each command is applied at once. */
 export class LocalNode extends FollowedNode {
   readonly #options: LocalNodeOptions;
 

@@ -50,7 +50,7 @@ const NOTHING: NodeRows = { instances: [], checks: [] };
 const COMPARE_MS = 5_000;
 /** A program waits so long for servers before its registration counts as taken here. */
 const SERVER_MS_MAX = 1_500;
-const ANSWER_MS_MAX = 5_000;
+const RESPONSE_MS_MAX = 5_000;
 const AGAIN_MS = 200;
 /** Of one call. It fits into a frame together with one more command. */
 const PART_BYTES = 1024 * 1024;
@@ -96,7 +96,7 @@ export class LocalServices extends Replica {
     super({ node, fsm, clock, limits });
     this.node = node;
     this.#options = options;
-    this.#isWhole = memory.isThere;
+    this.#isWhole = memory.isReady;
     this.#tokens = new Map(memory.tokens);
     const own = registration(nodeInput(name), { checks: [healthCheck("passing")] });
     for (const command of [{ kind: "registry-convert" } as const, own, ...memory.commands]) this.#apply(command);
@@ -198,7 +198,7 @@ export class LocalServices extends Replica {
 
   /** Learns from the servers what ran here before this process, which has no memory of it. */
   async #takeOver(): Promise<void> {
-    const outcome = await this.#options.link.server?.call("services", EMPTY_BYTES, ANSWER_MS_MAX);
+    const outcome = await this.#options.link.server?.call("services", EMPTY_BYTES, RESPONSE_MS_MAX);
     const commands = outcome?.kind === "answer" ? readServices(outcome.body) : undefined;
     if (commands === undefined) return;
     const { instances, checks } = rowsOn(this.fsm.registry, this.#options.name);
@@ -309,7 +309,7 @@ export class LocalServices extends Replica {
     this.#obstacle = "";
     for (;;) {
       const server = await link.serverUntil(end);
-      const outcome = await server?.call("write", body, ANSWER_MS_MAX);
+      const outcome = await server?.call("write", body, RESPONSE_MS_MAX);
       const written =
         outcome?.kind === "answer" && outcome.body.length > 0 ? format.decode(writtenFormat, outcome.body) : undefined;
       if (written?.isDone === true) return written;

@@ -4,22 +4,22 @@ import type { MessageOf } from "../protocol/messages.ts";
 import { unpackRows } from "../protocol/packed-rows.ts";
 
 export interface RegistryCacheOptions {
-  /** Holds the copy: the readers of a server's state read this one. */
+  /** Holds the cached rows, so that the code that reads a server's state can read them. */
   readonly fsm: Pick<KonsulFsm, "takeRows" | "stateIndex">;
-  /** The copy has all changes up to this index now. */
+  /** The cache now contains all changes up to this index. */
   readonly onFollowed: (index: LogIndex) => void;
-  /** This release cannot read what the servers send. */
+  /** This release cannot decode what the servers send. */
   readonly onUnreadable: (reason: string) => void;
 }
 
-/** This machine's copy of the registry, which follows the servers. */
+/** A client agent's cache of the catalog, which the servers keep up to date. */
 export class RegistryCache {
   readonly #options: RegistryCacheOptions;
-  /** The history that its index belongs to. */
+  /** The lineage that the cache's index belongs to. */
   #lineage = "";
-  /** That of the present server, whose rows may still be on their way. */
+  /** The lineage of the current server, whose rows may not have arrived yet. */
   #nextLineage = "";
-  /** Packed rows of a whole copy that is under way, and the index that it will have. */
+  /** The parts of a full sync in progress, and the index that it will have. */
   #parts: Uint8Array[] = [];
   #partsTo: LogIndex = 0;
   #isUnreadable = false;
@@ -28,8 +28,8 @@ export class RegistryCache {
     this.#options = options;
   }
 
-  /** Whether there is a copy that may answer. */
-  get isThere(): boolean {
+  /** Whether the cache can serve requests. */
+  get isReady(): boolean {
     return !this.#isUnreadable && this.index > 0 && this.#lineage === this.#nextLineage;
   }
 
@@ -37,12 +37,12 @@ export class RegistryCache {
     return this.#options.fsm.stateIndex;
   }
 
-  /** For the next server, which sends what is missing. */
-  get standing(): Pick<MessageOf<"hello">, "lineage" | "index"> {
+  /** For the next server, which sends the changes after it. */
+  get position(): Pick<MessageOf<"hello">, "lineage" | "index"> {
     return { lineage: this.#lineage, index: this.#isUnreadable ? 0 : this.index };
   }
 
-  /** Whether the server tells another history than the last one. */
+  /** Returns whether this server has another lineage than the previous one. */
   begin({ lineage }: Pick<MessageOf<"welcome">, "lineage">): boolean {
     const isOther = this.#nextLineage !== lineage;
     this.#nextLineage = lineage;
@@ -50,14 +50,14 @@ export class RegistryCache {
     return isOther;
   }
 
-  /** False: changes are missing before these. */
+  /** Applies a batch. False: earlier changes are missing. */
   take({ from, to, hasMore, rows }: MessageOf<"rows">): boolean {
     const { fsm, onFollowed, onUnreadable } = this.#options;
     const isWhole = from === 0;
-    // What was sent in vain would come again with each change.
+    // An unreadable cache must not request a full sync again with each change.
     if (from > this.index) return this.#isUnreadable;
     if (!isWhole && to <= this.index) return true;
-    // The state was replaced while a copy of it was under way: another copy follows.
+    // The server's state was replaced during a full sync, and another one begins.
     if (isWhole && to !== this.#partsTo) [this.#parts, this.#partsTo] = [[], to];
     if (isWhole) this.#parts.push(rows);
     if (hasMore) return true;
@@ -65,11 +65,12 @@ export class RegistryCache {
     try {
       for (const [at, part] of parts.entries()) {
         fsm.takeRows({ index: to, rows: unpackRows(part), isWhole: isWhole && at === 0 });
-        // A part leaves several times its size behind. An allocator that keeps freed memory would keep that of all parts.
+        // Decoding leaves several times a part's size as garbage. An allocator that retains freed memory would retain
+        // that of all parts.
         if (parts.length > 1) Bun.gc(true);
       }
       this.#lineage = this.#nextLineage;
-      // Rows that could not be read are still missing after a later change.
+      // Only a full sync replaces the rows that could not be decoded.
       if (isWhole) this.#isUnreadable = false;
       onFollowed(to);
     } catch (cause) {

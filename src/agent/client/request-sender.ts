@@ -1,53 +1,53 @@
 import { IncomingBody, OutgoingBody } from "../protocol/bodies.ts";
 import type { MessageOf, StreamHeaders, StreamMessage } from "../protocol/messages.ts";
 
-/** A client's request, as a machine hands it on. */
+/** A client's request, as a client agent forwards it. */
 export interface OutgoingRequest {
   readonly method: string;
   /** Path and query, as the client sent them. */
   readonly path: string;
   readonly headers: StreamHeaders;
   readonly body: Uint8Array;
-  /** What follows `body`. It can be sent once. */
+  /** The stream that follows `body`. It can be sent only once. */
   readonly rest?: ReadableStream<Uint8Array> | undefined;
   /** It may be sent to another server if this one does not respond. */
   readonly isRetriable: boolean;
-  /** Aborted when the client goes away. */
+  /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
 
 export type SendOutcome =
-  /** `index`: a copy of the registry that has this index knows what the request changed. */
+  /** `index`: a cache at this index contains what the request changed. */
   | { readonly kind: "answer"; readonly response: Response; readonly index: number }
   /** The server has certainly not seen it. */
   | { readonly kind: "not-sent" }
-  /** The server may have done it. */
+  /** The server may have executed it. */
   | { readonly kind: "lost"; readonly reason: string };
 
 interface PendingRequest {
   readonly request: OutgoingRequest;
   readonly done: (outcome: SendOutcome) => void;
   readonly sent: OutgoingBody | undefined;
-  answer: IncomingBody | undefined;
+  received: IncomingBody | undefined;
 }
 
-/** Belong to the connection between the server and this machine. */
+/** Hop-by-hop headers. */
 const DROPPED_HEADERS = new Set(["connection", "content-length", "date", "keep-alive", "transfer-encoding"]);
-/** Statuses whose answers have no body. */
+/** Statuses whose responses have no body. */
 const BODILESS = new Set([101, 204, 205, 304]);
 
-/** The machine's side of the requests that it hands to a server. Each is sent once: a retry is up to the caller. */
+/** The client agent's side of forwarded requests. Each is sent once; the caller decides about retries. */
 export class RequestSender {
   readonly #send: (message: StreamMessage) => boolean;
   readonly #pending = new Map<number, PendingRequest>();
   #last = 0;
 
-  /** `send` answers false if the connection is closed. */
+  /** `send` returns false if the connection is closed. */
   constructor(send: (message: StreamMessage) => boolean) {
     this.#send = send;
   }
 
-  async ask(request: OutgoingRequest): Promise<SendOutcome> {
+  async forward(request: OutgoingRequest): Promise<SendOutcome> {
     const { method, path, headers, body, rest, signal } = request;
     this.#last += 1;
     const number = this.#last;
@@ -55,7 +55,7 @@ export class RequestSender {
     if (signal.aborted || !this.#send(head)) return { kind: "not-sent" };
     return new Promise((resolve) => {
       const sent = rest === undefined ? undefined : new OutgoingBody(rest);
-      this.#pending.set(number, { request, done: resolve, sent, answer: undefined });
+      this.#pending.set(number, { request, done: resolve, sent, received: undefined });
       signal.addEventListener("abort", () => this.#cancel(number));
       sent
         ?.send((part, hasMore) => void this.#send({ kind: "part", number, body: part, hasMore }))
@@ -65,30 +65,30 @@ export class RequestSender {
 
   /** Ignores messages of other kinds. */
   onMessage(message: StreamMessage): void {
-    if (message.kind === "answer") this.#onAnswer(message);
+    if (message.kind === "answer") this.#onResponse(message);
     else if (message.kind === "part") this.#onPart(message);
     else if (message.kind === "read") this.#pending.get(message.number)?.sent?.onRead();
     else if (message.kind === "cancel") this.#pending.get(message.number)?.sent?.cancel();
-    else if (message.kind === "broken") this.#end(message.number, "the answer broke off");
+    else if (message.kind === "broken") this.#end(message.number, "the response was cut off");
   }
 
-  /** No request waits for an answer, or for the rest of one. */
+  /** No request is waiting for a response, or for the rest of one. */
   get isIdle(): boolean {
     return this.#pending.size === 0;
   }
 
   /** Ends the requests without an answer that fit: another server may be pending instead. */
   endSome(reason: string, isMeant: (request: OutgoingRequest) => boolean): void {
-    for (const [number, { request, answer }] of this.#pending)
-      if (answer === undefined && isMeant(request)) this.#end(number, reason);
+    for (const [number, { request, received }] of this.#pending)
+      if (received === undefined && isMeant(request)) this.#end(number, reason);
   }
 
-  /** The connection is closed. */
+  /** Fails all requests, since the connection has closed. */
   endAll(reason: string): void {
     for (const number of this.#pending.keys()) this.#end(number, reason);
   }
 
-  #onAnswer({ number, status, headers, body, hasMore, index }: MessageOf<"answer">): void {
+  #onResponse({ number, status, headers, body, hasMore, index }: MessageOf<"answer">): void {
     const pending = this.#pending.get(number);
     if (pending === undefined) return;
     const given: [string, string][] = headers
@@ -104,23 +104,23 @@ export class RequestSender {
       this.#pending.delete(number);
       return respond(new Uint8Array(body));
     }
-    pending.answer = new IncomingBody({
+    pending.received = new IncomingBody({
       onRead: () => void this.#send({ kind: "read", number }),
       onCancel: () => this.#cancel(number),
     });
-    pending.answer.take(body, true);
-    respond(pending.answer.stream);
+    pending.received.take(body, true);
+    respond(pending.received.stream);
   }
 
   #onPart({ number, body, hasMore }: MessageOf<"part">): void {
-    this.#pending.get(number)?.answer?.take(body, hasMore);
+    this.#pending.get(number)?.received?.take(body, hasMore);
     if (!hasMore) this.#pending.delete(number);
   }
 
   #cancel(number: number): void {
     if (!this.#pending.has(number)) return;
     this.#send({ kind: "cancel", number });
-    this.#end(number, "the client went away");
+    this.#end(number, "the client disconnected");
   }
 
   #end(number: number, reason: string): void {
@@ -128,7 +128,7 @@ export class RequestSender {
     if (pending === undefined) return;
     this.#pending.delete(number);
     pending.sent?.cancel();
-    if (pending.answer === undefined) pending.done({ kind: "lost", reason });
-    else pending.answer.fail(reason);
+    if (pending.received === undefined) pending.done({ kind: "lost", reason });
+    else pending.received.fail(reason);
   }
 }

@@ -10,17 +10,17 @@ import {
   type RequestContext,
 } from "../../app/index.ts";
 import { commandSince } from "../../fsm/index.ts";
-import type { ClusterInfo } from "../cluster-info.ts";
 import type { AclCache } from "./acl-cache.ts";
+import type { ClusterInfo } from "./cluster-info.ts";
 import { forwardToServer, type ForwardOptions } from "./forward.ts";
 import type { RegistryCache } from "./registry-cache.ts";
-import type { MachineServices } from "./service-host.ts";
+import type { ServiceHost } from "./service-host.ts";
 
 export interface RequestRouterOptions extends ForwardOptions {
-  readonly copy: RegistryCache;
-  readonly rights: AclCache;
+  readonly cache: RegistryCache;
+  readonly acl: AclCache;
   readonly access: Pick<ClusterInfo["access"], "isEnabled">;
-  readonly services: Pick<MachineServices, "own" | "parts">;
+  readonly services: Pick<ServiceHost, "own" | "parts">;
   readonly clusterVersion: () => number;
 }
 
@@ -33,14 +33,14 @@ type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
 /** Handles a request where its route's `atClient` says, or forwards it to a server. */
 export class RequestRouter {
   readonly #options: RequestRouterOptions;
-  /** Clients of this machine have changed the registry, up to this index. */
+  /** The index of the last catalog change that this agent's clients made. */
   #writtenTo = 0;
 
   constructor(options: RequestRouterOptions) {
     this.#options = options;
   }
 
-  /** Their indexes belong to another history: the present copy may never reach them. */
+  /** Call this when the lineage changes: the new cache may never reach the old indexes. */
   forgetWrites(): void {
     this.#writtenTo = 0;
     this.#options.services.own.writtenTo = 0;
@@ -64,39 +64,39 @@ export class RequestRouter {
   }
 
   async #inProcess(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { rights, access } = this.#options;
-    if (access.isEnabled) await rights.know(hashSecret(incoming.caller.secret) ?? "");
+    const { acl, access } = this.#options;
+    if (access.isEnabled) await acl.resolve(hashSecret(incoming.caller.secret) ?? "");
     return endpoint.handle(context, incoming);
   }
 
   async #locally(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { copy, rights, access, services, link, clusterVersion } = this.#options;
-    // Before that, the cluster knows no machines, and the services of this one are those of its servers.
+    const { cache, acl, access, services, link, clusterVersion } = this.#options;
+    // Before that version the catalog has no client agents, and services are registered on the servers.
     if (link.server !== undefined && clusterVersion() < commandSince("registry-machine"))
       return this.#forward(endpoint, incoming);
-    const isKnown = !access.isEnabled || (await rights.know(hashSecret(incoming.caller.secret) ?? ""));
-    if (!isKnown && link.server === undefined) throw alone();
+    const isKnown = !access.isEnabled || (await acl.resolve(hashSecret(incoming.caller.secret) ?? ""));
+    if (!isKnown && link.server === undefined) throw noServer();
     const parts = { ...context, ...services.parts };
-    const response = await endpoint.handle(parts, copy.isThere ? incoming : judgedBy(parts, incoming));
+    const response = await endpoint.handle(parts, cache.isReady ? incoming : authorizedBy(parts, incoming));
     const { own } = services;
     this.#writtenTo = Math.max(this.#writtenTo, own.writtenTo);
     if (incoming.effect !== "read" && own.isPending) response.headers.set("X-Konsul-Pending", "true");
     return response;
   }
 
-  /** A service that this machine does not know may be one of the cluster. */
+  /** A service that is not registered on this agent may be registered elsewhere. */
   async #locallyOrForward(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { request, url } = incoming;
     const { method, headers } = request;
     const body = await request.bytes();
     const again = (): RequestContext => {
       const given = body.length === 0 ? {} : { body };
-      const copy = new Request(request.url, { method, headers, ...given });
-      AuditTrail.of(request)?.follow(copy);
-      return { ...incoming, request: copy };
+      const repeated = new Request(request.url, { method, headers, ...given });
+      AuditTrail.of(request)?.follow(repeated);
+      return { ...incoming, request: repeated };
     };
-    // Without an id, all instances of the name are meant: here and elsewhere. The servers come first, as a refusal says
-    // that nothing was done.
+    // Without an ID, the request means all instances of the name, here and elsewhere. The servers come first, since a
+    // rejection must mean that nothing was changed.
     const isForAll = method === "DELETE" && !/[?&]id=/.test(url.search);
     const others = isForAll ? await this.#forward(endpoint, again()) : undefined;
     if (others !== undefined && !others.ok && others.status !== 404) return others;
@@ -109,21 +109,21 @@ export class RequestRouter {
   }
 
   async #fromCache(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { copy, rights, access } = this.#options;
-    if (!copy.isThere || FOR_SERVERS.some((name) => incoming.url.searchParams.has(name)))
+    const { cache, acl, access } = this.#options;
+    if (!cache.isReady || FOR_SERVERS.some((name) => incoming.url.searchParams.has(name)))
       return this.#forward(endpoint, incoming);
-    // A program must find what it has just registered. If no server can say it, an old answer is better than none.
-    if (copy.index < this.#writtenTo) {
+    // A client must read its own writes. If no server responds, a stale response is better than none.
+    if (cache.index < this.#writtenTo) {
       const answer = await this.#forward(endpoint, incoming).catch(() => undefined);
       if (answer !== undefined && answer.status < 500) return answer;
     }
-    const isKnown = !access.isEnabled || (await rights.know(hashSecret(incoming.caller.secret) ?? ""));
+    const isKnown = !access.isEnabled || (await acl.resolve(hashSecret(incoming.caller.secret) ?? ""));
     return isKnown ? endpoint.handle(context, incoming) : this.#forward(endpoint, incoming);
   }
 
   /** @throws ApiError */
   async #forward({ isStream }: Endpoint, { request, requestId, effect, caller }: RequestContext): Promise<Response> {
-    // The server decides about the client's rights.
+    // The server authorises the request.
     caller.open();
     const headers = [...request.headers].filter(([name]) => name !== "x-request-id" && name !== AUDIT_HEADER);
     if (AuditTrail.of(request) !== undefined) headers.push([AUDIT_HEADER, "names"]);
@@ -136,22 +136,22 @@ export class RequestRouter {
       if (effect !== "read") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
       return outcome.response;
     }
-    if (outcome.kind === "none") throw alone();
+    if (outcome.kind === "none") throw noServer();
     throw new ApiError(
       "outcome_unknown",
-      `This write may or may not have happened: it was handed to a server, and ${outcome.reason}. Read to find out`,
+      `This write may or may not have happened: it was forwarded to a server, and ${outcome.reason}. Read to find out`,
     );
   }
 }
 
-/** Before there is a copy of the cluster, the state of this machine's own services knows the rights of their owners. */
-function judgedBy(context: Context, incoming: RequestContext): RequestContext {
+/** Until there is a cache, the state machine of the local services authorises requests. */
+function authorizedBy(context: Context, incoming: RequestContext): RequestContext {
   const { caller } = incoming;
   caller.open();
   return { ...incoming, caller: new Caller(context, caller.secret) };
 }
 
-function alone(): ApiError {
+function noServer(): ApiError {
   return new ApiError("no_leader", "No server can be reached from this machine: nothing was done, try again", {
     headers: { "Retry-After": "1" },
   });

@@ -3,33 +3,32 @@ import { Calls, type CallOutcome, type Connection, type Connections, type HostPo
 import { readMessage, sendMessage, type StreamMessage } from "../protocol/messages.ts";
 import { RequestSender } from "./request-sender.ts";
 
-/** A dial into silence: the kernel would wait for minutes. */
+/** The connect timeout. The kernel's own is minutes. */
 const DIAL_MS_MAX = 2_000;
 
 export interface ServerEvents {
   /** The handshake is done. */
   readonly onReady: (server: ServerConnection) => void;
   readonly onMessage: (server: ServerConnection, message: StreamMessage) => void;
-  /** `why` tells what went wrong if the connection never was ready. */
+  /** `why` is the cause if the connection never became ready. */
   readonly onClosed: (server: ServerConnection, why: string) => void;
 }
 
-/** This machine's connection with one server. */
+/** A client agent's connection to one server. */
 export class ServerConnection {
-  readonly asking: RequestSender;
+  readonly requests: RequestSender;
   readonly #calls: Calls;
   readonly #connection: Connection;
-  #why = "it does not answer";
-  /** For how long the server had heard no leader when it last said so; undefined: it has not said yet. */
+  #why = "it does not respond";
+  /** The time since the server's last contact with a leader, as of its last pong; undefined: no pong yet. */
   silenceMs: number | undefined;
-  /** When it was last asked for a sign of life. */
   #pingedAt = -Infinity;
   readonly #clock: Clock;
 
   constructor(to: HostPort, { clock, connections }: { clock: Clock; connections: Connections }, events: ServerEvents) {
     this.#clock = clock;
     this.#calls = new Calls(clock);
-    this.asking = new RequestSender((message) => this.send(message));
+    this.requests = new RequestSender((message) => this.send(message));
     this.#connection = connections.dial(
       { to, purpose: "agent", key: "" },
       {
@@ -42,16 +41,16 @@ export class ServerConnection {
           if (frame.kind !== "agent") return this.#calls.onFrame(connection, frame);
           const message = readMessage(frame.body);
           if (message.kind === "pong") this.silenceMs = message.silenceMs;
-          this.asking.onMessage(message);
+          this.requests.onMessage(message);
           events.onMessage(this, message);
         },
         onRejected: (_, reason, message) => {
-          this.#why = reason === "refused-by-peer" ? `turned away there: ${message}` : message;
+          this.#why = reason === "refused-by-peer" ? `rejected by the server: ${message}` : message;
         },
         onClosed: (connection) => {
           timer.cancel();
           this.#calls.onClosed(connection);
-          this.asking.endAll("the connection was lost before the answer came");
+          this.requests.endAll("the connection was lost before the response arrived");
           events.onClosed(this, this.#why);
         },
       },
@@ -73,7 +72,7 @@ export class ServerConnection {
     return peer === undefined ? "" : `${peer.id}~${peer.incarnation}`;
   }
 
-  /** Where this machine is, seen from the server. */
+  /** This machine's address on the way to the server. */
   get localAddress(): string {
     return this.#connection.localAddress;
   }
@@ -82,7 +81,7 @@ export class ServerConnection {
     return this.#connection.isClosed;
   }
 
-  /** The last sign of life that was asked for has not come. */
+  /** Nothing has arrived since the last ping. */
   get isSilent(): boolean {
     return this.#connection.heardAt < this.#pingedAt;
   }

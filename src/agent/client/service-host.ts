@@ -13,7 +13,7 @@ import { ServiceStore } from "./service-store.ts";
 
 const FILE = "services.json";
 
-export interface MachineServicesOptions {
+export interface ServiceHostOptions {
   readonly options: StartOptions;
   readonly metrics: Metrics;
   readonly self: MemberKey;
@@ -27,19 +27,19 @@ export interface MachineServicesOptions {
 const LOOK_MS = 2_000;
 
 /** The services of this machine, with everything that looks after them. */
-export class MachineServices {
+export class ServiceHost {
   readonly own: LocalServices;
   readonly #options: StartOptions;
   readonly #keeper: RegistryKeeper;
   readonly #checks: ActiveChecks;
-  readonly #onTrouble: MachineServicesOptions["onTrouble"];
+  readonly #onTrouble: ServiceHostOptions["onTrouble"];
   /** By the place where it is: the files or the servers. */
   readonly #troubles = new Map<string, string>();
   #declared: Declared | undefined;
   #consul: ConsulServices | undefined;
   readonly #endLooks: () => void;
 
-  constructor({ options, metrics, self, link, replica, onTrouble }: MachineServicesOptions) {
+  constructor({ options, metrics, self, link, replica, onTrouble }: ServiceHostOptions) {
     [this.#options, this.#onTrouble] = [options, onTrouble];
     const { config, clock, logger, isDev } = options;
     const warn = (why: string): void =>

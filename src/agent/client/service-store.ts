@@ -18,13 +18,13 @@ export class ServiceStore implements Remembered {
   readonly tokens: ReadonlyMap<string, string>;
   readonly agreed: ReadonlySet<string>;
   /** Whether there was a file. */
-  readonly isThere: boolean;
+  readonly isReady: boolean;
 
   /** Without a file, nothing is kept. */
   constructor(file: string | undefined, warn: (why: string) => void) {
     this.#file = new StateFile(file, warn);
     const known = this.#file.read(remembered);
-    this.isThere = known !== undefined;
+    this.isReady = known !== undefined;
     [this.commands, this.tokens] = [known?.commands ?? [], known?.tokens ?? new Map()];
     this.agreed = known?.agreed ?? new Set();
   }

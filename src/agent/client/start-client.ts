@@ -4,25 +4,25 @@ import { ok, VERSION, type Result } from "../../base/index.ts";
 import { createKonsulFsm } from "../../fsm/index.ts";
 import { Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
-import { Announcement } from "../announcement.ts";
 import { AuditFile } from "../audit-file.ts";
 import type { CertificateFiles } from "../certificates.ts";
-import { learnTerms, termsOf, type ClusterInfo } from "../cluster-info.ts";
 import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import { STREAM_PROTOCOL, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
 import type { Agent } from "../running-agent.ts";
 import { startDns } from "../start-dns.ts";
 import type { StartOptions } from "../start-options.ts";
+import { StickyEvent } from "../sticky-event.ts";
 import { AclCache } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
-import { meetServers } from "./connect.ts";
+import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
 import { FollowedNode } from "./followed-node.ts";
+import { clientDialer } from "./identity.ts";
 import { leavesCluster } from "./leave-on-stop.ts";
 import { Link } from "./link.ts";
 import { RegistryCache } from "./registry-cache.ts";
 import { RequestRouter } from "./routing.ts";
-import { MachineServices } from "./service-host.ts";
+import { ServiceHost } from "./service-host.ts";
 import { StateFile } from "./state-file.ts";
 
 /** Starts the agent of a machine that is no server. */
@@ -31,34 +31,34 @@ export function startClientAgent(
   server: HttpServer,
   files: CertificateFiles,
 ): Result<Agent, string> {
-  return ok(new Machine(options, server, files));
+  return ok(new ClientAgent(options, server, files));
 }
 
 /** An agent that starts again is back within this time. */
 const AWAY_MS = 60_000;
 
-class Machine implements Agent {
+class ClientAgent implements Agent {
   readonly #options: StartOptions;
   readonly #server: HttpServer;
   readonly #files: CertificateFiles;
   readonly #node: FollowedNode;
   readonly #replica: Replica;
-  readonly #copy: RegistryCache;
-  readonly #rights: AclCache;
+  readonly #cache: RegistryCache;
+  readonly #acl: AclCache;
   readonly #link: Link;
   readonly #router: RequestRouter;
-  readonly #services: MachineServices;
+  readonly #services: ServiceHost;
   /** What this machine cannot do, for operators. */
   #trouble = { problem: "", text: "" };
   /** What the servers say of the cluster. */
   readonly #cluster: ClusterInfo;
-  readonly #closedMark: AclMarker;
+  readonly #aclMarker: AclMarker;
   readonly #requests: RequestMetrics;
   readonly #audit: AuditFile | undefined;
   readonly #process: ReturnType<typeof observeProcess>;
   #endDns: (() => void) | undefined;
-  readonly #halt = new Announcement<string>();
-  readonly #stopRequest = new Announcement<undefined>();
+  readonly #halt = new StickyEvent<string>();
+  readonly #stopRequest = new StickyEvent<undefined>();
   readonly onHalt = this.#halt.listen;
   readonly onStopRequest = this.#stopRequest.listen;
   /** A client asked for it. */
@@ -70,13 +70,13 @@ class Machine implements Agent {
     [this.#options, this.#server, this.#files] = [options, server, files];
     const { config, clock, logger } = options;
     const fsm = createKonsulFsm({ watchWindow: 1 });
-    const { self, connections } = meetServers(options, files);
-    this.#cluster = termsOf(config);
-    this.#closedMark = new AclMarker(options);
-    if (this.#closedMark.isThere) this.#cluster.access.isEnabled = true;
+    const { self, connections } = clientDialer(options, files);
+    this.#cluster = initialClusterInfo(config);
+    this.#aclMarker = new AclMarker(options);
+    if (this.#aclMarker.exists) this.#cluster.access.isEnabled = true;
     this.#node = new FollowedNode({ clock, self, index: () => fsm.appliedIndex, heardAt: () => this.#heardAt });
     this.#replica = new Replica({ node: this.#node, fsm, clock, limits: config.limits });
-    this.#copy = new RegistryCache({
+    this.#cache = new RegistryCache({
       fsm,
       onFollowed: (index) => this.#node.onFollowed(index),
       onUnreadable: (reason) => {
@@ -94,14 +94,14 @@ class Machine implements Agent {
         version: VERSION,
         address: config.httpAdvertiseAddress === "" ? localAddress : config.httpAdvertiseAddress,
         meta: Object.entries(config.nodeMeta),
-        ...this.#copy.standing,
+        ...this.#cache.position,
       }),
       onMessage: (message) => this.#onMessage(message),
       onAlone: () => this.#node.forgetLeader(),
       onServerLost: () => files.metrics.increase("konsul_server_changes_total"),
       logger,
     });
-    this.#services = new MachineServices({
+    this.#services = new ServiceHost({
       options,
       metrics: files.metrics,
       self,
@@ -112,13 +112,13 @@ class Machine implements Agent {
     const file = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
       logger.warn("This machine cannot remember the rights of its clients over a restart", { why }),
     );
-    this.#rights = new AclCache({ states: [fsm, this.#services.own.fsm], link: this.#link, file });
+    this.#acl = new AclCache({ states: [fsm, this.#services.own.fsm], link: this.#link, file });
     this.#router = new RequestRouter({
       clock,
       link: this.#link,
       leader: () => this.#node.leaderAddress,
-      copy: this.#copy,
-      rights: this.#rights,
+      cache: this.#cache,
+      acl: this.#acl,
       access: this.#cluster.access,
       services: this.#services,
       clusterVersion: this.#replica.clusterVersion.bind(this.#replica),
@@ -163,7 +163,7 @@ class Machine implements Agent {
   #observeCopy(): void {
     const { metrics } = this.#files;
     metrics.onScrape(() => {
-      const ageMs = this.#copy.isThere ? this.#replica.freshness().lastContactMs : Infinity;
+      const ageMs = this.#cache.isReady ? this.#replica.freshness().lastContactMs : Infinity;
       metrics.set("konsul_copy_age_seconds", Math.min(ageMs / 1000, 1e9));
       metrics.set("konsul_copy_rows", this.#replica.fsm.registry.rows.count());
     });
@@ -173,7 +173,7 @@ class Machine implements Agent {
     const { config } = this.#options;
     const stopNode = (): void => {
       this.#isAskedToLeave = true;
-      this.#stopRequest.tell(undefined);
+      this.#stopRequest.emit(undefined);
     };
     const { metrics } = this.#files;
     const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services, stopNode };
@@ -195,7 +195,7 @@ class Machine implements Agent {
     else if (message.kind === "pong") this.#onPong(message);
     else if (message.kind === "rights") this.#learnRights();
     else if (message.kind === "listed") this.#onListed(message);
-    else if (message.kind === "rows" && !this.#copy.take(message)) this.#link.sayHello();
+    else if (message.kind === "rows" && !this.#cache.take(message)) this.#link.sayHello();
   }
 
   #onPong({ silenceMs }: MessageOf<"pong">): void {
@@ -218,9 +218,9 @@ class Machine implements Agent {
   }
 
   #onWelcome(welcome: MessageOf<"welcome">): void {
-    if (this.#copy.begin(welcome)) this.#router.forgetWrites();
-    const isOther = learnTerms(this.#cluster, welcome);
-    this.#closedMark.set(welcome.hasAccessControl);
+    if (this.#cache.begin(welcome)) this.#router.forgetWrites();
+    const isOther = updateClusterInfo(this.#cluster, welcome);
+    this.#aclMarker.set(welcome.hasAccessControl);
     this.#learnRights();
     if (this.#trouble.problem !== "") this.#tellTrouble(this.#trouble.problem, this.#trouble.text);
     if (isOther) this.#serve();
@@ -228,7 +228,7 @@ class Machine implements Agent {
     const { config, clock, logger } = this.#options;
     const { datacenter, access } = this.#cluster;
     const { metrics } = this.#files;
-    const hasRights = (): boolean => this.#rights.hasAnonymous;
+    const hasRights = (): boolean => this.#acl.hasAnonymous;
     const parts = {
       config: { ...config, datacenter },
       replica: this.#replica,
@@ -238,16 +238,16 @@ class Machine implements Agent {
       access,
       hasRights,
     };
-    this.#endDns = startDns(parts, this.#halt.tell);
+    this.#endDns = startDns(parts, this.#halt.emit);
   }
 
   #learnRights(): void {
-    this.#rights.outdate();
+    this.#acl.invalidate();
     this.#knowAnonymous();
   }
 
   /** DNS needs the anonymous token's rights at any time. The server is asked only if they are unknown or outdated. */
   #knowAnonymous(): void {
-    if (this.#cluster.access.isEnabled) void this.#rights.know("");
+    if (this.#cluster.access.isEnabled) void this.#acl.resolve("");
   }
 }

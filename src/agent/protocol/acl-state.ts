@@ -6,8 +6,8 @@ const { bytes, decode, encode, flag, record } = format;
 
 const rightsFormat = record({ isKnown: flag, rows: bytes() });
 
-/** What decides the rights of one token. */
-export interface KnownRights {
+/** The rows that determine the permissions of one token. */
+export interface AclState {
   /** False: there is no such token. */
   readonly isKnown: boolean;
   readonly rows: readonly CopiedRow[];
@@ -22,15 +22,15 @@ export function isKnownToken(acl: AclQueries, secretHash: Uint8Array): boolean {
   return identify(acl, secretHash) !== undefined;
 }
 
-/** The server's answer about this token. */
-export function rightsFor(acl: AclQueries, secretHash: Uint8Array): Uint8Array {
+/** The server's response to a request for this token. */
+export function aclStateFor(acl: AclQueries, secretHash: Uint8Array): Uint8Array {
   const identity = identify(acl, secretHash);
   const rows = identity === undefined ? [] : acl.rowsFor(identity.accessor);
   return encode(rightsFormat, { isKnown: identity !== undefined, rows: packRows(rows) });
 }
 
 /** @throws MalformedBytes */
-export function readRights(answer: Uint8Array): KnownRights {
+export function readAclState(answer: Uint8Array): AclState {
   const { isKnown, rows } = decode(rightsFormat, answer);
   return { isKnown, rows: unpackRows(rows) };
 }

@@ -1,11 +1,11 @@
 import type { ReadableStreamDefaultReader } from "node:stream/web";
 
-/** The size of the parts in which long bodies travel. */
+/** The size of the parts in which large bodies are sent. */
 export const PART_BYTES = 64 * 1024;
-/** Parts on their way, or not yet read on the other side. */
+/** The flow-control window: parts that were sent but not yet read. */
 const PARTS_MAX = 16;
 
-/** A body that comes in parts. */
+/** A body that arrives in parts. */
 export class IncomingBody {
   readonly stream: ReadableStream<Uint8Array>;
   readonly #parts: Uint8Array[] = [];
@@ -13,7 +13,7 @@ export class IncomingBody {
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
-  /** `onRead`: the reader took a part. `onCancel`: it wants no more. */
+  /** `onRead`: the reader consumed a part. `onCancel`: it cancelled the stream. */
   constructor({ onRead, onCancel }: { readonly onRead: () => void; readonly onCancel: () => void }) {
     const give = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
       while (this.#parts.length === 0 && this.#hasMore && this.#failure === undefined)
@@ -36,7 +36,7 @@ export class IncomingBody {
     this.#wake?.();
   }
 
-  /** The rest never comes. */
+  /** Fails the stream, since the rest will not arrive. */
   fail(reason: string): void {
     if (!this.#hasMore) return;
     this.#failure = new Error(reason);
@@ -44,7 +44,7 @@ export class IncomingBody {
   }
 }
 
-/** A body that leaves in parts. It waits while the other side reads slowly. */
+/** A body that is sent in parts, with backpressure. */
 export class OutgoingBody {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   #room = PARTS_MAX;
@@ -55,7 +55,7 @@ export class OutgoingBody {
     this.#reader = stream.getReader();
   }
 
-  /** Ends when the body does. Rejects if its source fails. */
+  /** Resolves at the end of the body. Rejects if its source fails. */
   async send(write: (part: Uint8Array, hasMore: boolean) => void): Promise<void> {
     for (;;) {
       const { done, value = new Uint8Array(0) } = await this.#reader.read();

@@ -3,29 +3,29 @@ import { writeFrame, type Connection } from "../../transport/index.ts";
 
 const { bytes, decode, flag, list, pair, record, text, u16, u32, u53, union } = format;
 
-/** Raised with each message that older releases do not know. Both sides tell theirs, and send what the other knows. */
+/** Raised with each new kind of message. Both sides announce theirs, and send only what the other understands. */
 export const STREAM_PROTOCOL = 1;
 
 const headers = list(pair(text(), text()), 1000);
 const numbered = record({ number: u53 });
 
 /**
- * Everything that a machine and its server say to each other. A message with more fields is understood by older
- * releases, which ignore the new ones at its end.
+ * All messages between a client agent and its server. The names of the kinds are sent as text. Older releases ignore
+ * fields that are added at the end of a message.
  */
 export const messageFormat = union({
-  /** Machine: from now on this server speaks for it. */
+  /** Agent: makes this its active connection. */
   hello: record({
     protocol: u16,
     version: text(64),
-    /** Host at which other machines reach this one. */
+    /** The address of the machine's node. */
     address: text(1024),
     meta: list(pair(text(), text()), 1000),
-    /** The history and the index of its copy of the registry; 0: there is none. */
+    /** The lineage and the index of its cache; 0: it has none. */
     lineage: text(),
     index: u53,
   }),
-  /** Server: the cluster, and who may read what. */
+  /** Server: the cluster's identity and ACL configuration. */
   welcome: record({
     protocol: u16,
     lineage: text(),
@@ -35,37 +35,36 @@ export const messageFormat = union({
     hasAccessControl: flag,
     isAllowedByDefault: flag,
   }),
-  /** Server: the machine's node is in the registry; or why it is not. */
+  /** Server: the machine's node is in the catalog, or the reason why not. */
   listed: record({ refusal: text() }),
   /**
-   * Server: the machine must go to another server: to the one at this address, or if it is empty, to any other one. What
-   * this server was asked, it still answers.
+   * Server: the agent must move to the server at this address, or if it is empty, to any other. Requests in flight are
+   * still served.
    */
   leave: record({ to: text(1024) }),
   /**
-   * Machine: it stops, and is back within this time. 0: it leaves the cluster. The server closes the connection when it
-   * has noted that.
+   * Agent: it stops, and restarts within this time. 0: it leaves the cluster. The server then closes the connection.
    */
   bye: record({ awayMs: u32 }),
-  /** Machine: what it cannot do, for operators; both empty: nothing. */
+  /** Agent: a problem to show to operators; both empty: none. */
   trouble: record({ problem: text(64), text: text() }),
   ping: record({}),
   pong: record({
-    /** How long this server has heard no leader. */
+    /** The time since this server's last contact with a leader. */
     silenceMs: u53,
   }),
   /** Server: all members of the cluster, after the welcome and whenever they change. */
   members: record({ membership: bytes(), leader: text(), term: u53 }),
 
   /**
-   * Server: changes of the registry for every copy whose index is `from` at least; its index is `to` then. A whole copy is
-   * the same with `from` 0. The first change was applied at `since`, a wall clock time.
+   * Server: catalog changes that take a cache from index `from` or later to index `to`. A full sync has `from` 0.
+   * `since` is the wall clock time of the first change.
    */
   rows: record({ from: u53, to: u53, since: u53, hasMore: flag, rows: bytes() }),
-  /** Server: tokens or policies changed. What the machine knows of rights may be out of date. */
+  /** Server: tokens or policies have changed, so cached permissions are outdated. */
   rights: record({}),
 
-  /** A client's request that the machine hands on. `hasMore`: parts of the body follow. */
+  /** Agent: a forwarded request. `hasMore`: parts of the body follow. */
   request: record({ number: u53, method: text(32), path: text(0xff_ffff), headers, body: bytes(), hasMore: flag }),
   answer: record({
     number: u53,
@@ -73,18 +72,18 @@ export const messageFormat = union({
     headers,
     body: bytes(),
     hasMore: flag,
-    /** A copy of this index knows what the request changed in the registry. */
+    /** A cache at this index contains what the request changed in the catalog. */
     index: u53,
   }),
   /** The next part of a body, in either direction. */
   part: record({ number: u53, body: bytes(), hasMore: flag }),
-  /** A part was read: there is room for another one. */
+  /** A part was read, so another may be sent. */
   read: numbered,
-  /** The reader wants no more of this body. From a machine: nor the answer. */
+  /** The reader has cancelled this body. From an agent, it cancels the request too. */
   cancel: numbered,
-  /** Server: an answer breaks off in the middle. */
+  /** Server: a response failed in the middle of its body. */
   broken: numbered,
-  /** Machine: another server speaks for it from now on. This one still answers what it was asked. */
+  /** Agent: another connection is the active one now. Requests in flight are still served. */
   left: record({}),
 });
 export type StreamMessage = format.ValueOf<typeof messageFormat>;
@@ -101,7 +100,7 @@ export function sendMessage(connection: Connection, message: StreamMessage): boo
   return connection.sendFrame("agent", (out) => messageFormat.write(out, message));
 }
 
-/** A frame for many connections. */
+/** Encodes a frame once, for many connections. */
 export function prepareMessage(message: StreamMessage, out: ByteWriter): Uint8Array {
   writeFrame(out, "agent", (frame) => messageFormat.write(frame, message));
   return out.finish();

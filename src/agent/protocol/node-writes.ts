@@ -6,10 +6,10 @@ const { bytes, decode, flag, list, record, text, u32, u53 } = format;
 
 const COMMANDS_MAX = 100_000;
 
-/** What a machine writes about its own services. */
+/** A client agent's writes to its own node. */
 export const nodeWritesFormat = list(
   record({
-    /** The secret of whoever registered the service; empty: there was none. */
+    /** The token that registered the service; empty: none. */
     token: text(),
     command: bytes(),
   }),
@@ -18,15 +18,15 @@ export const nodeWritesFormat = list(
 );
 
 export const writtenFormat = record({
-  /** Otherwise some of it may not have been written: the same must be sent again. */
+  /** False: some writes may not have been applied, and all must be sent again. */
   isDone: flag,
-  /** A copy of this index knows it. */
+  /** A cache at this index contains the writes. */
   index: u53,
-  /** The services that were written, with the index that clients find in them. */
+  /** The services that were written, with their modify indexes. */
   services: list(record({ id: text(), index: u53 }), COMMANDS_MAX, u32),
-  /** Those that are not allowed, by their places. */
+  /** The writes that were denied, by position. */
   denied: list(record({ at: u32, reason: text() }), COMMANDS_MAX, u32),
-  /** Why it is not done, if it stays so until somebody acts; empty: a later attempt may succeed. */
+  /** Why it is not done, if an operator must act; empty: a retry may succeed. */
   obstacle: text(),
 });
 
@@ -34,7 +34,7 @@ export type Written = format.ValueOf<typeof writtenFormat>;
 
 export const commandsFormat = list(bytes(), COMMANDS_MAX, u32);
 
-/** The index that clients find in this service; 0: there is none. */
+/** The modify index of this service in the native API; 0: it is not registered. */
 export function indexOfService(
   { registry, services }: Pick<Replica["fsm"], "registry" | "services">,
   node: string,
@@ -44,7 +44,7 @@ export function indexOfService(
   return placed === undefined ? 0 : (services.get(placed.service, placed.instance)?.modifyIndex ?? 0);
 }
 
-/** Undefined: the cluster does not know this machine, or not yet. */
+/** Undefined: the machine is not in the catalog, or not yet. */
 export function readServices(answer: Uint8Array): readonly Command[] | undefined {
   return answer.length === 0 ? undefined : decode(commandsFormat, answer).map(decodeCommand);
 }

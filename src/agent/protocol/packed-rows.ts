@@ -3,11 +3,11 @@ import type { CopiedRow } from "../../fsm/index.ts";
 
 const { bytes, decode, encode, flag, list, optional, record, u32, u8 } = format;
 
-/** Each row has its length in front: an older release reads the fields that it knows, and passes over the rest. */
+/** Each row is length-prefixed, so an older release reads the fields that it knows and skips the rest. */
 const rowsFormat = list(record({ section: u8, key: bytes(), row: optional(bytes()) }), 0xffff_ffff, u32);
 const packedFormat = record({ isCompressed: flag, rows: bytes() });
 
-/** Fewer bytes gain nothing from being compressed. */
+/** Compression gains nothing below this size. */
 const COMPRESSED_BYTES_MIN = 1024;
 
 export function packRows(rows: readonly CopiedRow[]): Uint8Array {

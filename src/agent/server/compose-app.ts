@@ -3,13 +3,13 @@ import { createApp, RouteTable, type App, type AuditLine, type RequestMetrics } 
 import { FROM_PEER, handleForwarded, type ServerContext } from "../../app/index.ts";
 import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
-import type { HeldMachines } from "./client-agents/accept.ts";
+import type { ClientAgents } from "./client-agents/accept.ts";
 import type { Peers } from "./peers.ts";
 
 export interface HttpParts {
   readonly config: Config;
   readonly peers: Peers | undefined;
-  readonly machines?: Pick<HeldMachines, "hub">;
+  readonly machines?: Pick<ClientAgents, "hub">;
   readonly requests: RequestMetrics;
   /** Undefined: no audit log is kept. */
   readonly audit: ((line: AuditLine) => void) | undefined;

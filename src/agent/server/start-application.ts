@@ -19,14 +19,14 @@ import type { Identity, RaftNode } from "../../node/index.ts";
 import { serverNodeNames, type Replica } from "../../replica/index.ts";
 import { collectDiskThreads } from "../../storage/index.ts";
 import { observeProcess, type Metrics, type Tracing } from "../../telemetry/index.ts";
-import { Announcement } from "../announcement.ts";
 import { AuditFile } from "../audit-file.ts";
 import { certificateEnds } from "../certificates.ts";
 import { startDns } from "../start-dns.ts";
 import type { NodeStart } from "../start-options.ts";
+import { StickyEvent } from "../sticky-event.ts";
 import { agreeOnTime } from "./agreed-time.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
-import { holdMachines, type HeldMachines } from "./client-agents/accept.ts";
+import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
 import { exhaustedDisk, fullDisk, lostQuorum, unreachableByLeader, wrongClocks } from "./conditions.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
@@ -87,15 +87,15 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   metrics.set("konsul_build_info", 1, { version: VERSION, commit: COMMIT });
   const startedAtMs = clock.wall() - performance.now();
   const process = observeProcess(metrics, clock, startedAtMs);
-  const halt = new Announcement<string>();
-  const untrusted = new Announcement<string>();
-  const stopRequest = new Announcement<undefined>();
+  const halt = new StickyEvent<string>();
+  const untrusted = new StickyEvent<string>();
+  const stopRequest = new StickyEvent<undefined>();
   const returns = recordInDataDirectory(parts);
-  logNode(node, logger, { halted: halt.tell, untrusted: untrusted.tell, comesBack: () => returns.isThere });
-  const machines = holdMachines(parts);
+  logNode(node, logger, { halted: halt.emit, untrusted: untrusted.emit, comesBack: () => returns.isThere });
+  const machines = acceptClientAgents(parts);
   const stops = [
     machines.stop,
-    startDns({ config, replica, clock, metrics, logger }, halt.tell),
+    startDns({ config, replica, clock, metrics, logger }, halt.emit),
     ...warnOfConditions(parts, clocks),
     startHistory(parts, clocks),
     shareHistory(parts),
@@ -110,7 +110,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const dataDir = isDev ? undefined : config.dataDir;
   const insight = new Insight({ replica, history, clock, health: config.health, hasFullDisk, dataDir });
   const endInsight = observeInsight(metrics, insight, replica);
-  const stopNode = (): void => stopRequest.tell(undefined);
+  const stopNode = (): void => stopRequest.emit(undefined);
   const lasting = { ...rememberForClients(parts, machines), startedAtMs, insight, stopNode, clocks, fullDisks };
   const file = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
   const audit = file?.write.bind(file);
@@ -224,7 +224,7 @@ type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "sto
 
 function rememberForClients(
   { options: { clock, config }, replica }: ApplicationParts,
-  { keeper }: HeldMachines,
+  { keeper }: ClientAgents,
 ): Remembered {
   const ownNodeName = (): string => {
     const { core, self } = replica.status();

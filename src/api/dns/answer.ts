@@ -8,11 +8,11 @@ export interface Answer {
   readonly answers: Iterable<ResourceRecord>;
   readonly authority: readonly ResourceRecord[];
   /**
-   * Addresses of the answers' targets, which spare the client another question. They are left out first, and read last:
-   * they are those of the answers that were read.
+   * The addresses of the answers' targets, which save the client a query. They are dropped first, and read last, since
+   * they depend on the answers that were read.
    */
   readonly additional: Iterable<ResourceRecord>;
-  /** The answers end with this other name, whose records are still missing. */
+  /** The answers end with a CNAME to this name, whose records are still missing. */
   readonly alias?: Name;
 }
 

@@ -11,7 +11,7 @@ export interface DnsServer {
   stop(): void;
 }
 
-/** Answers over UDP and TCP on each address. @throws Error when one of them is taken */
+/** Listens on UDP and TCP at each address. @throws Error if one of them is in use */
 export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   const { hosts, port, clock } = options;
   const responder = new DnsResponder(options);

@@ -2,13 +2,13 @@ import { registryScope, type RegistryChange, type RegistryQueries } from "../../
 import { lower } from "./names.ts";
 
 interface Source {
-  /** The beginning of the marks that a change has for these names. */
+  /** The prefix of the registry's change marks for these names. */
   readonly markPrefix: string;
   readonly all: () => Iterable<string>;
   readonly isThere: (name: string) => boolean;
 }
 
-/** Names that have dots, so that the names in between are known to exist. */
+/** Tracks names that contain dots, so that their empty non-terminals are known to exist. */
 export class DottedNames {
   readonly #source: Source;
   /** Undefined: not read yet. */

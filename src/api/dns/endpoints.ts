@@ -18,19 +18,19 @@ export interface Endpoint {
   readonly hasAddressOfNode: boolean;
 }
 
-/** The instances of one service, in any order: whoever reads the lists may change it. */
+/** The instances of one service, in any order: a reader may shuffle the lists. */
 interface Known {
   readonly byId: Map<string, Endpoint>;
-  /** By tag, made when it is asked for; "" has all. */
+  /** By tag, built on demand; "" has all. */
   readonly lists: Map<string, Endpoint[]>;
 }
 
-/** Services that are remembered; above it all are forgotten and read again. */
-const REMEMBERED_MAX = 100_000;
+/** The number of cached services. Above it the cache is cleared. */
+const CACHED_MAX = 100_000;
 const SERVICE_MARK = registryScope.service("").registry;
 const NODE_MARK = registryScope.node("").registry;
 
-/** The instances of each service that may get requests. A change costs no more than the instances that it concerns. */
+/** Caches the healthy instances of each service. A change costs only as much as the instances that it affects. */
 export class Endpoints {
   readonly #registry: RegistryQueries;
   readonly #isWanted: (instance: PlacedInstance) => boolean;
@@ -49,14 +49,14 @@ export class Endpoints {
     if (list === undefined) {
       const all = [...byId.values()];
       list = tag === "" ? all : all.filter(({ tags }) => tags.includes(tag));
-      // A flood of made-up tags costs no memory.
+      // A flood of random tags must not use memory.
       if (tag === "" || list.length > 0) lists.set(tag, list);
     }
     return list;
   }
 
   #read(service: string): Known {
-    if (this.#known.size >= REMEMBERED_MAX) this.#known.clear();
+    if (this.#known.size >= CACHED_MAX) this.#known.clear();
     const wanted = this.#registry.instancesOf(service).filter(this.#isWanted);
     const known = { byId: new Map(wanted.map((one) => [one.instance.instance, endpointOf(one)])), lists: new Map() };
     this.#known.set(service, known);
@@ -80,7 +80,7 @@ export class Endpoints {
     }
   }
 
-  /** The instances on nodes that came, went or changed their address. */
+  /** The instances on nodes that were added, removed or changed their address. */
   #onNodes(marks: RegistryChange["marks"]): readonly PlacedInstance["instance"][] {
     if (!marks.has(registryScope.nodes.registry)) return [];
     const nodes = [...marks.keys()].filter((mark) => mark.startsWith(NODE_MARK));

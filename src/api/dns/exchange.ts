@@ -9,23 +9,23 @@ export interface HostPort {
   readonly port: number;
 }
 
-export interface ExchangeTerms {
+export interface ExchangeOptions {
   readonly server: HostPort;
   readonly transport: Transport;
   readonly clock: Clock;
   readonly timeoutMs: number;
 }
 
-/** Asks one server. The question gets another id on its way. Undefined: no answer in time. */
-export async function exchange(question: Uint8Array, terms: ExchangeTerms): Promise<Uint8Array | undefined> {
-  const { server, transport, clock, timeoutMs } = terms;
-  // A fresh id each time, so that a guessed answer does not fit.
+/** Sends a query to one server, with a new ID. Undefined: no response in time. */
+export async function exchange(question: Uint8Array, options: ExchangeOptions): Promise<Uint8Array | undefined> {
+  const { server, transport, clock, timeoutMs } = options;
+  // A random ID each time, against spoofed responses.
   const asked = copyBytes(question);
   crypto.getRandomValues(asked.subarray(0, 2));
   const { promise, resolve } = Promise.withResolvers<Uint8Array | undefined>();
   const timer = clock.at(clock.now() + timeoutMs, () => resolve(undefined));
   const close = await (transport === "tcp" ? overTcp : overUdp)(server, asked, resolve).catch(() => undefined);
-  // The server's machine refuses the connection.
+  // The connection was refused.
   if (close === undefined) resolve(undefined);
   const answer = await promise;
   timer.cancel();
@@ -72,7 +72,7 @@ async function overTcp({ host, port }: HostPort, asked: Uint8Array, resolve: Res
   return () => void socket.end();
 }
 
-/** Whether the answer has the id and repeats the question. A mere failure may come without the question. */
+/** Whether the response has the query's ID and question. An error response may lack the question. */
 function isAnswerTo(asked: Uint8Array, answer: Uint8Array): boolean {
   if (answer.length < 12 || u16(answer, 0) !== u16(asked, 0) || (u16(answer, 2) & 0x8000) === 0) return false;
   if (u16(answer, 4) === 0) return rcodeOf(answer) !== RCODE.noError;

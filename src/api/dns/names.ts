@@ -1,6 +1,6 @@
 import type { Name } from "./record-types.ts";
 
-/** A label that is too long for the wire is cut: the name then finds nothing, but the message stays whole. */
+/** A label that is too long is truncated: the name then resolves to nothing, but the message stays valid. */
 export function nameOf(text: string): Name {
   const bytes = Buffer.from(text, "utf8").toString("latin1");
   return bytes

@@ -21,7 +21,7 @@ export function nodeRecords(node: NodeRow, name: Name): readonly ResourceRecord[
   return address === undefined ? txt : [{ name, ttlSeconds: 0, ...addressData(address) }, ...txt];
 }
 
-/** A text of the wire has at most 255 bytes. */
+/** A TXT string has at most 255 bytes. */
 function pieces(text: string): readonly string[] {
   const bytes = Buffer.from(text, "utf8").toString("latin1");
   return bytes === "" ? [""] : (bytes.match(/[^]{1,255}/g) ?? []);

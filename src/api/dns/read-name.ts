@@ -5,7 +5,7 @@ const NAME_BYTES_MAX = 255;
 /** The bytes are no valid DNS message. */
 export class Malformed extends Error {}
 
-/** A name may point back to an earlier one. `next`: the place behind it. @throws Malformed */
+/** Reads a name, which may be compressed. `next`: the offset after it. @throws Malformed */
 export function readName(bytes: Uint8Array, from: number): { readonly name: Name; readonly next: number } {
   const labels: string[] = [];
   let at = from;
@@ -15,7 +15,7 @@ export function readName(bytes: Uint8Array, from: number): { readonly name: Name
     if (length === 0) return { name: labels, next: next ?? at + 1 };
     if (length >= 0xc0) {
       const target = u16(bytes, at) & 0x3fff;
-      // Each pointer leads further back, so the way ends.
+      // Each pointer must lead backwards, which rules out loops.
       if (target >= at) throw new Malformed();
       next ??= at + 2;
       at = target;

@@ -2,15 +2,15 @@ import { copyBytes } from "../../base/index.ts";
 import { Malformed, readName, u16 } from "./read-name.ts";
 import { RCODE, TYPE, type Name, type Rcode } from "./record-types.ts";
 
-/** A question, with the client's wishes for the answer. */
+/** A parsed query. */
 export interface Query {
   readonly id: number;
   readonly isRecursionDesired: boolean;
-  /** The client checks signatures itself; answers repeat it. */
+  /** The CD flag, which the response echoes. */
   readonly isCheckingDisabled: boolean;
   readonly name: Name;
   readonly type: number;
-  /** 1 is the internet's class; answers repeat it. */
+  /** 1 is IN. The response echoes it. */
   readonly class: number;
   /** Undefined: the client speaks plain DNS, with answers of at most 512 bytes over UDP. */
   readonly edns?: Edns;
@@ -18,13 +18,13 @@ export interface Query {
 
 export interface Edns {
   readonly udpBytesMax: number;
-  /** The client takes signatures; answers repeat it. */
+  /** The DO flag, which the response echoes. */
   readonly takesSignatures: boolean;
   /** The option with the client's subnet, as it was sent. */
   readonly subnet?: Uint8Array;
 }
 
-/** A message that is answered with a mere outcome. */
+/** A message that gets only an error code. */
 export interface Unanswerable {
   readonly id: number;
   readonly opcode: number;
@@ -34,10 +34,7 @@ export interface Unanswerable {
 const HEADER_BYTES = 12;
 const SUBNET_OPTION = 8;
 
-/**
- * Undefined: no query at all (an answer, or a fragment), which gets no answer, so that two servers never answer each
- * other.
- */
+/** Undefined: the message is a response or a fragment. It gets no response, so that two servers cannot loop. */
 export function readQuery(bytes: Uint8Array): Query | Unanswerable | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const id = u16(bytes, 0);
@@ -84,7 +81,7 @@ function readEdns(bytes: Uint8Array, from: number): Edns | "unknown version" | u
   return found;
 }
 
-/** `at`: the place behind the record's name. @throws Malformed */
+/** `at`: the offset after the record's name. @throws Malformed */
 function readOpt(bytes: Uint8Array, at: number, options: Uint8Array): Edns {
   const subnet = readSubnet(options);
   const takesSignatures = (u16(bytes, at + 6) & 0x8000) !== 0;

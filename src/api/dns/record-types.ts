@@ -14,7 +14,7 @@ export const TYPE = {
   any: 255,
 } as const;
 
-/** Outcomes on the wire. */
+/** Response codes. */
 export const RCODE = {
   noError: 0,
   formatError: 1,

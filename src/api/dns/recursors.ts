@@ -5,21 +5,21 @@ import { exchange, rcodeOf, type HostPort, type Transport } from "./exchange.ts"
 import { RCODE } from "./record-types.ts";
 
 const TIMEOUT_MS = 2000;
-/** The time for a server that gave no answer last time, if another one is left. */
+/** The timeout for a server that did not respond last time, if another one remains. */
 const SILENT_TIMEOUT_MS = 300;
-/** Questions under way; more are not asked. */
+/** The number of queries in flight. Further ones fail. */
 const PENDING_MAX = 1000;
-const STANDARD_PORT = 53;
+const DEFAULT_PORT = 53;
 
-/** Hands questions about other domains to other DNS servers, one after the other until one knows the answer. */
+/** Forwards queries for other domains to the recursors, in order, until one resolves them. */
 export class Recursors {
   readonly #servers: readonly HostPort[];
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #silent = new Set<HostPort>();
   /**
-   * By transport and question. The same question is under way once: this spares the others, and ends the circle if a
-   * server hands its questions to this one.
+   * By transport and query. Equal queries share one request, which spares the recursors, and ends the loop if one of
+   * them forwards to this server.
    */
   readonly #pending = new Map<string, Promise<Uint8Array | undefined>>();
 
@@ -34,7 +34,7 @@ export class Recursors {
     return this.#servers.length === 0;
   }
 
-  /** The answer with the client's id; undefined: no server gave one in time. */
+  /** The response, with the client's ID; undefined: no server responded in time. */
   async ask(question: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
     const own = copyBytes(question);
     const key = transport + Buffer.from(own).toString("latin1", 2);
@@ -70,14 +70,14 @@ export class Recursors {
     if (isAnswering) this.#silent.delete(server);
     else if (!this.#silent.has(server)) {
       this.#silent.add(server);
-      this.#logger.warn("A DNS server of dns.recursors gives no answer", { server: `${server.host}:${server.port}` });
+      this.#logger.warn("A server in dns.recursors does not respond", { server: `${server.host}:${server.port}` });
     }
   }
 }
 
 /** `10.0.0.1`, `10.0.0.1:53`, `::1` or `[::1]:53`. */
 function hostPort(text: string): HostPort {
-  if (isIP(text) !== 0) return { host: text, port: STANDARD_PORT };
+  if (isIP(text) !== 0) return { host: text, port: DEFAULT_PORT };
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
-  return { host: bracketed ?? plain ?? text, port: port === undefined ? STANDARD_PORT : Number(port) };
+  return { host: bracketed ?? plain ?? text, port: port === undefined ? DEFAULT_PORT : Number(port) };
 }

@@ -2,14 +2,14 @@ import { copyBytes, type Clock } from "../../base/index.ts";
 import { OutputDenied } from "../../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
 import { plain, type Answer } from "./answer.ts";
-import { AnswerLimit } from "./answer-limit.ts";
 import { rcodeOf, type Transport } from "./exchange.ts";
-import { withForeignAddresses } from "./foreign-names.ts";
-import { KnownAnswers } from "./known-answers.ts";
+import { resolveExternalAlias } from "./external-aliases.ts";
+import { ResponseRateLimit } from "./rate-limit.ts";
 import { u16 } from "./read-name.ts";
 import { readQuery, type Query } from "./read-query.ts";
 import { RCODE, TYPE } from "./record-types.ts";
 import { Recursors } from "./recursors.ts";
+import { ResponseCache } from "./response-cache.ts";
 import { AnswerWriter } from "./write-answer.ts";
 import { Zone, type ZoneAnswer, type ZoneOptions } from "./zone.ts";
 
@@ -17,8 +17,8 @@ export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random">
   /** DNS servers for all other domains. */
   readonly recursors: readonly string[];
   readonly answersPerAddress: number;
-  /** Changes whenever the rights of clients without a token change. */
-  readonly rightsVersion: () => number;
+  /** Changes whenever the anonymous token's permissions change. */
+  readonly aclVersion: () => number;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
@@ -41,10 +41,10 @@ const WORDS: ReadonlyMap<number, string> = new Map(
   }).map(([word, code]) => [code, word]),
 );
 
-/** An answer, a later answer, or no answer at all. */
+/** A response, a later response, or none. */
 export type Reply = Uint8Array | Promise<Uint8Array> | undefined;
 
-/** A question on its way through this server. */
+/** A query in progress. */
 interface Question {
   readonly query: Query;
   /** The question as it came. */
@@ -54,16 +54,16 @@ interface Question {
   readonly startedAt: number;
 }
 
-/** Answers questions over UDP and TCP. An answer that is there at once is valid until the next call. */
+/** Responds to UDP and TCP queries. A synchronous response is valid until the next call. */
 export class DnsResponder {
   readonly #options: ResponderOptions;
   readonly #zone: Zone;
   readonly #recursors: Recursors;
-  readonly #limit: AnswerLimit;
+  readonly #limit: ResponseRateLimit;
   readonly #writer = new AnswerWriter();
   readonly #counters = new Map<number, BoundCounter>();
   readonly #durations: BoundHistogram;
-  readonly #known = new KnownAnswers();
+  readonly #known = new ResponseCache();
 
   constructor(options: ResponderOptions) {
     const { clock } = options;
@@ -71,17 +71,17 @@ export class DnsResponder {
     this.#durations = options.metrics.histogram("konsul_dns_query_duration_seconds", {});
     this.#zone = new Zone({ ...options, wallMs: () => clock.wall(), random: Math.random });
     this.#recursors = new Recursors(options.recursors, options);
-    this.#limit = new AnswerLimit(options.answersPerAddress, clock);
+    this.#limit = new ResponseRateLimit(options.answersPerAddress, clock);
     options.registry.onChange(({ marks, isReset }) => {
       if (isReset || marks.size > 0) this.#known.forget();
     });
   }
 
   overUdp(bytes: Uint8Array, client: string): Reply {
-    const { clock, isReadable, rightsVersion } = this.#options;
+    const { clock, isReadable, aclVersion } = this.#options;
     const startedAt = clock.now();
     const isOverLimit = this.#limit.isReached(client);
-    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, rightsVersion());
+    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, aclVersion());
     if (known === undefined) return this.#reply(bytes, "udp", isOverLimit);
     this.#count(RCODE.noError, startedAt);
     return known;
@@ -100,7 +100,7 @@ export class DnsResponder {
       return this.#writer.writeFailure(query);
     }
     const question = { query, bytes, transport, startedAt };
-    // An empty answer makes the client use TCP, where senders cannot be forged.
+    // An empty, truncated response makes the client use TCP, where addresses cannot be spoofed.
     if (isOverLimit) return this.#write({ ...question, bytesMax: 0 }, plain(RCODE.noError));
     const bytesMax = transport === "tcp" ? TCP_BYTES_MAX : udpBytesMax(query);
     try {
@@ -119,7 +119,7 @@ export class DnsResponder {
       return this.#recurse(question);
     }
     if (answer.alias !== undefined && query.type !== TYPE.cname && !this.#recursors.isEmpty) {
-      const whole = withForeignAddresses(answer, query.type, this.#recursors);
+      const whole = resolveExternalAlias(answer, query.type, this.#recursors);
       return whole.then((found) => copyBytes(this.#write(question, found)));
     }
     const written = this.#write(question, answer);
@@ -132,7 +132,7 @@ export class DnsResponder {
     return this.#writer.write(query, answer, { bytesMax, isRecursive: !this.#recursors.isEmpty });
   }
 
-  /** Hands the question on as it is, so that the other server sees the client's size and flags. */
+  /** Forwards the query unchanged, so that the recursor sees the client's size and flags. */
   async #recurse(question: Question): Promise<Uint8Array> {
     const { bytes, transport, bytesMax, startedAt } = question;
     const answer = await this.#recursors.ask(bytes, transport);
@@ -158,7 +158,7 @@ function udpBytesMax({ edns }: Query): number {
   return Math.min(UDP_BYTES_MAX, Math.max(PLAIN_UDP_BYTES, edns?.udpBytesMax ?? 0));
 }
 
-/** One record has no order to change, and an answer without authority no time in it. */
+/** Whether it can be cached: one record has no order to shuffle, and without an SOA it contains no time. */
 function isFixed(answer: Uint8Array): boolean {
   const isTruncated = (u16(answer, 2) & 0x0200) !== 0;
   return u16(answer, 6) === 1 && u16(answer, 8) === 0 && !isTruncated;

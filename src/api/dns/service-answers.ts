@@ -56,7 +56,7 @@ function* addresses(
   }
 }
 
-/** Ports with the names of their hosts, each place once, and the addresses of these names. */
+/** The SRV records, each target and port once, and the targets' addresses. */
 function places(endpoints: Endpoint[], question: ServiceQuestion): Answer {
   const { name, ttlSeconds, mayRead, gate, addressesOf, random } = question;
   const targets = new Map<string, { readonly target: Name; readonly address: Uint8Array | undefined }>();

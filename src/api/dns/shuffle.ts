@@ -1,6 +1,6 @@
 /**
- * Gives the entries in random order, which spreads clients that take the first one. Only as many entries are moved in
- * the list as are read.
+ * Yields the entries in random order, which spreads clients that take the first. It shuffles in place, and only as far
+ * as it is read.
  */
 export function* shuffled<One>(list: One[], random: () => number): IterableIterator<One> {
   for (let at = 0; at < list.length; at += 1) {

@@ -3,12 +3,12 @@ import type { Reply } from "./responder.ts";
 
 /** An idle connection is closed after this time. */
 const IDLE_SECONDS = 30;
-/** Answers that a client does not take; above it the connection is closed. */
+/** Unread responses above this size close the connection. */
 const UNSENT_BYTES_MAX = 1024 * 1024;
 
 type Answer = (question: Uint8Array) => Reply;
 
-/** Questions of one connection: each behind two bytes with its length, any number one after the other. */
+/** The queries of one TCP connection: any number, each with a two-byte length prefix. */
 export class TcpQueries {
   readonly #socket: Socket<TcpQueries | undefined>;
   readonly #answer: Answer;

@@ -3,26 +3,25 @@ import type { udp } from "bun";
 import { repeat, type Clock } from "../../base/index.ts";
 import type { Reply } from "./responder.ts";
 
-/** How often the machine's addresses are looked at. */
-const LOOK_MS = 5000;
+/** How often the network interfaces are polled. */
+const POLL_MS = 5000;
 /** Bun's flag for SO_REUSEADDR, as `reuseAddr` of node:dgram sets it. */
 const SHARED = { flags: 16 };
 const SEND_TRIES = 5;
 
-export interface UdpTerms {
+export interface UdpOptions {
   readonly port: number;
   readonly clock: Clock;
   readonly answer: (bytes: Uint8Array, client: string) => Reply;
 }
 
 /**
- * Answers over UDP on an address. For "all addresses", each address of the machine gets a socket of its own: an answer
- * must come from the address that was asked, and a socket for all of them would choose another. @throws Error if the
- * port is taken
+ * Listens on UDP. For a wildcard address, each local address gets its own socket: a response must come from the address
+ * that was queried, and a wildcard socket might choose another. @throws Error if the port is in use
  */
-export async function openUdp(hostname: string, terms: UdpTerms): Promise<() => void> {
-  if (hostname !== "0.0.0.0" && hostname !== "::") return open(hostname, terms, {});
-  const closeAll = await open(hostname, terms, SHARED);
+export async function openUdp(hostname: string, options: UdpOptions): Promise<() => void> {
+  if (hostname !== "0.0.0.0" && hostname !== "::") return open(hostname, options, {});
+  const closeAll = await open(hostname, options, SHARED);
   const closers = new Map<string, () => void>();
   const look = async (): Promise<void> => {
     const present = addresses(hostname === "::");
@@ -34,26 +33,26 @@ export async function openUdp(hostname: string, terms: UdpTerms): Promise<() => 
     for (const address of present) {
       if (closers.has(address)) continue;
       // Without a socket of its own, the one for all addresses answers.
-      const close = await open(address, terms, SHARED).catch(() => undefined);
+      const close = await open(address, options, SHARED).catch(() => undefined);
       if (close !== undefined) closers.set(address, close);
     }
   };
   await look();
-  const endLooking = repeat(terms.clock, LOOK_MS, look);
+  const stopPolling = repeat(options.clock, POLL_MS, look);
   return () => {
-    endLooking();
+    stopPolling();
     for (const close of [closeAll, ...closers.values()]) close();
   };
 }
 
 function addresses(withIpv6: boolean): ReadonlySet<string> {
   const all = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
-  // An address that is valid on one link alone needs the name of that link.
+  // A link-local address would need its zone.
   const usable = all.filter(({ family, address }) => family === "IPv4" || (withIpv6 && !address.startsWith("fe80:")));
   return new Set(usable.map(({ address }) => address));
 }
 
-async function open(hostname: string, { port, answer }: UdpTerms, flags: object): Promise<() => void> {
+async function open(hostname: string, { port, answer }: UdpOptions, flags: object): Promise<() => void> {
   const socket = await Bun.udpSocket({
     ...flags,
     hostname,

@@ -1,31 +1,31 @@
 import type { Answer } from "./answer.ts";
-import { TYPE, type Name, type Rcode, type ResourceRecord } from "./record-types.ts";
 import type { Edns, Query, Unanswerable } from "./read-query.ts";
+import { TYPE, type Name, type Rcode, type ResourceRecord } from "./record-types.ts";
 
-export interface WriteTerms {
-  /** 0: nothing but the request to ask again over TCP. */
+export interface WriteOptions {
+  /** 0: an empty, truncated response, which makes the client retry over TCP. */
   readonly bytesMax: number;
-  /** This server asks others for names outside of its domain. */
+  /** The RA flag: this server has recursors. */
   readonly isRecursive: boolean;
 }
 
-/** The size of an answer that this server offers to take in return. */
+/** The UDP payload size that this server advertises. */
 const OWN_UDP_BYTES = 1232;
 const OPT_BYTES = 11;
 /** A pointer has 14 bits. */
 const POINTER_MAX = 0x3fff;
 const MESSAGE_BYTES_MAX = 65_535;
 
-/** Answers one after the other, in one buffer: the bytes that `write` gives are valid until its next call. */
+/** Encodes responses into one reused buffer: the result of `write` is valid until its next call. */
 export class AnswerWriter {
   readonly #bytes = new Uint8Array(MESSAGE_BYTES_MAX);
-  /** Places of names that were written already, for compression. */
+  /** The offsets of names that were already written, for compression. */
   readonly #places = new Map<string, number>();
   #at = 0;
   #end = 0;
 
-  /** Records that do not fit are left out: additional ones silently, others with the mark of a truncated answer. */
-  write(query: Query, answer: Answer, { bytesMax, isRecursive }: WriteTerms): Uint8Array {
+  /** Records that do not fit are dropped: additional ones silently, others with the TC flag. */
+  write(query: Query, answer: Answer, { bytesMax, isRecursive }: WriteOptions): Uint8Array {
     const { edns } = query;
     const reserved = edns === undefined ? 0 : OPT_BYTES + (edns.subnet?.length ?? 0);
     this.#places.clear();
@@ -69,7 +69,7 @@ export class AnswerWriter {
     return this.#bytes.subarray(0, end);
   }
 
-  /** Answers how many fit, and whether these are all. Behind the first one that does not fit, no record is read. */
+  /** Returns how many records fit, and whether that is all. None is read after the first that does not fit. */
   #records(records: Iterable<ResourceRecord>): readonly [count: number, isWhole: boolean] {
     let count = 0;
     for (const record of records) {
@@ -145,10 +145,7 @@ export class AnswerWriter {
     for (const [at, byte] of subnet.entries()) this.#u8(at === 7 ? 0 : byte);
   }
 
-  /**
-   * Each rest of a name is written once, and pointed to afterwards. The letter case counts, so that a client finds its
-   * own.
-   */
+  /** Writes a name with compression. Suffixes are compared case-sensitively, so that the client's spelling is kept. */
   #name(name: Name): void {
     for (let at = 0; at < name.length; at += 1) {
       const rest = name.slice(at).join("\0");

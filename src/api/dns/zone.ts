@@ -1,4 +1,4 @@
-import { SERVERS, type PlacedInstance, type RegistryQueries, type OutputGate } from "../../fsm/index.ts";
+import { SERVERS, type OutputGate, type PlacedInstance, type RegistryQueries } from "../../fsm/index.ts";
 import { addressText, labelAddress, reversedAddress } from "./addresses.ts";
 import { addressData, found, plain, type Answer } from "./answer.ts";
 import { DottedNames } from "./dotted-names.ts";
@@ -10,8 +10,8 @@ import { RCODE, TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import { answerService, nodeName } from "./service-answers.ts";
 import { shuffled } from "./shuffle.ts";
 
-/** What clients may see. DNS has no tokens, so all have the same rights. */
-export interface DnsRights {
+/** What DNS clients may read. DNS has no tokens, so all have the same permissions. */
+export interface DnsPermissions {
   readonly mayReadNode: (node: string) => boolean;
   /** The instances of a service on a node. */
   readonly mayReadInstance: (service: string, node: string) => boolean;
@@ -19,14 +19,14 @@ export interface DnsRights {
   readonly gate: () => OutputGate;
 }
 
-export interface ZoneOptions extends DnsRights {
+export interface ZoneOptions extends DnsPermissions {
   readonly registry: RegistryQueries;
-  /** The state may be answered from: it is there, and not too old. */
+  /** Whether the state is available and not too stale. */
   readonly isReadable: () => boolean;
   /** The domains, each as labels in lower case. The first one is used for names that are not from the question. */
   readonly domains: readonly Name[];
   readonly datacenter: string;
-  /** Seconds that an answer about this service may be kept. */
+  /** The TTL of a service's records, in seconds. */
   readonly ttlOf: (service: string) => number;
   /** Leaves out instances with a warning. */
   readonly onlyPassing: boolean;
@@ -49,7 +49,7 @@ interface ZoneQuestion {
 
 const KINDS: ReadonlySet<string> = new Set(["service", "node", "addr"]);
 const SERVERS_NAMED_MAX = 7;
-/** Names of other names in a row; a circle of them ends here. */
+/** The longest CNAME chain, which also ends loops. */
 const ALIASES_MAX = 8;
 
 /** Answers questions from the registry. docs/dns.md explains the names. */
@@ -70,7 +70,7 @@ export class Zone {
     this.#nodes = DottedNames.ofNodes(registry);
   }
 
-  /** Follows names that stand for other names in this zone. */
+  /** Follows CNAMEs within this zone. */
   answer(query: Query): ZoneAnswer {
     const first = this.#find(query);
     if (first === "elsewhere") return first;
@@ -98,8 +98,7 @@ export class Zone {
     const split = this.#inDatacenter(path);
     if (split === undefined) return this.#missing(question);
     const [kind, rest] = split;
-    // Names in between exist, though they have no records. After "no such name", a resolver would not ask for names
-    // below them.
+    // Empty non-terminals exist. After NXDOMAIN, a resolver would not query the names below them.
     if (rest.length === 0) return this.#empty(question);
     if (kind === "node") return this.#node(textOf(rest), question);
     if (kind === "addr") return this.#address(rest, question);
@@ -147,7 +146,7 @@ export class Zone {
     return others.length === 0 ? endpoints : [...endpoints, ...others.flatMap((one) => this.#endpoints.of(one, tag))];
   }
 
-  /** Whether there are names below this one: a resolver may ask for the parts of a name from its end. */
+  /** Whether there are names below this one, which a resolver with QNAME minimisation would query next. */
   #isBelow(labels: readonly string[]): boolean {
     // On the way to _web._tcp.service, it asks for _tcp.service.
     if (labels.length === 1 && labels[0]?.startsWith("_") === true) return true;
@@ -245,8 +244,7 @@ export class Zone {
   }
 
   /**
-   * The answer if the name exists but has no record of this type. After "no such name", a resolver would not ask for
-   * other types.
+   * NODATA: the name exists, but has no record of this type. After NXDOMAIN, a resolver would not query other types.
    */
   #empty(question: ZoneQuestion): Answer {
     return { ...plain(RCODE.noError), isAuthoritative: true, authority: [this.#soa(question)] };
@@ -272,8 +270,8 @@ interface Reading {
 }
 
 /**
- * What the labels before `service` may mean, the usual meaning first. Tags and names of services may have dots, so each
- * place may be the border.
+ * The possible meanings of the labels before `service`, the usual one first. Tags and service names may contain dots,
+ * so any label may be the boundary.
  */
 function* readings(labels: readonly string[]): IterableIterator<Reading> {
   const [first = "", last = ""] = [labels[0], labels.at(-1)];

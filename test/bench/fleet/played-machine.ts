@@ -1,4 +1,4 @@
-import { meetServers } from "../../../src/agent/client/connect.ts";
+import { clientDialer } from "../../../src/agent/client/identity.ts";
 import { forwardToServer } from "../../../src/agent/client/forward.ts";
 import { Link } from "../../../src/agent/client/link.ts";
 import { STREAM_PROTOCOL, type StreamMessage } from "../../../src/agent/protocol/messages.ts";
@@ -42,7 +42,7 @@ export class PlayedMachine {
   constructor(options: PlayedMachineOptions) {
     const { clock, name, servers, standing } = options;
     [this.name, this.#options, this.#standing] = [name, options, standing];
-    const { connections } = meetServers({ config: configOf(name), clock, logger, isDev: true }, {});
+    const { connections } = clientDialer({ config: configOf(name), clock, logger, isDev: true }, {});
     this.#link = new Link({
       clock,
       random: Math.random,

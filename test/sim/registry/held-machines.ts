@@ -72,12 +72,12 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
       });
     });
   };
-  const rollCall = new HeartbeatReports({
+  const heartbeats = new HeartbeatReports({
     clock,
     replica,
     sessions: () => [...sessions],
     awakeNow: () => clock.now(),
-    tellLeader: async (report) => {
+    reportToLeader: async (report) => {
       const sentAt = now();
       const answer = await tell(report);
       if (answer?.isKnown !== true) return answer;
@@ -95,7 +95,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
       format.encode(machineAnswerFormat, keeper.take(from, format.decode(machineReportFormat, report))),
     stop: () => {
       keeper.leading.stop();
-      rollCall.stop();
+      heartbeats.stop();
     },
   };
 }

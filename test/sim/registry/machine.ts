@@ -4,7 +4,7 @@ import type { Process } from "../process.ts";
 import { MACHINE_TTL_MS } from "./held-machines.ts";
 import { Tenant } from "./tenant.ts";
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const STAY_MS_MAX = 10_000;
 /** One process is the machine, whatever server it is connected with. */
 const BOOT = "0".repeat(16);
@@ -16,10 +16,10 @@ export class Machine extends Tenant {
   protected async round(): Promise<void> {
     const { random, world } = this;
     const { process } = random.pick(world.hosts);
-    if (process?.full === undefined || !process.isAlive) return this.wait(LOOK_MS);
+    if (process?.full === undefined || !process.isAlive) return this.wait(POLL_MS);
     const leave = connectMachine(process, this.#name);
     const until = this.now + random.float() * STAY_MS_MAX;
-    while (this.now < until && process.isAlive && !this.isStopped) await this.wait(LOOK_MS);
+    while (this.now < until && process.isAlive && !this.isStopped) await this.wait(POLL_MS);
     leave();
     if (random.chance(0.2)) await this.wait(random.float() * 3 * MACHINE_TTL_MS);
   }
@@ -35,7 +35,7 @@ export function connectMachine(process: Process, name: string): () => void {
     id: name,
     boot: BOOT,
     // Its clients ask for nothing.
-    answering: new RequestReceiver({
+    requests: new RequestReceiver({
       clock: { defer: ignore },
       send: () => false,
       fetch: () => new Response(),
@@ -50,7 +50,7 @@ export function connectMachine(process: Process, name: string): () => void {
       return leftAt ?? clock.now();
     },
     awayMs: 0,
-    trouble: undefined,
+    problem: undefined,
     refusal: undefined,
   };
   process.enter(() => process.full?.machines?.sessions.add(session));

@@ -10,7 +10,7 @@ import {
 } from "../../../replica/index.ts";
 import type { NodeStart } from "../../start-options.ts";
 import type { Peers } from "../peers.ts";
-import { MachineHub } from "./hub.ts";
+import { ClientAgentHub } from "./hub.ts";
 
 const { decode, encode } = format;
 
@@ -18,15 +18,15 @@ const { decode, encode } = format;
 const REPORT_MS_MAX = 1_000;
 
 /** What a server runs for client agents. */
-export interface HeldMachines {
+export interface ClientAgents {
   /** It has state only on the leader. */
   readonly keeper: MachineKeeper;
   /** Undefined: this node is alone. */
-  readonly hub: MachineHub | undefined;
+  readonly hub: ClientAgentHub | undefined;
   readonly stop: () => void;
 }
 
-export interface MachineHolder {
+export interface AcceptOptions {
   readonly options: Pick<NodeStart, "clock" | "config" | "files" | "logger">;
   readonly node: RaftNode;
   readonly replica: Replica;
@@ -35,7 +35,7 @@ export interface MachineHolder {
   readonly peers: Peers | undefined;
 }
 
-export function holdMachines({ options, node, replica, identity, peers }: MachineHolder): HeldMachines {
+export function acceptClientAgents({ options, node, replica, identity, peers }: AcceptOptions): ClientAgents {
   const { clock, config, logger } = options;
   const keeper = new MachineKeeper({
     fsm: replica.fsm,
@@ -48,18 +48,18 @@ export function holdMachines({ options, node, replica, identity, peers }: Machin
   const { isEnabled: hasAccessControl, isAllowedByDefault } = config.acl;
   const { clusterId, epoch } = identity;
   const cluster = { clusterId, epoch, datacenter: config.datacenter, hasAccessControl, isAllowedByDefault };
-  const tellLeader = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
+  const reportToLeader = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
     const { core, self } = node.status();
     if (core.leader === self) return keeper.take(self, report);
-    return core.leader === undefined ? undefined : tell(peers, core.leader, report);
+    return core.leader === undefined ? undefined : callLeader(peers, core.leader, report);
   };
   const { metrics } = options.files;
   const sent = metrics.counter("konsul_agent_stream_bytes_total", {});
   const onSent = sent.increase.bind(sent);
   const delay = metrics.histogram("konsul_agent_stream_delay_seconds", {});
   const onDelay = delay.observe.bind(delay);
-  const terms = { clock, node, replica, cluster, tellLeader, onSent, onDelay };
-  const hub = peers && new MachineHub({ ...terms, transport: peers.transport });
+  const terms = { clock, node, replica, cluster, reportToLeader, onSent, onDelay };
+  const hub = peers && new ClientAgentHub({ ...terms, transport: peers.transport });
   const endMetrics = metrics.onScrape(() => {
     metrics.set("konsul_agent_connections", hub?.connectionCount ?? 0);
     // A former leader must not keep reporting its old values.
@@ -80,8 +80,8 @@ export function holdMachines({ options, node, replica, identity, peers }: Machin
   };
 }
 
-/** Undefined: the leader does not answer, or its release knows nothing of machines. */
-async function tell(
+/** Undefined: the leader does not respond, or its release does not support client agents. */
+async function callLeader(
   peers: Peers | undefined,
   leader: MemberKey,
   report: MachineReport,

@@ -9,7 +9,7 @@ import {
   type MachineReport,
   type Replica,
 } from "../../../replica/index.ts";
-import type { Session, Trouble } from "./session.ts";
+import type { Problem, Session } from "./session.ts";
 
 export interface HeartbeatReportsOptions {
   readonly clock: Clock;
@@ -21,7 +21,7 @@ export interface HeartbeatReportsOptions {
   /** Time in which this process was awake. */
   readonly awakeNow: () => number;
   /** Undefined: no leader that supports client agents responds. */
-  readonly tellLeader: (report: MachineReport) => Promise<MachineAnswer | undefined>;
+  readonly reportToLeader: (report: MachineReport) => Promise<MachineAnswer | undefined>;
 }
 
 const ROUND_MS = 1_000;
@@ -31,16 +31,16 @@ const TROUBLES_MAX = 100;
 /** The number of client agents that are rebalanced in one round. */
 const MOVES_MAX = 20;
 /** A restarted agent may connect before its previous server has noticed that the old process exited. */
-const TWIN_ROUNDS = 3;
+const DUPLICATE_ROUNDS = 3;
 /** A heartbeat is due every 3 s. */
 const QUIET_MS = 4_500;
-const LISTED: Trouble = { kind: "", text: "" };
+const LISTED: Problem = { kind: "", text: "" };
 
 /** The input of a report, by machine name. */
-interface News {
+interface Connections {
   readonly here: ReadonlyMap<string, Session>;
   /** Those that connected since the last report. They may have disconnected again. */
-  readonly came: readonly (readonly [name: string, session: Session])[];
+  readonly connected: readonly (readonly [name: string, session: Session])[];
   readonly isWhole: boolean;
 }
 
@@ -51,20 +51,20 @@ interface News {
 export class HeartbeatReports {
   readonly #options: HeartbeatReportsOptions;
   /** What the leader knows, by lowercase node name. */
-  #told: ReadonlyMap<string, Session> = new Map();
-  #toldIn: Term | undefined;
+  #reported: ReadonlyMap<string, Session> = new Map();
+  #reportedIn: Term | undefined;
   /** Machines that connected since the last report. They may disconnect before the next. */
-  readonly #came = new Map<string, Session>();
+  readonly #connected = new Map<string, Session>();
   /**
    * The `hello` of each machine whose node is in sync, by lowercase name. It avoids comparing all nodes again and
    * again.
    */
-  readonly #settled = new Map<string, Session["hello"]>();
+  readonly #synced = new Map<string, Session["hello"]>();
   readonly #steps: StepQueue;
   /** Client agents whose identity another process also uses, and for how many rounds. */
-  #twins: ReadonlyMap<Session, number> = new Map();
+  #duplicates: ReadonlyMap<Session, number> = new Map();
   /** Client agents that were asked to move to another server. */
-  readonly #asked = new WeakSet<Session>();
+  readonly #moved = new WeakSet<Session>();
   #round = 0;
   #isListing = false;
   readonly stop: () => void;
@@ -74,10 +74,10 @@ export class HeartbeatReports {
     const { clock, replica } = options;
     this.#steps = new StepQueue(clock);
     const endChanges = replica.fsm.registry.onChange((change) => {
-      if (change.isReset) this.#settled.clear();
-      for (const node of changedNodes(change)) this.#settled.delete(asciiLower(node));
+      if (change.isReset) this.#synced.clear();
+      for (const node of changedNodes(change)) this.#synced.delete(asciiLower(node));
     });
-    const endCalls = repeat(clock, ROUND_MS, async () => this.#call());
+    const endCalls = repeat(clock, ROUND_MS, async () => this.#sendReport());
     this.stop = () => {
       endChanges();
       endCalls();
@@ -91,14 +91,14 @@ export class HeartbeatReports {
   async list(session: Session): Promise<void> {
     const { replica } = this.#options;
     const { name, id, hello } = session;
-    if (hello === undefined || this.#isSettled(session)) return;
+    if (hello === undefined || this.#isSynced(session)) return;
     const meta = { ...Object.fromEntries(hello.meta), konsul_version: hello.version };
     const node = { name, id, ...agentNodeFields(hello.address, meta) };
     const { registry } = replica.fsm;
     const known = registry.node(name);
-    if (isNodeOf(known, session) && this.#told.get(asciiLower(name)) !== session) return;
+    if (isNodeOf(known, session) && this.#reported.get(asciiLower(name)) !== session) return;
     if (hasFields(known, node) && registry.checkOn(name, SERF_HEALTH) !== undefined) {
-      if (known?.kind === "machine") this.#settled.set(asciiLower(name), hello);
+      if (known?.kind === "machine") this.#synced.set(asciiLower(name), hello);
       return this.#onListed(name, session);
     }
     const [has, needs] = [replica.clusterVersion(), commandSince("registry-machine")];
@@ -120,54 +120,56 @@ export class HeartbeatReports {
   }
 
   /** Whether another process uses the same identity. */
-  isTwin({ id, boot }: Pick<Session, "id" | "boot">): boolean {
-    return [...this.#twins.keys()].some((session) => session.id === id && session.boot === boot);
+  isDuplicate({ id, boot }: Pick<Session, "id" | "boot">): boolean {
+    return [...this.#duplicates.keys()].some((session) => session.id === id && session.boot === boot);
   }
 
   /** Deregisters a machine that leaves the cluster. */
   async remove(session: Session): Promise<void> {
     const { replica } = this.#options;
     const { name } = session;
-    if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isTwin(session)) return;
+    if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isDuplicate(session)) return;
     const write = async (command: Command): Promise<unknown> => replica.write(command, { forwards: true });
     await drainLargeNode(replica.fsm, name, write);
     await write({ kind: "registry-deregister", node: name });
   }
 
-  #isSettled({ name, hello }: Session): boolean {
-    return hello !== undefined && this.#settled.get(asciiLower(name)) === hello;
+  #isSynced({ name, hello }: Session): boolean {
+    return hello !== undefined && this.#synced.get(asciiLower(name)) === hello;
   }
 
   #onListed(name: string, session: Session): void {
-    this.#came.set(asciiLower(name), session);
+    this.#connected.set(asciiLower(name), session);
     settle(session, LISTED);
   }
 
-  async #call(): Promise<void> {
-    const { replica, sessions, tellLeader } = this.#options;
+  async #sendReport(): Promise<void> {
+    const { replica, sessions, reportToLeader } = this.#options;
     if (!replica.hasCaughtUp()) return;
     this.#round += 1;
     const all = sessions();
     if (this.#round % LIST_ROUNDS === 0) void this.#listAll(all);
     const { term } = replica.status().core;
-    const isWhole = this.#toldIn !== term;
-    const { here, twins } = this.#listed(all, isWhole);
+    const isWhole = this.#reportedIn !== term;
+    const { here, duplicates } = this.#listed(all, isWhole);
     // The others are still connected, and the next report names them.
-    const came = [...this.#came].filter(([name, { hello }]) => here.has(name) || hello === undefined);
-    const answer = await tellLeader(this.#report(all, { here, came, isWhole }));
+    const connected = [...this.#connected].filter(([name, { hello }]) => here.has(name) || hello === undefined);
+    const answer = await reportToLeader(this.#report(all, { here, connected, isWhole }));
     if (answer === undefined) return;
-    this.#toldIn = answer.isKnown ? term : undefined;
+    this.#reportedIn = answer.isKnown ? term : undefined;
     if (!answer.isKnown) return;
-    for (const [name, session] of came) if (this.#came.get(name) === session) this.#came.delete(name);
+    for (const [name, session] of connected) if (this.#connected.get(name) === session) this.#connected.delete(name);
     for (const name of answer.taken ?? []) {
       const session = here.get(name);
-      if (session !== undefined) twins.add(session);
+      if (session !== undefined) duplicates.add(session);
       here.delete(name);
     }
-    this.#told = here;
+    this.#reported = here;
     void this.#listAll([...here.values()].filter(({ refusal }) => refusal !== LISTED));
-    this.#twins = new Map(Array.from(twins, (session) => [session, (this.#twins.get(session) ?? 0) + 1]));
-    for (const [session, rounds] of this.#twins) if (rounds >= TWIN_ROUNDS) settle(session, copied(session));
+    this.#duplicates = new Map(
+      Array.from(duplicates, (session) => [session, (this.#duplicates.get(session) ?? 0) + 1]),
+    );
+    for (const [session, rounds] of this.#duplicates) if (rounds >= DUPLICATE_ROUNDS) settle(session, copied(session));
     if (answer.moveTo !== "") this.#move(all, answer.moveTo);
   }
 
@@ -176,7 +178,7 @@ export class HeartbeatReports {
     this.#isListing = true;
     const lists: Promise<void>[] = [];
     for (const session of all) {
-      if (this.#isSettled(session)) continue;
+      if (this.#isSynced(session)) continue;
       await this.#steps.pass();
       lists.push(this.list(session));
     }
@@ -190,34 +192,34 @@ export class HeartbeatReports {
   #listed(
     all: readonly Session[],
     isWhole: boolean,
-  ): { readonly here: Map<string, Session>; readonly twins: Set<Session> } {
+  ): { readonly here: Map<string, Session>; readonly duplicates: Set<Session> } {
     const { registry } = this.#options.replica.fsm;
-    const [here, twins] = [new Map<string, Session>(), new Set<Session>()];
+    const [here, duplicates] = [new Map<string, Session>(), new Set<Session>()];
     for (const session of all) {
-      const isSettled = this.#isSettled(session);
-      if (!isSettled && !isNodeOf(registry.node(session.name), session)) continue;
+      const isSynced = this.#isSynced(session);
+      if (!isSynced && !isNodeOf(registry.node(session.name), session)) continue;
       const name = asciiLower(session.name);
-      const first = this.#told.get(name);
+      const first = this.#reported.get(name);
       // A new leader accepts the first process that is reported. That must not be a duplicate, which no leader has
       // accepted so far.
-      if (isWhole && !isSettled && first === undefined) continue;
-      if (first?.hello !== undefined && first.boot !== session.boot) twins.add(session);
+      if (isWhole && !isSynced && first === undefined) continue;
+      if (first?.hello !== undefined && first.boot !== session.boot) duplicates.add(session);
       else here.set(name, session);
     }
-    return { here, twins };
+    return { here, duplicates };
   }
 
-  #report(all: readonly Session[], { here, came, isWhole }: News): MachineReport {
+  #report(all: readonly Session[], { here, connected, isWhole }: Connections): MachineReport {
     const now = this.#options.awakeNow();
-    const troubles = all.flatMap(({ name, refusal, trouble }) =>
-      [refusal, trouble].flatMap((one) => (one === undefined || one === LISTED ? [] : [{ name, ...one }])),
+    const troubles = all.flatMap(({ name, refusal, problem }) =>
+      [refusal, problem].flatMap((one) => (one === undefined || one === LISTED ? [] : [{ name, ...one }])),
     );
-    const named = [...here].filter(([name]) => isWhole || !this.#told.has(name));
+    const named = [...here].filter(([name]) => isWhole || !this.#reported.has(name));
     return {
       isWhole,
       here: named.map(([name]) => name),
       processes: named.map(([, { boot }]) => boot),
-      gone: [...new Map([...this.#told, ...came])]
+      gone: [...new Map([...this.#reported, ...connected])]
         .filter(([name]) => !here.has(name))
         .map(([name, { heardAt, awayMs }]) => ({ name, silentMs: Math.max(0, Math.round(now - heardAt)), awayMs })),
       quiet: [...here.values()].filter(({ heardAt }) => now - heardAt > QUIET_MS).length,
@@ -227,15 +229,15 @@ export class HeartbeatReports {
 
   #move(all: readonly Session[], server: string): void {
     const to = this.#options.replica.status().core.membership.members.get(server)?.address ?? "";
-    const movable = to === "" ? [] : all.filter((session) => !this.#asked.has(session)).slice(0, MOVES_MAX);
+    const movable = to === "" ? [] : all.filter((session) => !this.#moved.has(session)).slice(0, MOVES_MAX);
     for (const session of movable) {
-      this.#asked.add(session);
+      this.#moved.add(session);
       session.send({ kind: "leave", to });
     }
   }
 }
 
-function settle(session: Session, refusal: Trouble): void {
+function settle(session: Session, refusal: Problem): void {
   if (session.refusal?.text !== refusal.text) session.send({ kind: "listed", refusal: refusal.text });
   session.refusal = refusal;
 }
@@ -244,21 +246,21 @@ function isNodeOf(node: NodeRow | undefined, { id }: Pick<Session, "id">): boole
   return node?.kind === "machine" && node.id === id;
 }
 
-function copied({ name }: Session): Trouble {
+function copied({ name }: Session): Problem {
   return {
     kind: "machine_name_taken",
-    text: `Another agent runs as ${name} with the same key, so one of them has a copy of the other's data folder. Give one another raft.node_name and an empty data folder.`,
+    text: `Another agent runs as ${name} with the same key, so one of them has a copy of the other's data directory. Give it another raft.node_name and an empty data directory.`,
   };
 }
 
-function nameTaken(name: string, address: string): Trouble {
+function nameTaken(name: string, address: string): Problem {
   return {
     kind: "machine_name_taken",
     text: `Another machine, at ${address}, has the name ${name}. Give one of them another raft.node_name.`,
   };
 }
 
-function notOwn(name: string, address: string): Trouble {
+function notOwn(name: string, address: string): Problem {
   return {
     kind: "machine_name_taken",
     text: `The catalog has a node ${name} at ${address}, and this agent has no ACL token that may register all of its services. Register a service at this agent with such a token, deregister that node, or set another raft.node_name.`,
@@ -266,13 +268,13 @@ function notOwn(name: string, address: string): Trouble {
 }
 
 /** The catalog rejects the name or the metadata. */
-function impossible(cause: unknown): Trouble {
+function impossible(cause: unknown): Problem {
   return { kind: "machine_not_listed", text: messageOf(cause) };
 }
 
-function tooEarly(has: number, needs: number): Trouble {
+function tooEarly(has: number, needs: number): Problem {
   return {
     kind: "machine_not_listed",
-    text: `The registry knows machines from cluster version ${needs} on, and the cluster has ${has}: run konsul cluster upgrade finalize.`,
+    text: `Client agents need cluster version ${needs}, and the cluster has ${has}: run konsul cluster upgrade finalize.`,
   };
 }

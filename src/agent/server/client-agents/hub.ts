@@ -4,7 +4,7 @@ import type { RaftNode } from "../../../node/index.ts";
 import { encodeMembership } from "../../../raft/index.ts";
 import { AwakeClock, type Replica } from "../../../replica/index.ts";
 import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
-import { isKnownToken, rightsFor } from "../../protocol/acl-state.ts";
+import { aclStateFor, isKnownToken } from "../../protocol/acl-state.ts";
 import {
   prepareMessage,
   readMessage,
@@ -14,19 +14,26 @@ import {
   type StreamMessage,
 } from "../../protocol/messages.ts";
 import { HeartbeatReports, type HeartbeatReportsOptions } from "./heartbeat-reports.ts";
-import { NOT_WRITTEN, registryIndex, secretsIn, servicesOf, writeForMachine, type Judge } from "./node-writes.ts";
-import { Feed } from "./registry-feed.ts";
+import {
+  mayTakeOver,
+  NOT_WRITTEN,
+  registryIndex,
+  secretsIn,
+  servicesOf,
+  writeForMachine,
+  type Authorize,
+} from "./node-writes.ts";
+import { RegistryFeed } from "./registry-feed.ts";
 import { RequestReceiver } from "./request-receiver.ts";
 import type { Fetch, Session } from "./session.ts";
-import { mayTakeOver } from "./takeover.ts";
 
 /** A client agent sends a heartbeat every 3 s. */
 const SILENCE_MS_MAX = 9_000;
 /** On a standby connection it sends one every 30 s. */
 const IDLE_MS_MAX = 90_000;
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 const TICK_MS = 200;
-const RIGHTS_MS = 50;
+const ACL_MS = 50;
 const SILENT_FOR_EVER_MS = 2 ** 40;
 /**
  * The number of client agents that get a frame in one turn of the event loop, so that Raft's messages never wait long.
@@ -35,8 +42,8 @@ const SENDS_IN_TURN = 200;
 /** A client agent that reads more slowly than the catalog changes is disconnected, and then resynchronises. */
 const QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 /** A full sync pauses while this many bytes are queued. */
-const COPY_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
-const QUEUE_LOOK_MS = 20;
+const SYNC_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
+const QUEUE_POLL_MS = 20;
 /** The request that removes a machine may have come through its connection, and gets its response first. */
 const REMOVED_MS = 250;
 const SECRETS_MAX = 100;
@@ -47,7 +54,7 @@ export interface HubOptions {
   readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness" | "prepareRead">;
   readonly transport: Pick<TcpTransport, "serveAgents">;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
-  readonly tellLeader: HeartbeatReportsOptions["tellLeader"];
+  readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
   /** Counts the bytes sent to keep the client agents' caches up to date. */
   readonly onSent: (bytes: number) => void;
   /** The delay until a change has been sent to all client agents. */
@@ -55,18 +62,18 @@ export interface HubOptions {
 }
 
 /** Holds the connections of all client agents that chose this server. */
-export class MachineHub {
+export class ClientAgentHub {
   readonly #options: HubOptions;
   readonly #sessions = new Map<Connection, Session>();
   readonly #calls: Calls;
-  readonly #feed: Feed;
+  readonly #feed: RegistryFeed;
   /** A pause of this server must not count as missed heartbeats. */
   readonly #awake: AwakeClock;
-  readonly #rollCall: HeartbeatReports;
+  readonly #reports: HeartbeatReports;
   readonly #ends: readonly (() => void)[];
   #fetchFor: ((machine: string) => Fetch) | undefined;
-  #judge: Judge | undefined;
-  #rightsTimer: Timer | undefined;
+  #authorize: Authorize | undefined;
+  #aclTimer: Timer | undefined;
 
   constructor(options: HubOptions) {
     this.#options = options;
@@ -74,16 +81,16 @@ export class MachineHub {
     this.#calls = new Calls(clock);
     // A call that cannot be decoded or executed gets an empty response.
     this.#calls.serve(
-      ({ method, body, peer }, answer) => void this.#answer(method, body, peer).then(answer, () => answer(EMPTY_BYTES)),
+      ({ method, body, peer }, answer) => void this.#handle(method, body, peer).then(answer, () => answer(EMPTY_BYTES)),
     );
     this.#awake = new AwakeClock(clock);
-    this.#rollCall = new HeartbeatReports({
+    this.#reports = new HeartbeatReports({
       ...options,
       sessions: () => [...this.#sessions.values()].filter(({ hello }) => hello !== undefined),
       awakeNow: () => this.#awake.now(),
       mayTakeOver: async (session) => this.#mayTakeOver(session),
     });
-    this.#feed = new Feed({
+    this.#feed = new RegistryFeed({
       clock,
       fsm: replica.fsm,
       send: (frame, since) =>
@@ -92,11 +99,11 @@ export class MachineHub {
           ({ isLive }) => isLive,
           () => options.onDelay?.(Math.max(0, clock.wall() - since) / 1000),
         ),
-      onReset: () => this.#feedAnew(),
+      onReset: () => this.#resyncAll(),
     });
     node.observe({
       onObservation: ({ kind }) => {
-        if (kind === "leader" || kind === "membership") this.#tellAll(this.#members());
+        if (kind === "leader" || kind === "membership") this.#broadcast(this.#members());
       },
     });
     transport.serveAgents({
@@ -112,17 +119,17 @@ export class MachineHub {
         const session = this.#sessions.get(connection);
         if (session === undefined) return;
         session.hello = undefined;
-        session.answering.endAll();
+        session.requests.endAll();
         this.#sessions.delete(connection);
       },
     });
     this.#ends = [
       repeat(clock, TICK_MS, () => this.#awake.tick()),
-      repeat(clock, LOOK_MS, () => this.#closeSilent()),
-      replica.fsm.acl.onChange(() => this.#onRights()),
+      repeat(clock, POLL_MS, () => this.#closeSilent()),
+      replica.fsm.acl.onChange(() => this.#onAclChange()),
       replica.fsm.registry.onChange((change) => this.#closeRemoved(change)),
       this.#feed.stop,
-      this.#rollCall.stop,
+      this.#reports.stop,
     ];
   }
 
@@ -130,8 +137,8 @@ export class MachineHub {
    * Starts serving requests. `fetchFor` returns the handler for a machine's clients, and `authorize` checks their
    * registrations.
    */
-  serveRequests(fetchFor: (machine: string) => Fetch, judge: Judge): void {
-    [this.#fetchFor, this.#judge] = [fetchFor, judge];
+  serveRequests(fetchFor: (machine: string) => Fetch, authorize: Authorize): void {
+    [this.#fetchFor, this.#authorize] = [fetchFor, authorize];
     for (const session of this.#sessions.values()) session.fetch = undefined;
   }
 
@@ -143,15 +150,15 @@ export class MachineHub {
   /** Sends the client agents to other servers. Their requests are still served until the peer port closes. */
   stop(): void {
     for (const end of this.#ends) end();
-    this.#rightsTimer?.cancel();
-    this.#tellAll({ kind: "leave", to: "" });
+    this.#aclTimer?.cancel();
+    this.#broadcast({ kind: "leave", to: "" });
   }
 
   #onReady(connection: Connection, { name, id, boot, publicKey }: Introduction): void {
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
     const { clock, replica } = this.#options;
-    const answering = new RequestReceiver({
+    const requests = new RequestReceiver({
       clock,
       send: (message) => sendMessage(connection, message),
       fetch: (request) => {
@@ -164,7 +171,7 @@ export class MachineHub {
       name,
       id,
       boot,
-      answering,
+      requests,
       send: (message) => void sendMessage(connection, message),
       fetch: undefined,
       hello: undefined,
@@ -173,26 +180,26 @@ export class MachineHub {
       heardAt: this.#awake.now(),
       awayMs: 0,
       secrets: new Set(),
-      trouble: undefined,
+      problem: undefined,
       refusal: undefined,
     };
     this.#sessions.set(connection, session);
   }
 
-  async #answer(method: string, body: Uint8Array, asker: Introduction): Promise<Uint8Array> {
+  async #handle(method: string, body: Uint8Array, agent: Introduction): Promise<Uint8Array> {
     const { fsm } = this.#options.replica;
-    if (method === "rights") return this.#rights(body);
+    if (method === "rights") return this.#aclState(body);
     // It would change the services of the machine whose data directory was copied.
-    if (this.#rollCall.isTwin(asker)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
+    if (this.#reports.isDuplicate(agent)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
     if (method === "services") {
       // A stale read could miss services, which would then be lost permanently.
       const failure = await this.#options.replica.prepareRead({ isConsistent: true });
-      return failure === undefined ? servicesOf(fsm, asker, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
+      return failure === undefined ? servicesOf(fsm, agent, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
     }
-    const judge = this.#judge;
-    if (method !== "write" || judge === undefined) return EMPTY_BYTES;
-    if (fsm.registry.node(asker.name)?.kind !== "machine") await this.#claim(asker, secretsIn(body));
-    return writeForMachine(this.#options.replica, { asker, body, judge });
+    const authorize = this.#authorize;
+    if (method !== "write" || authorize === undefined) return EMPTY_BYTES;
+    if (fsm.registry.node(agent.name)?.kind !== "machine") await this.#claim(agent, secretsIn(body));
+    return writeForMachine(this.#options.replica, { agent, body, authorize });
   }
 
   /** The tokens of its services may allow the machine to take over its node. */
@@ -202,15 +209,15 @@ export class MachineHub {
       const known = session.secrets.size;
       for (const secret of secrets)
         if (secret !== "" && session.secrets.size < SECRETS_MAX) session.secrets.add(secret);
-      if (session.secrets.size > known) await this.#rollCall.list(session);
+      if (session.secrets.size > known) await this.#reports.list(session);
     }
   }
 
   async #mayTakeOver({ name, secrets }: Session): Promise<boolean | undefined> {
     const { replica, cluster } = this.#options;
-    const judge = this.#judge;
+    const authorize = this.#authorize;
     if (!cluster.hasAccessControl) return true;
-    return judge && mayTakeOver(replica.fsm.registry, name, { secrets, judge }).catch(() => undefined);
+    return authorize && mayTakeOver(replica.fsm.registry, name, { secrets, authorize }).catch(() => undefined);
   }
 
   /** A machine that was removed must connect again, and so prove a join token that is valid now. */
@@ -226,12 +233,12 @@ export class MachineHub {
     }
   }
 
-  async #rights(secretHash: Uint8Array): Promise<Uint8Array> {
+  async #aclState(secretHash: Uint8Array): Promise<Uint8Array> {
     const { replica } = this.#options;
     const { acl } = replica.fsm;
     // The token may have just been created. A server that cannot confirm its state must not report it as unknown.
     const isSure = isKnownToken(acl, secretHash) || (await replica.prepareRead({ isConsistent: true })) === undefined;
-    return isSure ? rightsFor(acl, secretHash) : EMPTY_BYTES;
+    return isSure ? aclStateFor(acl, secretHash) : EMPTY_BYTES;
   }
 
   #onMessage(connection: Connection, session: Session, message: StreamMessage): void {
@@ -240,8 +247,8 @@ export class MachineHub {
     else if (message.kind === "left") [session.hello, session.isLive] = [undefined, false];
     else if (message.kind === "bye") void this.#onBye(connection, session, message);
     else if (message.kind === "trouble")
-      session.trouble = message.problem === "" ? undefined : { kind: message.problem, text: message.text };
-    else session.answering.onMessage(message);
+      session.problem = message.problem === "" ? undefined : { kind: message.problem, text: message.text };
+    else session.requests.onMessage(message);
   }
 
   #onHello(connection: Connection, session: Session, hello: MessageOf<"hello">): void {
@@ -253,13 +260,13 @@ export class MachineHub {
     sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, ...cluster });
     sendMessage(connection, this.#members());
     this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
-    void this.#rollCall.list(session);
+    void this.#reports.list(session);
   }
 
   async #onBye(connection: Connection, session: Session, { awayMs }: MessageOf<"bye">): Promise<void> {
     session.hello = undefined;
     session.awayMs = awayMs;
-    if (awayMs === 0) await this.#rollCall.remove(session);
+    if (awayMs === 0) await this.#reports.remove(session);
     connection.close();
   }
 
@@ -278,25 +285,25 @@ export class MachineHub {
   /** Backpressure: the promise resolves when the queue has drained. A full sync may be larger than any queue. */
   #sendNext(connection: Connection, frame: Uint8Array): Promise<void> | undefined {
     this.#send(connection, frame);
-    const isFull = (): boolean => connection.queuedBytes > COPY_QUEUE_BYTES_MAX;
+    const isFull = (): boolean => connection.queuedBytes > SYNC_QUEUE_BYTES_MAX;
     const { clock } = this.#options;
     const drained = async (): Promise<void> => {
-      while (isFull()) await pause(clock, QUEUE_LOOK_MS);
+      while (isFull()) await pause(clock, QUEUE_POLL_MS);
     };
     return isFull() ? drained() : undefined;
   }
 
-  #feedAnew(): void {
+  #resyncAll(): void {
     for (const [connection, session] of this.#sessions)
       if (session.hello !== undefined) this.#catchUp(connection, session, 0);
   }
 
   /** One entry may change many tokens. */
-  #onRights(): void {
+  #onAclChange(): void {
     const { clock } = this.#options;
-    this.#rightsTimer ??= clock.at(clock.now() + RIGHTS_MS, () => {
-      this.#rightsTimer = undefined;
-      this.#tellAll({ kind: "rights" });
+    this.#aclTimer ??= clock.at(clock.now() + ACL_MS, () => {
+      this.#aclTimer = undefined;
+      this.#broadcast({ kind: "rights" });
     });
   }
 
@@ -312,7 +319,7 @@ export class MachineHub {
     return Math.min(Math.max(0, Math.round(now - core.leaderContact)), SILENT_FOR_EVER_MS);
   }
 
-  #tellAll(message: StreamMessage): void {
+  #broadcast(message: StreamMessage): void {
     this.#sendToAll(prepareMessage(message, new ByteWriter()), ({ hello }) => hello !== undefined);
   }
 

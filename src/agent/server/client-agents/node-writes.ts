@@ -3,13 +3,16 @@ import {
   decodeCommand,
   differences,
   encodeCommand,
+  healthCheck,
   nodeInput,
+  registration,
   registryScope,
   rowsOn,
   SERF_HEALTH,
   withoutSecrets,
   type Command,
   type InstanceRow,
+  type RegistryQueries,
   type RegistryRegister,
 } from "../../../fsm/index.ts";
 import type { Replica, WriteRefusal } from "../../../replica/index.ts";
@@ -18,16 +21,16 @@ import type { Session } from "./session.ts";
 
 const { decode, encode } = format;
 
-const NOT_OWN = "A machine may write what stands on its own node, and nothing else";
+const NOT_OWN = "A client agent may write only to its own node";
 
-type Asked = format.ValueOf<typeof nodeWritesFormat>[number];
+type NodeWrite = format.ValueOf<typeof nodeWritesFormat>[number];
 
 export const NOT_WRITTEN = encode(writtenFormat, { isDone: false, index: 0, services: [], denied: [], obstacle: "" });
 
 /** Why this token may not register these rows; undefined: it may. */
-export type Judge = (secret: string, command: RegistryRegister) => Promise<string | undefined>;
+export type Authorize = (secret: string, command: RegistryRegister) => Promise<string | undefined>;
 
-type Asker = Pick<Session, "name" | "id">;
+type Agent = Pick<Session, "name" | "id">;
 
 /**
  * Applies a client agent's writes, which must concern its own node. A registration needs a token with that permission.
@@ -35,18 +38,18 @@ type Asker = Pick<Session, "name" | "id">;
  */
 export async function writeForMachine(
   replica: Pick<Replica, "fsm" | "write">,
-  { asker, body, judge }: { readonly asker: Asker; readonly body: Uint8Array; readonly judge: Judge },
+  { agent, body, authorize }: { readonly agent: Agent; readonly body: Uint8Array; readonly authorize: Authorize },
 ): Promise<Uint8Array> {
   const { fsm } = replica;
-  const node = nodeOf(fsm, asker);
+  const node = nodeOf(fsm, agent);
   if (node === undefined) return NOT_WRITTEN;
   const denied: { at: number; reason: string }[] = [];
   const ids = new Set<string>();
   let obstacle = "";
-  const take = async ({ token, command }: Asked, at: number): Promise<boolean> => {
+  const take = async ({ token, command }: NodeWrite, at: number): Promise<boolean> => {
     const own = aboutNode(decodeCommand(command), node);
     const isRegistration = own?.kind === "registry-register";
-    const reason = own === undefined ? NOT_OWN : isRegistration ? await judge(token, own) : undefined;
+    const reason = own === undefined ? NOT_OWN : isRegistration ? await authorize(token, own) : undefined;
     if (own !== undefined && reason === undefined) {
       for (const id of servicesIn(fsm, own)) ids.add(id);
       const outcome = await replica.write(own, { forwards: true });
@@ -101,8 +104,8 @@ function servicesIn({ registry }: Pick<Replica["fsm"], "registry">, command: Com
  * The commands that register everything on the machine's node, for an agent that has lost its local state. The agent
  * has only proved a join token, so with ACLs it gets no secrets of checks. Without ACLs it could read them in a backup.
  */
-export function servicesOf(fsm: Replica["fsm"], asker: Asker, hasAcls: boolean): Uint8Array {
-  const node = nodeOf(fsm, asker);
+export function servicesOf(fsm: Replica["fsm"], agent: Agent, hasAcls: boolean): Uint8Array {
+  const node = nodeOf(fsm, agent);
   if (node === undefined) return EMPTY_BYTES;
   const { instances, checks } = rowsOn(fsm.registry, node);
   // The agent adopts the services that were already on its node, such as those from `konsul migrate`.
@@ -126,7 +129,7 @@ export function registryIndex({ registry }: Pick<Replica["fsm"], "registry">): L
   return Math.max(registry.indexOf(registryScope.everything), registry.indexOf(registryScope.nodes));
 }
 
-function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: Asker): string | undefined {
+function nodeOf({ registry }: Pick<Replica["fsm"], "registry">, { name, id }: Agent): string | undefined {
   const node = registry.node(name);
   return node?.kind === "machine" && node.id === id ? node.name : undefined;
 }
@@ -147,4 +150,27 @@ function aboutNode(command: Command, node: string): Command | undefined {
   }
   if (command.kind !== "registry-report") return undefined;
   return command.results.every((one) => isHere(one.node) && one.checkId !== SERF_HEALTH) ? command : undefined;
+}
+
+/**
+ * Whether a client agent may take over a node that no client agent keeps, such as that of an external service. The
+ * node's traffic would go to the agent, so its join token is not enough: for each service on the node, one of its ACL
+ * tokens, or the anonymous one, must be allowed to register it. A node without services needs the permission to write
+ * the node. Rejects while the permissions of a token are unknown.
+ */
+export async function mayTakeOver(
+  registry: RegistryQueries,
+  name: string,
+  { secrets, authorize }: { readonly secrets: Iterable<string>; readonly authorize: Authorize },
+): Promise<boolean> {
+  const tokens = [...new Set(["", ...secrets])];
+  const isAllowed = async (command: RegistryRegister): Promise<boolean> => {
+    for (const secret of tokens) if ((await authorize(secret, command)) === undefined) return true;
+    return false;
+  };
+  const services = new Map(registry.instancesOn(name).map(({ instance }) => [instance.service, instance]));
+  const parts =
+    services.size === 0 ? [{ checks: [healthCheck("passing")] }] : services.values().map((service) => ({ service }));
+  for (const part of parts) if (!(await isAllowed(registration(nodeInput(name), part)))) return false;
+  return true;
 }

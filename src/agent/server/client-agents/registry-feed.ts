@@ -15,7 +15,7 @@ const ROWS_IN_FRAME = 2_000;
 /** Before compression. With one more row it still fits into a frame. */
 const ROW_BYTES_IN_FRAME = FRAME_BYTES_MAX / 2;
 
-export interface FeedOptions {
+export interface RegistryFeedOptions {
   readonly clock: Clock;
   readonly fsm: Pick<KonsulFsm, "registry" | "stateIndex">;
   /**
@@ -39,8 +39,8 @@ interface Missing {
 }
 
 /** Streams catalog changes to client agents, in batches that are encoded once for all. */
-export class Feed {
-  readonly #options: FeedOptions;
+export class RegistryFeed {
+  readonly #options: RegistryFeedOptions;
   readonly #steps: StepQueue;
   #changed = new ChangedRows();
   /** The wall clock time of the first unsent change. */
@@ -53,7 +53,7 @@ export class Feed {
   #whole: Missing | undefined;
   readonly stop: () => void;
 
-  constructor(options: FeedOptions) {
+  constructor(options: RegistryFeedOptions) {
     this.#options = options;
     const { clock, fsm } = options;
     this.#steps = new StepQueue(clock);
@@ -84,7 +84,7 @@ export class Feed {
 
   /** The frames that follow this index, as far as they exist now. */
   #missing(at: number): Missing {
-    if (!this.#leadsOnFrom(at)) return this.#wholeCopy();
+    if (!this.#covers(at)) return this.#fullSync();
     const batches = this.#kept.filter(({ to }) => to > at);
     return { to: batches.at(-1)?.to ?? at, frames: batches.map(({ frame }) => frame) };
   }
@@ -92,7 +92,7 @@ export class Feed {
   #onChange(change: RegistryChange): void {
     const { clock } = this.#options;
     // No batch can span a restore.
-    if (change.isReset) return this.#beginAnew();
+    if (change.isReset) return this.#reset();
     this.#changed.add(change);
     if (this.#since !== undefined) return;
     this.#since = clock.wall();
@@ -100,7 +100,7 @@ export class Feed {
     clock.at(clock.now() + (isBusy ? GATHER_BUSY_MS : GATHER_MS), () => this.#flush());
   }
 
-  #beginAnew(): void {
+  #reset(): void {
     const { clock, fsm, onReset } = this.#options;
     [this.#kept, this.#keptBytes, this.#whole, this.#changed] = [[], 0, undefined, new ChangedRows()];
     this.#sentTo = fsm.stateIndex;
@@ -115,7 +115,7 @@ export class Feed {
     const terms = { from, to: this.#sentTo, since, hasMore: false };
     const frame = rowsFrame([...fsm.registry.rows.changed(changed)], terms);
     // No client agent accepts a longer frame. A full sync is sent in parts.
-    if (frame.length > FRAME_BYTES_MAX) return this.#beginAnew();
+    if (frame.length > FRAME_BYTES_MAX) return this.#reset();
     this.#keep({ ...terms, frame });
     send(frame, since);
   }
@@ -127,13 +127,13 @@ export class Feed {
   }
 
   /** Whether the retained batches cover everything after this index. */
-  #leadsOnFrom(index: number): boolean {
+  #covers(index: number): boolean {
     return (this.#kept[0]?.from ?? this.#sentTo) <= index;
   }
 
   /** Built once for all client agents that need it at about the same time. */
-  #wholeCopy(): Missing {
-    if (this.#whole === undefined || !this.#leadsOnFrom(this.#whole.to)) this.#whole = this.#makeWhole();
+  #fullSync(): Missing {
+    if (this.#whole === undefined || !this.#covers(this.#whole.to)) this.#whole = this.#makeWhole();
     return this.#whole;
   }
 
@@ -178,13 +178,13 @@ function* wholeFrames(all: Iterable<CopiedRow>, to: number, frames: Uint8Array[]
   frames.push(rowsFrame(rows, { from: 0, to, since: 0, hasMore: false }));
 }
 
-interface BatchTerms {
+interface BatchHeader {
   readonly from: number;
   readonly to: number;
   readonly since: number;
   readonly hasMore: boolean;
 }
 
-function rowsFrame(rows: readonly CopiedRow[], terms: BatchTerms): Uint8Array {
+function rowsFrame(rows: readonly CopiedRow[], terms: BatchHeader): Uint8Array {
   return prepareMessage({ kind: "rows", ...terms, rows: packRows(rows) }, new ByteWriter());
 }

@@ -14,7 +14,7 @@ export interface RequestReceiverOptions {
   readonly registryIndex: () => number;
 }
 
-interface Answered {
+interface RunningRequest {
   readonly abort: AbortController;
   readonly received: IncomingBody | undefined;
   sent: OutgoingBody | undefined;
@@ -23,7 +23,7 @@ interface Answered {
 /** The server's side of the requests that a client agent forwards. */
 export class RequestReceiver {
   readonly #options: RequestReceiverOptions;
-  readonly #running = new Map<number, Answered>();
+  readonly #running = new Map<number, RunningRequest>();
 
   constructor(options: RequestReceiverOptions) {
     this.#options = options;
@@ -31,7 +31,7 @@ export class RequestReceiver {
 
   /** Ignores messages of other kinds. */
   onMessage(message: StreamMessage): void {
-    if (message.kind === "request") void this.#answer(message);
+    if (message.kind === "request") void this.#handle(message);
     else if (message.kind === "part") this.#running.get(message.number)?.received?.take(message.body, message.hasMore);
     else if (message.kind === "read") this.#running.get(message.number)?.sent?.onRead();
     else if (message.kind === "cancel") this.#end(message.number);
@@ -42,7 +42,7 @@ export class RequestReceiver {
     for (const number of this.#running.keys()) this.#end(number);
   }
 
-  async #answer({ number, method, path, headers, body, hasMore }: MessageOf<"request">): Promise<void> {
+  async #handle({ number, method, path, headers, body, hasMore }: MessageOf<"request">): Promise<void> {
     const { send, fetch } = this.#options;
     const abort = new AbortController();
     const received = hasMore
@@ -52,7 +52,7 @@ export class RequestReceiver {
         })
       : undefined;
     received?.take(body, true);
-    const answered: Answered = { abort, received, sent: undefined };
+    const answered: RunningRequest = { abort, received, sent: undefined };
     this.#running.set(number, answered);
     const given: [string, string][] = headers.map(([name, value]) => [name, value]);
     const content = received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
@@ -67,7 +67,7 @@ export class RequestReceiver {
     this.#running.delete(number);
   }
 
-  async #reply(number: number, answered: Answered, response: Response): Promise<void> {
+  async #reply(number: number, answered: RunningRequest, response: Response): Promise<void> {
     const { send, clock, registryIndex } = this.#options;
     const { status, headers } = response;
     const head = { kind: "answer", number, status, headers: [...headers], index: registryIndex() } as const;
@@ -85,7 +85,7 @@ export class RequestReceiver {
     const answered = this.#running.get(number);
     if (answered === undefined) return;
     answered.abort.abort();
-    answered.received?.fail("the client went away");
+    answered.received?.fail("the client disconnected");
     answered.sent?.cancel();
   }
 }

@@ -3,7 +3,7 @@ import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
 import type { RequestReceiver } from "./request-receiver.ts";
 
 export type Fetch = (request: Request) => Response | Promise<Response>;
-export type Trouble = Pick<MachineTrouble, "kind" | "text">;
+export type Problem = Pick<MachineTrouble, "kind" | "text">;
 
 /** A client agent's connection to this server. */
 export interface Session {
@@ -12,7 +12,7 @@ export interface Session {
   readonly id: string;
   /** The boot ID of the agent's process. */
   readonly boot: string;
-  readonly answering: RequestReceiver;
+  readonly requests: RequestReceiver;
   readonly send: (message: StreamMessage) => void;
   /** Handles the requests of the agent's clients. Created for the first one. */
   fetch: Fetch | undefined;
@@ -29,7 +29,7 @@ export interface Session {
   /** The ACL tokens of the services that it has tried to register while its node was not listed. */
   readonly secrets: Set<string>;
   /** A problem that the agent reports. */
-  trouble: Trouble | undefined;
+  problem: Problem | undefined;
   /** Why its node is not in the catalog; with empty texts: it is; undefined: not known yet. */
-  refusal: Trouble | undefined;
+  refusal: Problem | undefined;
 }

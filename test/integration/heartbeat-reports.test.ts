@@ -31,7 +31,7 @@ async function world(count: number) {
     return { name: `M${at}`, id: `id-${at}`, hello: { ...hello }, heardAt: 0, awayMs: 0, send, told };
   }) as unknown as (Session & { told: string[] })[];
   const reports: MachineReport[] = [];
-  const rollCall = new HeartbeatReports({
+  const heartbeats = new HeartbeatReports({
     clock,
     replica: {
       fsm,
@@ -42,7 +42,7 @@ async function world(count: number) {
     } as never,
     sessions: () => machines,
     awakeNow: () => now,
-    tellLeader: async (report) => {
+    reportToLeader: async (report) => {
       reports.push(report);
       return { isKnown: true, moveTo: "" };
     },
@@ -57,14 +57,14 @@ async function world(count: number) {
       for (let turn = 0; turn < 20 + 5 * count; turn += 1) await Promise.resolve();
     }
   };
-  for (const machine of machines) await rollCall.list(machine);
+  for (const machine of machines) await heartbeats.list(machine);
   await pass(10_000);
   const lookupsIn = async (ms: number) => {
     const before = lookups();
     await pass(ms);
     return lookups() - before;
   };
-  return { fsm, apply, machines, reports, pass, lookupsIn, rollCall };
+  return { fsm, apply, machines, reports, pass, lookupsIn, heartbeats };
 }
 
 test("at rest no machine is looked up, however many there are", async () => {
@@ -74,7 +74,7 @@ test("at rest no machine is looked up, however many there are", async () => {
   expect(await lookupsIn(60_000)).toBe(0);
 });
 
-test("a machine that leaves right after it came is away, and was not called gone before", async () => {
+test("a machine that leaves right after it connected is away, and was not called gone before", async () => {
   const { machines, reports, pass } = await world(2);
   expect(reports.flatMap(({ gone }) => gone)).toEqual([]);
   const [first] = machines.splice(0, 1);
@@ -84,14 +84,14 @@ test("a machine that leaves right after it came is away, and was not called gone
 });
 
 test("what others change on a machine's node is put right", async () => {
-  const { fsm, apply, machines, pass, lookupsIn, rollCall, reports } = await world(10);
+  const { fsm, apply, machines, pass, lookupsIn, heartbeats, reports } = await world(10);
   apply({ kind: "registry-deregister", node: "m1" });
   apply({ kind: "registry-deregister", node: "m2", checkId: SERF_HEALTH });
   const node = fsm.registry.node("m3");
   apply({ kind: "registry-machine", name: "M3", id: "id-3", ...agentNodeFields("6.6.6.6", {}) });
   // This one has another address now.
   Object.assign(machines[4], { hello: { ...machines[4].hello, address: "10.0.0.4" } });
-  await rollCall.list(machines[4]);
+  await heartbeats.list(machines[4]);
   await pass(10_000);
   expect(fsm.registry.node("m1")?.id).toBe("id-1");
   expect(fsm.registry.checkOn("m2", SERF_HEALTH)).toBeDefined();

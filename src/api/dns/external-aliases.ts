@@ -5,8 +5,8 @@ import { Malformed, readName, u16 } from "./read-name.ts";
 import { RCODE, TYPE, type Name, type ResourceRecord } from "./record-types.ts";
 import type { Recursors } from "./recursors.ts";
 
-/** Adds the addresses behind an alias in another domain: most clients do not look it up themselves. */
-export async function withForeignAddresses(answer: Answer, type: number, recursors: Recursors): Promise<Answer> {
+/** Resolves a CNAME into another domain, since most clients do not do that themselves. */
+export async function resolveExternalAlias(answer: Answer, type: number, recursors: Recursors): Promise<Answer> {
   if (answer.alias === undefined) return answer;
   const question = questionFor(answer.alias, type === TYPE.aaaa ? TYPE.aaaa : TYPE.a);
   const overUdp = await recursors.ask(question, "udp");
@@ -18,7 +18,7 @@ export async function withForeignAddresses(answer: Answer, type: number, recurso
   return { ...answer, rcode, answers: [...answer.answers, ...addressesIn(given)] };
 }
 
-/** Asks for recursion. */
+/** Builds a query with the RD flag. */
 function questionFor(name: Name, type: number): Uint8Array {
   const labels = name.map((label) => Buffer.from(String.fromCharCode(label.length) + label, "latin1"));
   const head = Uint8Array.of(0, 0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0);

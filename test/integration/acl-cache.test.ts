@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { AclCache } from "../../src/agent/client/acl-cache.ts";
-import { rightsFor } from "../../src/agent/protocol/acl-state.ts";
+import { aclStateFor } from "../../src/agent/protocol/acl-state.ts";
 import { utf8 } from "../../src/base/index.ts";
 import { ANONYMOUS, createKonsulFsm } from "../../src/fsm/index.ts";
 import { applyNext } from "../../src/fsm/testing/log.ts";
@@ -8,19 +8,19 @@ import { applyNext } from "../../src/fsm/testing/log.ts";
 const hashOf = (letter) => letter.repeat(64);
 const TOKEN = { description: "", policies: [], expiresAt: 0 };
 
-test("a token that was deleted has no rights on a machine that knew it, and others keep theirs", async () => {
+test("a token that was deleted has no permissions on a machine that knew it, and others keep theirs", async () => {
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-policy-set", name: "ops", description: "", rules: [] });
   for (const name of ["a", "b"]) {
     const token = { accessor: name, secretHash: hashOf(name), description: "", policies: ["ops"], expiresAt: 0 };
     applyNext(servers, { kind: "acl-token-create", ...token });
   }
-  const server = { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) };
+  const server = { call: async (_, body) => ({ kind: "answer", body: aclStateFor(servers.acl, body) }) };
   const rights = new AclCache({ states: [copy], link: { server } });
-  for (const name of ["a", "b"]) expect(await rights.know(hashOf(name))).toBe(true);
+  for (const name of ["a", "b"]) expect(await rights.resolve(hashOf(name))).toBe(true);
   applyNext(servers, { kind: "acl-token-delete", accessor: "a" });
-  rights.outdate();
-  expect([await rights.know(hashOf("a")), await rights.know(hashOf("b"))]).toEqual([false, true]);
+  rights.invalidate();
+  expect([await rights.resolve(hashOf("a")), await rights.resolve(hashOf("b"))]).toEqual([false, true]);
   expect(copy.acl.identify(hashOf("a"))).toBeUndefined();
   expect(copy.acl.identify(hashOf("b"))?.policies).toEqual(["ops"]);
   expect(copy.acl.policy("ops")).toBeDefined();
@@ -30,49 +30,49 @@ test("a machine forgets tokens that were used long ago, and never what everybody
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-policy-set", name: "all", description: "", rules: [] });
   applyNext(servers, { kind: "acl-token-update", accessor: ANONYMOUS, description: "", policies: ["all"] });
-  const server = { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) };
+  const server = { call: async (_, body) => ({ kind: "answer", body: aclStateFor(servers.acl, body) }) };
   const rights = new AclCache({ states: [copy], link: { server } });
-  await rights.know("");
+  await rights.resolve("");
   for (let at = 0; at < 1100; at += 1) {
     const secretHash = String(at).padStart(64, "0");
     applyNext(servers, { kind: "acl-token-create", accessor: `t${at}`, secretHash, ...TOKEN });
-    expect(await rights.know(secretHash)).toBe(true);
+    expect(await rights.resolve(secretHash)).toBe(true);
   }
   expect(copy.acl.tokenCount).toBeLessThan(1010);
   expect(copy.acl.anonymous().policies).toEqual(["all"]);
 });
 
-test("a server that answers late does not bring back rights that were taken away", async () => {
+test("a server that answers late does not bring back permissions that were taken away", async () => {
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-policy-set", name: "all", description: "", rules: [] });
   applyNext(servers, { kind: "acl-token-create", accessor: "a", secretHash: hashOf("a"), ...TOKEN, policies: ["all"] });
   const late = Promise.withResolvers();
   const link = { server: { call: async () => late.promise } };
   const rights = new AclCache({ states: [copy], link });
-  const asked = rights.know(hashOf("a"));
-  const before = rightsFor(servers.acl, Buffer.from(hashOf("a")));
+  const asked = rights.resolve(hashOf("a"));
+  const before = aclStateFor(servers.acl, Buffer.from(hashOf("a")));
   applyNext(servers, { kind: "acl-token-update", accessor: "a", description: "", policies: [] });
-  link.server = { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) };
-  rights.outdate();
-  expect(await rights.know(hashOf("a"))).toBe(true);
+  link.server = { call: async (_, body) => ({ kind: "answer", body: aclStateFor(servers.acl, body) }) };
+  rights.invalidate();
+  expect(await rights.resolve(hashOf("a"))).toBe(true);
   late.resolve({ kind: "answer", body: before });
   expect(await asked).toBe(true);
   expect(copy.acl.identify(hashOf("a"))?.policies).toEqual([]);
 });
 
-test("a server that cannot find out leaves the rights as they were", async () => {
+test("a server that cannot find out leaves the permissions as they were", async () => {
   const [servers, copy] = [createKonsulFsm(), createKonsulFsm({ watchWindow: 1 })];
   applyNext(servers, { kind: "acl-token-create", accessor: "a", secretHash: hashOf("a"), ...TOKEN });
-  const link = { server: { call: async (_, body) => ({ kind: "answer", body: rightsFor(servers.acl, body) }) } };
+  const link = { server: { call: async (_, body) => ({ kind: "answer", body: aclStateFor(servers.acl, body) }) } };
   const rights = new AclCache({ states: [copy], link });
-  await rights.know(hashOf("a"));
-  rights.outdate();
+  await rights.resolve(hashOf("a"));
+  rights.invalidate();
   link.server = { call: async () => ({ kind: "answer", body: new Uint8Array(0) }) };
-  expect([await rights.know(hashOf("a")), await rights.know(hashOf("b"))]).toEqual([true, false]);
+  expect([await rights.resolve(hashOf("a")), await rights.resolve(hashOf("b"))]).toEqual([true, false]);
   expect(copy.acl.identify(hashOf("a"))?.accessor).toBe("a");
 });
 
-test("a machine starts, too, where another release has written what it remembers of rights", async () => {
+test("a machine starts, too, where another release has written what it remembers of permissions", async () => {
   const warnings = [];
   const fields = new Map([[hashOf("a"), Buffer.from(utf8("other")).toString("base64")]]);
   const read = (take) => {
@@ -85,5 +85,5 @@ test("a machine starts, too, where another release has written what it remembers
   };
   const file = { read, write: () => undefined };
   const rights = new AclCache({ states: [createKonsulFsm({ watchWindow: 1 })], link: { server: undefined }, file });
-  expect([warnings.length, await rights.know(hashOf("a"))]).toEqual([1, false]);
+  expect([warnings.length, await rights.resolve(hashOf("a"))]).toEqual([1, false]);
 });

@@ -28,11 +28,11 @@ function begin(allowed) {
   const disk = { isFull: false };
   const write = async (command) =>
     disk.isFull ? { kind: "refused", refusal: { kind: "disk-full" } } : { kind: "done", result: apply(command) };
-  const judge = async (token) => (allowed.has(token) ? undefined : "not allowed");
+  const authorize = async (token) => (allowed.has(token) ? undefined : "not allowed");
   const server = {
     call: async (_, body) =>
       body.length < FRAME_BYTES_MAX
-        ? { kind: "answer", body: await writeForMachine({ fsm: copy.fsm, write }, { asker: machine, body, judge }) }
+        ? { kind: "answer", body: await writeForMachine({ fsm: copy.fsm, write }, { agent: machine, body, authorize }) }
         : { kind: "not-sent" },
   };
   const saved = { commands: [], tokens: new Map(), agreed: new Set() };
@@ -46,7 +46,7 @@ function begin(allowed) {
       limits: { requestTimeoutMs: 1000, waitMsMax: 1000, watchersMax: 10 },
       link: { server, serverUntil: async () => server },
       copy,
-      memory: { isThere: true, ...saved, save },
+      memory: { isReady: true, ...saved, save },
       onRefused: () => undefined,
     });
     ends.push(() => own.stop());

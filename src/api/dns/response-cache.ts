@@ -1,18 +1,20 @@
 import { copyBytes } from "../../base/index.ts";
 
-/** Answers that are kept; above it all are forgotten, so that a flood of made-up names costs no memory. */
+/**
+ * The number of cached responses. Above it the cache is cleared, so that a flood of random names cannot exhaust memory.
+ */
 const ANSWERS_MAX = 50_000;
 
-/** Answers over UDP that stay the same until the registry or the rights change, by the question's bytes. */
-export class KnownAnswers {
+/** Caches UDP responses by the query's bytes, until the catalog or the permissions change. */
+export class ResponseCache {
   readonly #answers = new Map<string, Uint8Array>();
-  #rights = -1;
+  #version = -1;
 
-  /** The answer to this very question, with its id. `rights` is a number that changes with access control. */
-  find(question: Uint8Array, rights: number): Uint8Array | undefined {
-    if (rights !== this.#rights) {
+  /** The cached response, with this query's ID. The cache is cleared whenever `version` changes. */
+  find(question: Uint8Array, version: number): Uint8Array | undefined {
+    if (version !== this.#version) {
       this.forget();
-      this.#rights = rights;
+      this.#version = version;
     }
     const answer = this.#answers.get(keyOf(question));
     answer?.set(question.subarray(0, 2));

@@ -1,13 +1,13 @@
 import type { Clock } from "../../base/index.ts";
 
 /**
- * The most addresses that are counted in one second. Above it, counting starts again, so that a flood of forged
- * addresses cannot fill the memory.
+ * The most addresses that are counted in one second. Above it, counting restarts, so that a flood of spoofed addresses
+ * cannot exhaust memory.
  */
 const ADDRESSES_MAX = 100_000;
 
-/** Limits the answers that one address gets in a second over UDP, because a sender's address may be forged. */
-export class AnswerLimit {
+/** Rate-limits UDP responses per client address and second, because source addresses can be spoofed. */
+export class ResponseRateLimit {
   readonly #max: number;
   readonly #clock: Clock;
   readonly #counts = new Map<string, number>();

@@ -10,21 +10,21 @@ import {
   registration,
 } from "../../src/fsm/index.ts";
 
-test("a copy belongs to the history of its rows, not to that of a server that has sent none yet", () => {
+test("a cache belongs to the lineage of its rows, not to that of a server that has sent none yet", () => {
   const fsm = createKonsulFsm({ watchWindow: 1 });
   const copy = new RegistryCache({ fsm, onFollowed: () => undefined, onUnreadable: () => undefined });
   const take = (from, to) => copy.take({ kind: "rows", from, to, since: 0, hasMore: false, rows: packRows([]) });
   expect(copy.begin({ lineage: "old" })).toBe(true);
   take(0, 1000);
-  expect([copy.isThere, copy.standing]).toEqual([true, { lineage: "old", index: 1000 }]);
+  expect([copy.isReady, copy.position]).toEqual([true, { lineage: "old", index: 1000 }]);
   expect(copy.begin({ lineage: "new" })).toBe(true);
-  expect([copy.isThere, copy.standing]).toEqual([false, { lineage: "old", index: 1000 }]);
+  expect([copy.isReady, copy.position]).toEqual([false, { lineage: "old", index: 1000 }]);
   take(0, 20);
-  expect([copy.isThere, copy.standing]).toEqual([true, { lineage: "new", index: 20 }]);
+  expect([copy.isReady, copy.position]).toEqual([true, { lineage: "new", index: 20 }]);
   expect(copy.begin({ lineage: "new" })).toBe(false);
 });
 
-test("a copy that cannot read what it gets does not ask for the same again with every change", () => {
+test("a cache that cannot read what it gets does not ask for the same again with every change", () => {
   const fsm = createKonsulFsm({ watchWindow: 1 });
   const reasons = [];
   const copy = new RegistryCache({ fsm, onFollowed: () => undefined, onUnreadable: (reason) => reasons.push(reason) });
@@ -32,12 +32,12 @@ test("a copy that cannot read what it gets does not ask for the same again with 
   expect(take(10, 11, packRows([]))).toBe(false);
   take(0, 11, Uint8Array.of(0, 9));
   expect(take(11, 12, packRows([]))).toBe(true);
-  expect([reasons.length, copy.isThere]).toEqual([1, false]);
+  expect([reasons.length, copy.isReady]).toEqual([1, false]);
   take(0, 12, packRows([]));
-  expect(copy.isThere).toBe(true);
+  expect(copy.isReady).toBe(true);
 });
 
-test("a copy that lacks rows is none, however many changes come later", () => {
+test("a cache that lacks rows is none, however many changes come later", () => {
   const source = createKonsulFsm();
   const apply = (index, command) => source.apply({ index, kind: "command", time: 0, data: encodeCommand(command) });
   for (const [at, name] of ["a", "b"].entries()) apply(at + 1, registration(nodeInput(name)));
@@ -48,12 +48,12 @@ test("a copy that lacks rows is none, however many changes come later", () => {
   const [first, ...others] = source.registry.rows.all();
   take(0, 2, [...others, { ...first, row: Uint8Array.of(9) }]);
   expect(take(2, 3, [])).toBe(true);
-  expect([copy.isThere, copy.standing.index]).toEqual([false, 0]);
+  expect([copy.isReady, copy.position.index]).toEqual([false, 0]);
   take(0, 3, [first, ...others]);
-  expect([copy.isThere, copy.standing.index]).toEqual([true, 3]);
+  expect([copy.isReady, copy.position.index]).toEqual([true, 3]);
 });
 
-test("a whole copy in parts counts when its last part is there, and replaces all that was before", () => {
+test("a full sync in parts counts when its last part is there, and replaces all that was before", () => {
   const source = createKonsulFsm();
   const apply = (index, command) => source.apply({ index, kind: "command", time: 0, data: encodeCommand(command) });
   const names = Array.from({ length: 9 }, (_, at) => `n${at}`);

@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
-import { createPrng } from "../../src/base/index.ts";
-import { createKonsulFsm, nodeInput, registration } from "../../src/fsm/index.ts";
-import { randomRegistryCommand } from "../../src/fsm/testing/registry-commands.ts";
-import { answersOf } from "../../src/fsm/testing/answers.ts";
-import { applyNext } from "../../src/fsm/testing/log.ts";
-import { FrameParser } from "../../src/transport/frame.ts";
-import { Feed } from "../../src/agent/server/client-agents/registry-feed.ts";
 import { readMessage } from "../../src/agent/protocol/messages.ts";
 import { unpackRows } from "../../src/agent/protocol/packed-rows.ts";
+import { RegistryFeed } from "../../src/agent/server/client-agents/registry-feed.ts";
+import { createPrng } from "../../src/base/index.ts";
+import { createKonsulFsm, nodeInput, registration } from "../../src/fsm/index.ts";
+import { answersOf } from "../../src/fsm/testing/answers.ts";
+import { applyNext } from "../../src/fsm/testing/log.ts";
+import { randomRegistryCommand } from "../../src/fsm/testing/registry-commands.ts";
+import { FrameParser } from "../../src/transport/frame.ts";
 
 /** A clock in the test's hand. */
 function manualClock() {
@@ -55,7 +55,7 @@ const registryOf = (fsm) => {
   return { registry, services, stateIndex };
 };
 
-test("copies that come, go to another server and come back have the servers' registry (seeds 1 to 4)", async () => {
+test("caches that come, go to another server and come back have the servers' registry (seeds 1 to 4)", async () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const prng = createPrng(seed);
     const { clock, pass } = manualClock();
@@ -64,7 +64,7 @@ test("copies that come, go to another server and come back have the servers' reg
       applyNext(fsm, { kind: "registry-convert" });
       const live = new Set<(frame: Uint8Array) => void>();
       const send = (frame) => live.forEach((take) => take(frame));
-      return { fsm, live, feed: new Feed({ clock, fsm, send, onReset: () => undefined }) };
+      return { fsm, live, feed: new RegistryFeed({ clock, fsm, send, onReset: () => undefined }) };
     });
     const copies = Array.from({ length: 4 }, createCopy);
     for (let round = 0; round < 30; round += 1) {
@@ -95,7 +95,7 @@ test("one change leaves at once, many share a batch, and all machines get the sa
   const { clock, pass } = manualClock();
   const fsm = createKonsulFsm();
   const frames: Uint8Array[] = [];
-  const feed = new Feed({ clock, fsm, send: (frame) => void frames.push(frame), onReset: () => undefined });
+  const feed = new RegistryFeed({ clock, fsm, send: (frame) => void frames.push(frame), onReset: () => undefined });
   applyNext(fsm, { kind: "registry-convert" });
   pass(5000);
   frames.length = 0;
@@ -117,11 +117,11 @@ test("one change leaves at once, many share a batch, and all machines get the sa
   feed.stop();
 });
 
-test("a change that no frame can hold reaches the machines as a whole copy", async () => {
+test("a change that no frame can hold reaches the machines as a full sync", async () => {
   const { clock, pass } = manualClock();
   const fsm = createKonsulFsm();
   const [frames, resets] = [[] as Uint8Array[], [] as true[]];
-  const feed = new Feed({
+  const feed = new RegistryFeed({
     clock,
     fsm,
     send: (frame) => void frames.push(frame),

@@ -1,0 +1,32 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Epoch } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
+import type { MessageOf } from "../protocol/messages.ts";
+
+/** What a client agent learns from the servers instead of from its own configuration. */
+export interface ClusterInfo {
+  clusterId: string;
+  epoch: Epoch;
+  datacenter: string;
+  readonly access: { isEnabled: boolean; isAllowedByDefault: boolean };
+}
+
+/** The values until a server has responded. */
+export function initialClusterInfo({ datacenter, acl }: Config): ClusterInfo {
+  const { isEnabled, isAllowedByDefault } = acl;
+  return {
+    clusterId: "",
+    epoch: { counter: 0, random: "00000000" },
+    datacenter,
+    access: { isEnabled, isAllowedByDefault },
+  };
+}
+
+/** Copies a server's values into `info`. Returns whether any changed. */
+export function updateClusterInfo(info: ClusterInfo, welcome: MessageOf<"welcome">): boolean {
+  const before = structuredClone(info);
+  const { clusterId, epoch, datacenter, hasAccessControl: isEnabled, isAllowedByDefault } = welcome;
+  Object.assign(info, { clusterId, epoch, datacenter });
+  Object.assign(info.access, { isEnabled, isAllowedByDefault });
+  return !isDeepStrictEqual(before, info);
+}
