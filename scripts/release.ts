@@ -1,8 +1,10 @@
 // Builds the executable for every target, and what people install: bun scripts/release.ts [TARGET…]
 // For each target: the plain executable, an archive, an npm package; for Linux with glibc a Debian package, too.
+// The target `client` is the npm package of the TypeScript client.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { commitOf, executable, versionOf } from "./executable.ts";
+import { packClient } from "./pack-client.ts";
 import { packArchive, packDebian, packNpm, type Built } from "./packages.ts";
 
 interface Target {
@@ -70,8 +72,9 @@ function fetchRuntimes(targets: readonly Target[]): void {
 
 const wanted = process.argv.slice(2);
 const targets = TARGETS.filter(({ name }) => wanted.length === 0 || wanted.includes(name));
-if (targets.length === 0 || targets.length < wanted.length) {
-  process.stderr.write(`release: no such target; there are ${TARGETS.map(({ name }) => name).join(", ")}\n`);
+const hasClient = wanted.length === 0 || wanted.includes("client");
+if (targets.length + Number(hasClient) < wanted.length) {
+  process.stderr.write(`release: no such target; there are ${TARGETS.map(({ name }) => name).join(", ")}, client\n`);
   process.exit(2);
 }
 fetchRuntimes(targets);
@@ -80,6 +83,13 @@ mkdirSync(folder, { recursive: true });
 const commit = commitOf(root);
 const version = versionOf(root);
 const sums: string[] = [];
+
+function note(made: string): void {
+  sums.push(`${new Bun.CryptoHasher("sha256").update(readFileSync(join(folder, made))).digest("hex")}  ${made}`);
+  process.stdout.write(`${made}\n`);
+}
+
+if (hasClient) note(packClient(root, folder));
 for (const target of targets) {
   const { name, os } = target;
   const file = `konsul-${version}-${name}${os === "win32" ? ".exe" : ""}`;
@@ -88,9 +98,7 @@ for (const target of targets) {
   run(executable({ root, outfile, version, commit, target: { name: target.bun, bun: runtime } }), root);
   const built: Built = { root, folder, executable: outfile, version, ...target };
   for (const made of [file, packArchive(built), packNpm(built), packDebian(built)]) {
-    if (made === undefined) continue;
-    sums.push(`${new Bun.CryptoHasher("sha256").update(readFileSync(join(folder, made))).digest("hex")}  ${made}`);
-    process.stdout.write(`${made}\n`);
+    if (made !== undefined) note(made);
   }
 }
 writeFileSync(join(folder, "SHA256SUMS"), `${sums.join("\n")}\n`);

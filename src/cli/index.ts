@@ -1,4 +1,5 @@
 // What the command line of Consul shares with that of Konsul.
+export { KeptSession, type SessionCalls } from "../client/index.ts";
 export { keepLoopbackDirect } from "./agent-api/proxy.ts";
 export { toRecord } from "./agent-api/json-record.ts";
 export { makeAuthority, makeCertificate, type Name } from "./certificates.ts";
@@ -10,7 +11,6 @@ export { readBytes, readText } from "./given.ts";
 export { readEntry, type Entry } from "./kv/entry.ts";
 export { jsonObjects } from "./kv/json-values.ts";
 export type { HeldCommand } from "./lock/held-command.ts";
-export { KeptSession, type SessionCalls } from "./lock/kept-session.ts";
 export { patient, RETRY_MS, untilLed } from "./lock/patience.ts";
 export { runHeld } from "./lock/run-held.ts";
 export { stopTimes } from "./lock/stop-times.ts";

@@ -1,3 +1,5 @@
+import { messageOf } from "../../base/index.ts";
+import { isValidToken, parseAddresses } from "../../client/index.ts";
 import { parseDuration, readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
 import type { Call } from "../command.ts";
 import { fromFile, UsageError } from "../failures.ts";
@@ -33,22 +35,13 @@ export function connectionOf(call: Call): Connection {
   };
 }
 
-const AGENT_PORT = 8888;
-
-/**
- * Several addresses have commas between them. One without a scheme is HTTP, and without a port it has that of an agent.
- */
-export function addressesOf(written: string): readonly string[] {
-  const all = written.split(",").flatMap((one) => one.trim() || []);
-  if (all.length === 0) return [`http://127.0.0.1:${AGENT_PORT}`];
-  return all.map((one) => {
-    const whole = one.includes("://") ? one : `http://${one}${/:\d+\/*$/.test(one) ? "" : `:${AGENT_PORT}`}`;
-    const url = URL.parse(whole);
-    // A port alone would be read as the number of an IPv4 address.
-    if (url === null || !/^https?:$/.test(url.protocol) || /^\d+$/.test(one))
-      throw new UsageError(`--http-addr must be HOST:PORT or an http or https URL: it is "${one}"`);
-    return whole.replace(/\/+$/, "");
-  });
+/** @throws UsageError */
+export function addressesOf(list: string): readonly string[] {
+  try {
+    return parseAddresses(list, "--http-addr");
+  } catch (cause) {
+    throw new UsageError(messageOf(cause));
+  }
 }
 
 function tokenOf(call: Call): string | undefined {
@@ -60,12 +53,9 @@ function tokenOf(call: Call): string | undefined {
   return fromFile(readSingleToken(pathOf(file), "--token-file"));
 }
 
-/**
- * An HTTP header cannot carry other characters. Sending them would fail with an error that looks like an absent agent.
- * @throws UsageError
- */
+/** @throws UsageError */
 export function checkToken(token: string, source: string): string {
-  if (/^[\x21-\x7e]*$/.test(token)) return token;
+  if (isValidToken(token)) return token;
   throw new UsageError(`${source} must be a token of visible ASCII characters`);
 }
 

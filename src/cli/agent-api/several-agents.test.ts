@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from "bun:test";
+import { followEvents } from "../../client/index.ts";
 import { Call } from "../command.ts";
 import { Client } from "./client.ts";
 import { addressesOf } from "./connection.ts";
@@ -81,12 +82,10 @@ test("changes are followed on the next agent where one has none to tell any more
   const cutOff = agent(() => Response.json({ error: "stale", message: "no leader for long" }, { status: 503 }));
   const other = agent(() => new Response("event: put\nid: 1\ndata: {}\n\n", OF_AGENT));
   const client = clientOf([cutOff.address, other.address]);
-  const first = async (): Promise<string | undefined> => {
-    for await (const { name } of client.events("/watch")) return name;
-    return undefined;
-  };
-  expect(await first().catch(String)).toContain("status 503");
-  expect(await first()).toBe("put");
+  const events = followEvents(client.transport, { scope: { prefix: "" } });
+  expect((await events.next()).value).toMatchObject({ name: "put" });
+  expect(cutOff.asked).toEqual(["GET /watch"]);
+  await events.return(undefined);
 });
 
 test("where no agent answers, all of them are named", async () => {

@@ -1,3 +1,4 @@
+import type { ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../failures.ts";
 
 /** Explains the runtime's error codes. Its own messages name functions that users do not know. */
@@ -12,51 +13,33 @@ const REASONS: ReadonlyMap<string, string> = new Map([
   ["FailedToOpenSocket", "connection refused"],
 ]);
 
-/** There was a connection, so the agent may have got the request. */
-const BROKEN: ReadonlySet<string> = new Set(["ECONNRESET", "ConnectionClosed", "EPIPE"]);
-
-interface Request {
-  readonly method: string;
-  readonly url: string;
-  readonly timeoutMs: number;
-  /** The head of the answer was there. */
-  readonly isBegun?: boolean;
-}
-
-/** No answer came, or only a part of it. */
+/** No response arrived, or only a part of it. */
 export class NoAnswer extends Unreachable {
-  readonly url: string;
-  /** Whether the agent may have got the request. */
+  /** Whether the agent may have received the request. */
   readonly isSent: boolean;
 
-  constructor(message: string, { url, isSent }: { readonly url: string; readonly isSent: boolean }) {
+  constructor(message: string, isSent: boolean) {
     super(message);
-    this.url = url;
     this.isSent = isSent;
   }
-
-  /** The same with words in front that say more. */
-  within(words: string): NoAnswer {
-    return new NoAnswer(`${words}. ${this.message}`, this);
-  }
 }
 
-/** Explains why a request got no answer, and names a remedy. */
-export function noAnswer(request: Request, cause: unknown): NoAnswer {
-  const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
-  const isLate = cause instanceof Error && cause.name === "TimeoutError";
-  const isSent = isLate || BROKEN.has(code);
-  return new NoAnswer(isSent ? brokenOff(request, isLate) : notReached(request.url, code), {
-    url: request.url,
-    isSent,
-  });
+/** Explains why a request got no response, and names a remedy. */
+export function noAnswer({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoAnswer {
+  const { url, probed, timeoutMs } = failure;
+  const why =
+    mayHaveArrived || timeoutMs !== undefined
+      ? brokenOff(failure, mayHaveArrived && method !== "GET")
+      : notReached(url, systemCode);
+  return new NoAnswer(probed === undefined ? why : `None of ${probed.join(", ")} answers. ${why}`, mayHaveArrived);
 }
 
-function brokenOff({ method, url, timeoutMs, isBegun }: Request, isLate: boolean): string {
+function brokenOff({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {
   const { origin, protocol } = new URL(url);
-  const doubt = method === "GET" ? "Try again" : "The write may or may not have happened: look, or try again";
-  if (isLate) return `No answer from ${origin} within ${timeoutMs} ms. ${doubt} with a longer --timeout`;
-  const hint = protocol === "http:" && isBegun !== true ? ". If this agent has TLS: --http-addr https://…" : "";
+  const doubt = isUnknown ? "The write may or may not have happened: look, or try again" : "Try again";
+  if (timeoutMs !== undefined)
+    return `No answer from ${origin} within ${timeoutMs} ms. ${doubt} with a longer --timeout`;
+  const hint = protocol === "http:" && hasBegun !== true ? ". If this agent has TLS: --http-addr https://…" : "";
   return `The connection to ${origin} broke before the whole answer was there. ${doubt}${hint}`;
 }
 

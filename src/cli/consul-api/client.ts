@@ -1,5 +1,5 @@
 import { parseExact } from "../../base/index.ts";
-import { isPassing } from "../agent-api/client.ts";
+import { isTransientStatus } from "../../client/index.ts";
 import { tellPending } from "../agent-api/pending.ts";
 import { keepLoopbackDirect } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
@@ -132,7 +132,7 @@ export class ConsulClient {
 
 function refusal(status: number, text: string): CommandFailed {
   const message = `Unexpected response code: ${status} (${text.trim()})`;
-  return isPassing({ status }) ? new Unreachable(message) : new CommandFailed(message);
+  return isTransientStatus(status) ? new Unreachable(message) : new CommandFailed(message);
 }
 
 /**

@@ -110,9 +110,7 @@ function sessionsOf(client: ConsulClient, wishes: Readonly<Record<string, string
   const body = JSON.stringify({ ...wishes, TTL: `${TTL_MS}ms`, LockDelay: `${LOCK_DELAY_MS}ms` });
   return {
     open: async () => (await client.json<{ readonly ID: string }>("session/create", { ...asked, body })).ID,
-    renew: async (id) => {
-      await client.ask(`session/renew/${id}`, asked);
-    },
+    renew: async (id) => (await patient(async () => client.ask(`session/renew/${id}`, asked))) !== undefined,
     end: async (id) => {
       await client.ask(`session/destroy/${id}`, asked);
     },

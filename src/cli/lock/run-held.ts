@@ -1,7 +1,7 @@
+import type { KeptSession } from "../../client/index.ts";
 import { CommandFailed } from "../failures.ts";
 import { say } from "../terminal/messages.ts";
 import { HeldCommand } from "./held-command.ts";
-import type { KeptSession } from "./kept-session.ts";
 import type { StopTimes } from "./stop-times.ts";
 
 interface HeldLock {

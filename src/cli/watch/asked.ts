@@ -1,12 +1,9 @@
-import { failure, isPassing, type Answer, type Client } from "../agent-api/client.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import { errorOf, type Reply } from "../../client/index.ts";
+import type { Client } from "../agent-api/client.ts";
 
-/** @throws Unreachable if a later attempt may succeed, else CommandFailed */
-export async function asked(client: Client, path: string): Promise<Answer> {
-  const answer = await client.attempt("GET", path);
-  if (isPassing(answer)) throw new Unreachable(failure(answer).message);
-  if (answer.status < 300 || answer.status === 404) return answer;
-  // Consul's API gives its reasons as plain text.
-  if (path.startsWith("/v1/")) throw new CommandFailed(new TextDecoder().decode(answer.bytes).trim());
-  throw failure(answer);
+/** A further read within a watch, which retries or explains its errors. @throws KonsulError */
+export async function asked(client: Client, path: string): Promise<Reply> {
+  const reply = await client.transport.attempt({ path });
+  if (reply.status >= 300 && reply.status !== 404) throw errorOf(reply);
+  return reply;
 }

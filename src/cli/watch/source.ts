@@ -1,4 +1,5 @@
 import { unreachable } from "../../base/index.ts";
+import { withQuery } from "../../client/index.ts";
 
 /** A part of the cluster's data that can be watched. */
 export type Source =
@@ -23,9 +24,6 @@ export interface State {
 
 export type RemoteSource = Exclude<Source, { readonly kind: "file" }>;
 
-/** Keys in one answer. */
-export const PAGE = 10_000;
-
 /** Its name in messages. */
 export function nameOf(source: Source): string {
   switch (source.kind) {
@@ -47,26 +45,17 @@ export function nameOf(source: Source): string {
   }
 }
 
-/** What to ask of the agent. */
-export function pathOf(source: RemoteSource, more: Readonly<Record<string, string>>): string {
-  const query = new URLSearchParams(more);
+/** What to request from the agent. */
+export function pathOf(source: Exclude<RemoteSource, { readonly prefix: string }>): string {
   switch (source.kind) {
     case "key":
-      query.set("key", source.key);
-      query.set("raw", "true");
-      return `/kv?${query.toString()}`;
+      return withQuery("/kv", { key: source.key, raw: true });
     case "catalog":
-      return `/v1/${source.path}${source.path.includes("?") ? "&" : "?"}${query.toString()}`;
-    case "prefix":
-    case "pairs":
-      query.set("prefix", source.prefix);
-      query.set("limit", String(PAGE));
-      return `/kv/?${query.toString()}`;
+      return `/v1/${source.path}`;
     case "service":
-      if (source.isPassing) query.set("passing", "true");
-      return `/services/${encodeURIComponent(source.name)}?${query.toString()}`;
+      return withQuery(`/services/${encodeURIComponent(source.name)}`, { passing: source.isPassing });
     case "services":
-      return `/services/?${query.toString()}`;
+      return "/services/";
     default:
       return unreachable(source);
   }

@@ -1,0 +1,67 @@
+// Packs src/client as the npm package konsul-client: an ES module with type declarations.
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { versionOf } from "./executable.ts";
+
+const ENTRY = "./dist/client/package";
+const README = `# konsul-client
+
+The TypeScript client for Konsul, for Node.js 20.4 and later, Bun and Deno. It has no dependencies.
+
+\`\`\`ts
+import { Konsul } from "konsul-client";
+
+const konsul = new Konsul(); // reads KONSUL_HTTP_ADDR and KONSUL_TOKEN
+await konsul.kv.put("app/colour", "blue");
+console.log((await konsul.kv.get("app/colour"))?.value);
+\`\`\`
+
+The type declarations document every call. The guide is \`docs/typescript-client.md\` in Konsul's manual.
+`;
+
+/** Writes the package into `directory`, and returns the name of its file. */
+export function packClient(root: string, directory: string): string {
+  const version = versionOf(root);
+  const file = `konsul-client-${version}.tgz`;
+  const temporary = mkdtempSync(join(tmpdir(), "konsul-client-"));
+  try {
+    const content = join(temporary, "package");
+    compile(root, join(content, "dist"));
+    cpSync(join(root, "LICENSE"), join(content, "LICENSE"));
+    writeFileSync(join(content, "README.md"), README);
+    writeFileSync(join(content, "package.json"), `${JSON.stringify(manifestOf(version), undefined, 2)}\n`);
+    run(["tar", "-C", temporary, "--owner=0", "--group=0", "-czf", join(directory, file), "package"]);
+    return file;
+  } finally {
+    rmSync(temporary, { recursive: true, force: true });
+  }
+}
+
+function manifestOf(version: string): object {
+  return {
+    name: "konsul-client",
+    version,
+    description: "Client for Konsul: keys, watches, service discovery, locks and leader election",
+    license: "MIT",
+    type: "module",
+    types: `${ENTRY}.d.ts`,
+    exports: { ".": { types: `${ENTRY}.d.ts`, default: `${ENTRY}.js` }, "./package.json": "./package.json" },
+    sideEffects: false,
+    engines: { node: ">=20.4" },
+  };
+}
+
+/** The project's libraries are those of the web and of Node.js 20, so anything else fails here. */
+function compile(root: string, into: string): void {
+  const project = join(root, "src", "client", "tsconfig.package.json");
+  run([process.execPath, join(root, "node_modules", ".bin", "tsc"), "-p", project, "--outDir", into]);
+  // The compiler rewrites the extensions of imports only in JavaScript.
+  for (const path of new Bun.Glob("**/*.d.ts").scanSync({ cwd: into, absolute: true }))
+    writeFileSync(path, readFileSync(path, "utf8").replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
+}
+
+function run(command: readonly string[]): void {
+  const { success, stdout, stderr } = Bun.spawnSync([...command]);
+  if (!success) throw new Error(`Cannot pack the client:\n${stdout.toString()}${stderr.toString()}`);
+}

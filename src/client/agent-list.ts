@@ -1,0 +1,67 @@
+import { ConnectionError } from "./connection-error.ts";
+import { Scope, sleep } from "./scope.ts";
+
+/** How long a probe may be pending before the next address is probed as well. */
+const HEAD_START_MS = 250;
+
+export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+
+/** Which of the addresses gets the requests. It stays in use until it fails. */
+export class AgentList {
+  readonly #addresses: readonly string[];
+  readonly #fetch: Fetch;
+  #at = 0;
+  #isProbed = false;
+
+  constructor(addresses: readonly string[], fetch: Fetch) {
+    this.#addresses = addresses;
+    this.#fetch = fetch;
+  }
+
+  /**
+   * An address that responds. It is probed before it gets a request: afterwards, a dead host looks like a slow one
+   * that received the write. @throws ConnectionError if none responds
+   */
+  async choose(signal: AbortSignal, limitMs: number): Promise<string> {
+    if (this.#isProbed || this.#addresses.length === 1) return this.#current;
+    const first = this.#current;
+    const scope = new Scope(signal).limit(limitMs);
+    try {
+      const address = await this.#firstToRespond(scope.signal);
+      [this.#at, this.#isProbed] = [this.#addresses.indexOf(address), true];
+      return address;
+    } catch (error) {
+      signal.throwIfAborted();
+      const cause: unknown = error instanceof AggregateError ? error.errors[0] : error;
+      throw new ConnectionError({ url: first, cause, timeoutMs: scope.exceededMs, probed: this.#addresses });
+    } finally {
+      scope.abort();
+    }
+  }
+
+  /** Moves on to the next address, unless another request already did. */
+  skip(address = this.#current): void {
+    if (address === this.#current) [this.#at, this.#isProbed] = [(this.#at + 1) % this.#addresses.length, false];
+  }
+
+  get #current(): string {
+    return this.#addresses[this.#at] ?? "";
+  }
+
+  async #firstToRespond(signal: AbortSignal): Promise<string> {
+    const probes: Promise<string>[] = [];
+    for (const address of [...this.#addresses.slice(this.#at), ...this.#addresses.slice(0, this.#at)]) {
+      const probe = this.#probe(address, signal);
+      probes.push(probe);
+      const found = await Promise.race([Promise.any(probes), probe, sleep(HEAD_START_MS, signal)]).catch(() => {});
+      if (typeof found === "string") return found;
+    }
+    return Promise.any(probes);
+  }
+
+  async #probe(address: string, signal: AbortSignal): Promise<string> {
+    const response = await this.#fetch(`${address}/health/live`, { signal, redirect: "manual" });
+    await response.arrayBuffer();
+    return address;
+  }
+}

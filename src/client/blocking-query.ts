@@ -1,0 +1,96 @@
+import { isTransient, type KonsulError } from "./errors.ts";
+import { errorOf, withQuery, type Reply } from "./reply.ts";
+import { backoffMs, sleep } from "./scope.ts";
+import type { Transport } from "./transport.ts";
+
+/** Between queries that cannot block. */
+const POLL_MS = 2000;
+
+export interface WatchSettings {
+  /** Ends the watch without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Is called for the first of a series of failures, which are retried. */
+  readonly onError?: ((error: KonsulError) => void) | undefined;
+}
+
+export interface BlockingQuery<State> extends WatchSettings {
+  readonly path: string;
+  /**
+   * Converts a response with status 200 or 404. `index` overrides the response's, if the state was read later. If the
+   * query `hasTimedOut`, it may return undefined to save work: the next query then covers the same changes again.
+   */
+  readonly read: (reply: Reply, hasTimedOut: boolean) => Promise<Reading<State> | undefined> | Reading<State>;
+  /** `consistent`: begin with a linearizable read, if the cluster has a leader. A number: no state before this index. */
+  readonly from?: "consistent" | number | undefined;
+  /** Repeat the query every few seconds instead of holding a connection. */
+  readonly isPolled?: boolean | undefined;
+}
+
+export interface Reading<State> {
+  readonly state: State;
+  readonly index?: number | undefined;
+}
+
+/**
+ * The current state, and then the state after each change or timeout. Each query names the index of the last state, so
+ * an agent that lags catches up first, and time never goes back. An agent that finds the index ahead of its cluster
+ * responds at once with a lower one. @throws KonsulError that is not transient
+ */
+export async function* follow<State>(transport: Transport, query: BlockingQuery<State>): AsyncGenerator<State> {
+  const { path, read, from, isPolled = false, signal, onError } = query;
+  const { attemptMs, timeoutMs } = transport.options;
+  let index = typeof from === "number" ? String(from) : undefined;
+  let consistent = from === "consistent";
+  let cluster: string | null = null;
+  for (let failures = 0; !isAborted(signal);) {
+    let reading: Reading<State> | undefined;
+    try {
+      // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
+      const waitMs = isPolled || failures > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
+      const parameters = index === undefined ? { consistent } : { index, wait: `${waitMs}ms` };
+      const sentAt = performance.now();
+      const reply = await transport.attempt({
+        path: withQuery(path, parameters),
+        signal,
+        attemptMs: waitMs + attemptMs,
+      });
+      const { status, headers } = reply;
+      if (status >= 300 && status !== 404) throw errorOf(reply);
+      const isSameCluster = headers.get("x-konsul-cluster") === cluster;
+      reading = await read(reply, waitMs > 1 && isSameCluster && performance.now() - sentAt >= waitMs);
+      // An agent without a leader learns of no changes, and another one may.
+      if (headers.get("x-konsul-known-leader") === "false") transport.skip();
+      failures = 0;
+      if (reading === undefined) continue;
+      cluster = headers.get("x-konsul-cluster");
+      index = reading.index?.toString() ?? headers.get("x-konsul-index") ?? headers.get("x-consul-index") ?? undefined;
+    } catch (error) {
+      if (isAborted(signal)) return;
+      if (!isTransient(error)) throw error;
+      if (error.status !== undefined) consistent = false;
+      failures += 1;
+      if (failures === 1) onError?.(error);
+      await sleep(backoffMs(failures), signal);
+      continue;
+    }
+    yield reading.state;
+    if (isPolled || index === undefined) await sleep(POLL_MS, signal);
+  }
+}
+
+/** Leaves out each state that equals the one before it. */
+export async function* distinct<State>(
+  states: AsyncIterable<State>,
+  digestOf: (state: State) => string,
+): AsyncGenerator<State> {
+  let last: string | undefined;
+  for await (const state of states) {
+    const digest = digestOf(state);
+    if (digest !== last) yield state;
+    last = digest;
+  }
+}
+
+export function isAborted(signal: AbortSignal | undefined): boolean {
+  return signal?.aborted === true;
+}

@@ -1,0 +1,71 @@
+/** What an error says beyond its code and message. */
+export interface ErrorFields {
+  readonly status?: number | undefined;
+  readonly requestId?: string | undefined;
+  readonly details?: Readonly<Record<string, unknown>>;
+  readonly cause?: unknown;
+}
+
+/** A call failed. Unless this is an {@link OutcomeUnknownError}, a write that fails with it was not applied. */
+export class KonsulError extends Error {
+  override readonly name: string = "KonsulError";
+  /**
+   * The server's error code, such as `cas_conflict`, `permission_denied` or `no_leader`, or one of the client's own:
+   * `unreachable`, `invalid_response`, `lock_lost` and `closed`. Match on it: messages may change.
+   */
+  readonly code: string;
+  /** The HTTP status, if there was a response. */
+  readonly status: number | undefined;
+  /** Identifies the request in the agent's log and audit log. */
+  readonly requestId: string | undefined;
+  /** The other fields of the error response, such as `modify_index` of `cas_conflict`. */
+  readonly details: Readonly<Record<string, unknown>>;
+
+  constructor(code: string, message: string, { status, requestId, details = {}, cause }: ErrorFields = {}) {
+    super(message, cause === undefined ? {} : { cause });
+    this.code = code;
+    this.status = status;
+    this.requestId = requestId;
+    this.details = details;
+  }
+}
+
+/**
+ * A write may or may not have been applied, and retries did not find out before the timeout or the abort. Read the
+ * data to decide. The code is `outcome_unknown`, and `cause` is the failure that left the outcome open.
+ */
+export class OutcomeUnknownError extends KonsulError {
+  override readonly name: string = "OutcomeUnknownError";
+
+  constructor(cause: KonsulError) {
+    const { code, message, status, requestId, details } = cause;
+    const text = code === "outcome_unknown" ? message : `The write may or may not have been applied. ${message}`;
+    super("outcome_unknown", text, { status, requestId, details, cause });
+  }
+}
+
+/** A lock was lost, or could not be renewed in time, while its work ran. The code is `lock_lost`. */
+export class LockLostError extends KonsulError {
+  override readonly name: string = "LockLostError";
+
+  constructor(key: string, reason: string) {
+    super("lock_lost", `Lost the lock ${key}: ${reason}`, { details: { key } });
+  }
+}
+
+/** Whether the same request may succeed later, or at another agent. */
+export function isTransient(error: unknown): error is KonsulError {
+  return error instanceof KonsulError && (error.code === "unreachable" || isTransientStatus(error.status ?? 0));
+}
+
+export function isTransientStatus(status: number): boolean {
+  return status >= 500 || status === 429 || status === 307;
+}
+
+export function hasCode(error: unknown, code: string): error is KonsulError {
+  return error instanceof KonsulError && error.code === code;
+}
+
+export function toError(cause: unknown): Error {
+  return cause instanceof Error ? cause : new Error(String(cause));
+}

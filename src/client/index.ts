@@ -1,0 +1,11 @@
+// The layer below the public API of `package.ts`, on which the command line is built.
+export { isValidToken, parseAddresses } from "./addresses.ts";
+export { distinct, follow } from "./blocking-query.ts";
+export { ConnectionError } from "./connection-error.ts";
+export { hasCode, isTransientStatus, KonsulError } from "./errors.ts";
+export { followEvents, type ServerEvent } from "./event-stream.ts";
+export { KeptSession, type SessionCalls } from "./kept-session.ts";
+export { followPrefix, keyPages } from "./key-pages.ts";
+export { Lock, type LockRequest } from "./lock.ts";
+export { errorOf, withQuery, type Reply } from "./reply.ts";
+export { Transport, type AgentRequest } from "./transport.ts";

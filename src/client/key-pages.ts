@@ -1,0 +1,100 @@
+import { follow, type BlockingQuery, type Reading } from "./blocking-query.ts";
+import { KonsulError } from "./errors.ts";
+import { bodyOf, notAnAgent, withQuery, type Parameters, type Reply } from "./reply.ts";
+import { Scope } from "./scope.ts";
+import type { AgentRequest, Transport } from "./transport.ts";
+import type { WireEntry, WirePage } from "./wire.ts";
+
+const PAGE_SIZE = 1000;
+/** A server retains the point in time of a list for a minute after each page. */
+const KEEP_MS = 20_000;
+
+export interface PageQuery extends Pick<AgentRequest, "signal" | "shouldRetry"> {
+  /** `prefix`, `keys` and the read parameters. */
+  readonly parameters: Parameters;
+  /** A point in the past. Default: the time of the first page. */
+  readonly at?: string | undefined;
+  /** Of all pages together. */
+  readonly limit?: number | undefined;
+  readonly keepMs?: number;
+}
+
+/** The pages of a list of keys, all of one point in time. @throws KonsulError */
+export async function* keyPages(transport: Transport, query: PageQuery): AsyncGenerator<WirePage> {
+  const { parameters, signal, shouldRetry, keepMs = KEEP_MS } = query;
+  const pathOf = (more: Parameters): string => withQuery("/kv/", { ...parameters, ...more });
+  let at: string | number | undefined = query.at ?? 0;
+  let after: string | undefined;
+  for (let left = query.limit ?? Infinity; left > 0;) {
+    const range = { limit: Math.min(PAGE_SIZE, left), after };
+    let reply: Reply = await transport.request({ path: pathOf({ ...range, at }), signal, shouldRetry });
+    // Release 0.1.0 has no `at`: each of its pages shows its own point in time.
+    if (reply.status === 400 && at === 0) reply = await transport.request({ path: pathOf(range), signal, shouldRetry });
+    const page = pageOf(reply);
+    [at, after] = [page.at, page.next];
+    left -= (page.entries ?? page.keys ?? []).length;
+    const needsKeeping = after !== undefined && at !== undefined && query.at === undefined;
+    const stop = needsKeeping ? keep(transport, { path: pathOf({ limit: 1, at }), signal }, keepMs) : undefined;
+    try {
+      yield page;
+    } finally {
+      stop?.();
+    }
+    if (after === undefined) return;
+  }
+}
+
+/** All entries under a prefix: now, and after each change or timeout. Each list is of one point in time. */
+export function followPrefix(
+  transport: Transport,
+  prefix: string,
+  settings: Omit<BlockingQuery<never>, "path" | "read">,
+): AsyncGenerator<readonly WireEntry[]> {
+  const read = async (reply: Reply, hasTimedOut: boolean): Promise<Reading<readonly WireEntry[]> | undefined> => {
+    const { entries = [], next } = pageOf(reply);
+    if (next === undefined) return { state: entries };
+    if (hasTimedOut) return undefined;
+    const parameters = { prefix, min_index: reply.headers.get("x-konsul-index") ?? undefined };
+    return readAll(transport, { parameters, signal: settings.signal });
+  };
+  return follow(transport, { ...settings, path: withQuery("/kv/", { prefix, limit: PAGE_SIZE }), read });
+}
+
+async function readAll(transport: Transport, query: PageQuery): Promise<Reading<readonly WireEntry[]>> {
+  const state: WireEntry[] = [];
+  let index: number | undefined;
+  try {
+    for await (const page of keyPages(transport, query)) {
+      state.push(...(page.entries ?? []));
+      index = page.at;
+    }
+  } catch (cause) {
+    const isPointLost = cause instanceof KonsulError && [400, 409, 410].includes(cause.status ?? 0);
+    if (index === undefined || !isPointLost) throw cause;
+    // The server of the first page is gone. The watch retries from the first page.
+    throw new KonsulError("stale", cause.message, { status: 503, requestId: cause.requestId, cause });
+  }
+  return { state, index };
+}
+
+function pageOf(reply: Reply): WirePage {
+  const page = bodyOf<WirePage>(reply);
+  if (!Array.isArray(page.entries ?? page.keys)) throw notAnAgent(reply);
+  return page;
+}
+
+/** Repeats a request while the caller works on a page. Returns the function that stops it. */
+function keep(transport: Transport, request: AgentRequest, everyMs: number): () => void {
+  const scope = new Scope(request.signal, transport.options.signal);
+  const timer = setInterval(() => {
+    transport.attempt({ ...request, signal: scope.signal }).catch(() => {});
+  }, everyMs);
+  scope.signal.addEventListener("abort", () => clearInterval(timer));
+  // A list that the caller abandons must not keep the process alive.
+  unref(timer);
+  return () => scope.abort();
+}
+
+function unref(timer: number | { readonly unref?: () => unknown }): void {
+  if (typeof timer === "object") timer.unref?.();
+}

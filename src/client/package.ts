@@ -1,0 +1,11 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+// The public API of the package konsul-client.
+export type { CallOptions, Duration, PointInTime, ReadOptions, Value } from "./arguments.ts";
+export type { Entry } from "./entry.ts";
+export { KonsulError, LockLostError, OutcomeUnknownError } from "./errors.ts";
+export { Konsul, type KonsulOptions } from "./konsul.ts";
+export type * from "./kv-types.ts";
+export type { KeyValueStore } from "./kv.ts";
+export type { CheckDefinition, Registration, ServiceDefinition } from "./registration.ts";
+export type { Discovery, Instance, InstanceFilter, Services } from "./services.ts";
+export type { HeldLock, LeadOptions, LockOptions } from "./with-lock.ts";

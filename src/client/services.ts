@@ -1,0 +1,163 @@
+import { checkList, checkName, checkOptions, checkText, type CallOptions, type ReadOptions } from "./arguments.ts";
+import { distinct, follow } from "./blocking-query.ts";
+import type { Context } from "./context.ts";
+import { hasCode, toError } from "./errors.ts";
+import type { WatchOptions } from "./kv-types.ts";
+import { register, type Registration, type ServiceDefinition } from "./registration.ts";
+import { bodyOf, withQuery, type Reply } from "./reply.ts";
+import { sleep } from "./scope.ts";
+import type { WireService } from "./wire.ts";
+
+/** After a failure that no quick retry cures, such as a denied token. */
+const RESTART_MS = 5000;
+
+export interface Instance {
+  readonly id: string;
+  readonly address: string;
+  readonly port: number;
+  readonly tags: readonly string[];
+  readonly meta: Readonly<Record<string, string>>;
+  readonly weight: number;
+  readonly status: "passing" | "warning" | "critical";
+}
+
+export interface InstanceFilter {
+  /** Only instances that have all of these tags. */
+  readonly tags?: readonly string[] | undefined;
+  /** Also instances whose status is `warning` or `critical`. Default: only `passing`. */
+  readonly includeUnhealthy?: boolean | undefined;
+}
+
+/** A list of instances that updates itself until it is closed or disposed, or until the client closes. */
+export interface Discovery extends AsyncDisposable {
+  /** The latest known instances. While no agent responds, they stay as they were. */
+  readonly instances: readonly Instance[];
+  /** A random instance, by weight. Undefined if there is none. */
+  pick(): Instance | undefined;
+  close(): Promise<void>;
+}
+
+/** Service registration and discovery, as `konsul.services`. */
+export class Services {
+  readonly #context: Context;
+
+  /** @internal */
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /**
+   * Registers an instance and keeps it registered: it sends three heartbeats per TTL, and registers again if the cluster
+   * has forgotten it. The signal aborts only this call, not the registration.
+   */
+  async register(service: ServiceDefinition, options: CallOptions = {}): Promise<Registration> {
+    checkOptions(options, ["signal"]);
+    return register(this.#context, service, options.signal);
+  }
+
+  /** The healthy instances of a service; none if it is unknown. */
+  async instances(name: string, options: InstanceFilter & ReadOptions = {}): Promise<readonly Instance[]> {
+    checkOptions(options, ["tags", "includeUnhealthy", "stale", "signal"]);
+    const path = withQuery(pathOf(name, options), { consistent: options.stale !== true });
+    try {
+      return toInstances(await this.#context.transport.json({ path, signal: options.signal }));
+    } catch (error) {
+      if (hasCode(error, "not_found") && "name" in error.details) return [];
+      throw error;
+    }
+  }
+
+  /** Yields the healthy instances of a service: at once, and again after each change. It behaves like `kv.watch`. */
+  watch(name: string, options: InstanceFilter & WatchOptions = {}): AsyncGenerator<readonly Instance[], void> {
+    checkOptions(options, ["tags", "includeUnhealthy", "signal"]);
+    const { transport, onError } = this.#context;
+    const query = { path: pathOf(name, options), read: readInstances, from: "consistent", onError } as const;
+    return this.#context.watch(options.signal, (signal) =>
+      distinct(follow(transport, { ...query, signal }), JSON.stringify),
+    );
+  }
+
+  /**
+   * A live list of the healthy instances of a service, to pick from without a request. Resolves once the first list has
+   * arrived. The signal aborts only this call.
+   */
+  async discover(name: string, options: InstanceFilter & CallOptions = {}): Promise<Discovery> {
+    checkOptions(options, ["tags", "includeUnhealthy", "signal"]);
+    const { signal, ...filter } = options;
+    let instances = await this.#first(name, filter, signal);
+    const scope = this.#context.scope();
+    const ended = this.#keepWatching(name, { ...filter, signal: scope.signal }, (latest) => (instances = latest));
+    const close = async (): Promise<void> => {
+      scope.abort();
+      await ended;
+    };
+    return {
+      get instances() {
+        return instances;
+      },
+      pick: () => pickByWeight(instances),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+  }
+
+  /** From a watch, which unlike a linearizable read also responds without a quorum. */
+  async #first(name: string, filter: InstanceFilter, signal: AbortSignal | undefined): Promise<readonly Instance[]> {
+    const scope = this.#context.scope(signal);
+    try {
+      for await (const instances of this.watch(name, { ...filter, signal: scope.signal })) return instances;
+      throw scope.signal.reason;
+    } finally {
+      scope.close();
+    }
+  }
+
+  async #keepWatching(
+    name: string,
+    options: InstanceFilter & { readonly signal: AbortSignal },
+    onChange: (instances: readonly Instance[]) => void,
+  ): Promise<void> {
+    for (let isReported = false; !options.signal.aborted; await sleep(RESTART_MS, options.signal)) {
+      try {
+        for await (const instances of this.watch(name, options)) {
+          isReported = false;
+          onChange(instances);
+        }
+      } catch (error) {
+        if (!isReported) this.#context.onError(toError(error));
+        isReported = true;
+      }
+    }
+  }
+}
+
+function pathOf(name: string, { tags = [], includeUnhealthy }: InstanceFilter): string {
+  checkList("tags", tags);
+  if (name === "." || name === "..") throw new TypeError(`name must not be "${name}"`);
+  const parameters = { passing: includeUnhealthy !== true, tag: tags.map((tag) => checkText("A tag", tag)) };
+  return withQuery(`/services/${encodeURIComponent(checkName("name", name))}`, parameters);
+}
+
+function readInstances(reply: Reply): { readonly state: readonly Instance[] } {
+  return { state: reply.status === 404 ? [] : toInstances(bodyOf(reply)) };
+}
+
+function toInstances({ instances }: WireService): readonly Instance[] {
+  return instances.map(({ id, address, port, tags, meta, weight, status }) => ({
+    id,
+    address,
+    port,
+    tags,
+    meta,
+    weight,
+    status,
+  }));
+}
+
+/** An instance with weight 0 is picked only if all have it. */
+function pickByWeight(instances: readonly Instance[]): Instance | undefined {
+  let point = Math.random() * instances.reduce((sum, { weight }) => sum + weight, 0);
+  return (
+    instances.find(({ weight }) => (point -= weight) < 0) ?? instances[Math.floor(Math.random() * instances.length)]
+  );
+}

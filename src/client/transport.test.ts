@@ -1,0 +1,138 @@
+import { expect, test } from "bun:test";
+import { until } from "../../test/until.ts";
+import { createPrng } from "../base/index.ts";
+import { keyPages } from "./key-pages.ts";
+import { Konsul, KonsulError, OutcomeUnknownError } from "./package.ts";
+import { Transport } from "./transport.ts";
+
+const HEADERS = { "X-Konsul-Index": "7" };
+const json = (body: object, status = 200) => Response.json(body, { status, headers: HEADERS });
+const failure = (error: string, status: number) => json({ error, message: error, request_id: "r-1" }, status);
+const systemError = (code: string) => new TypeError("fetch failed", { cause: Object.assign(new Error(), { code }) });
+const hang = async (signal: AbortSignal) =>
+  new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+
+/** A client whose requests, but for probes, go to `respond`. */
+function clientOf(respond: (url: URL, init: any) => Response | Promise<Response>, options = {}) {
+  const fetch = async (url: string, init: RequestInit) =>
+    url.endsWith("/health/live") ? json({ status: "live" }) : respond(new URL(url), init);
+  return new Konsul({ addresses: ["a.invalid", "b.invalid"], token: "secret", fetch, ...options });
+}
+
+/** What an attempt can meet, and whether the write is applied by then. */
+const FATES: readonly (readonly [isApplied: boolean, respond: (signal: AbortSignal) => Response | Promise<Response>])[] = [
+  [true, () => json({ modify_index: 7 })],
+  [true, () => failure("outcome_unknown", 504)],
+  [true, () => new Response("Bad gateway", { status: 502 })],
+  [true, () => new Response("upstream reset", { status: 503 })],
+  [true, async () => Promise.reject(systemError("ECONNRESET"))],
+  [true, async () => Promise.reject(new TypeError("an error that nobody knows"))],
+  [true, () => new Response('{"modify_', { headers: { ...HEADERS, "Content-Type": "application/json" } })],
+  [true, hang],
+  [false, hang],
+  [false, () => failure("no_leader", 503)],
+  [false, () => failure("state_full", 503)],
+  [false, () => failure("rate_limited", 429)],
+  [false, () => failure("permission_denied", 403)],
+  [false, async () => Promise.reject(systemError("ECONNREFUSED"))],
+];
+
+test("whatever its attempts meet, a write is applied at most once, and a plain error means that it was not", async () => {
+  const outcomes = await Promise.all(
+    Array.from({ length: 300 }, async (_, seed) => {
+      const random = createPrng(seed);
+      const applied = new Set<unknown>();
+      const konsul = clientOf(
+        async (_url, { headers, signal }) => {
+          const [isApplied, respond] = random.pick(FATES);
+          if (isApplied) applied.add(headers.get("idempotency-key") ?? Symbol());
+          return respond(signal);
+        },
+        { timeout: "200ms" },
+      );
+      const options = seed % 3 === 0 ? { signal: AbortSignal.timeout(60) } : {};
+      const call = seed % 2 ? konsul.kv.put("k", "v", options) : konsul.kv.revertPrefix("p", { to: 1, ...options });
+      const outcome = await call.then(
+        () => "done",
+        (error) => (error instanceof OutcomeUnknownError ? "unknown" : "failed"),
+      );
+      expect({ done: [1], unknown: [0, 1], failed: [0] }[outcome], `seed ${seed}`).toContain(applied.size);
+      return outcome;
+    }),
+  );
+  expect(new Set(outcomes)).toEqual(new Set(["done", "unknown", "failed"]));
+});
+
+test("a request leaves an agent that hangs, follows the redirect with its token, and stays with the new agent", async () => {
+  const seen: string[] = [];
+  const konsul = clientOf(
+    async ({ hostname }, { headers, signal }) => {
+      seen.push(`${hostname} ${headers.get("x-konsul-token")}`);
+      if (hostname === "a.invalid") return hang(signal);
+      if (hostname === "b.invalid") return Response.redirect("http://leader.invalid/kv", 307);
+      return json({ modify_index: 7 });
+    },
+    { timeout: "100ms" },
+  );
+  expect([await konsul.kv.put("k", "1"), await konsul.kv.put("k", "2")]).toEqual([{ modifyIndex: 7 }, { modifyIndex: 7 }]);
+  expect(seen).toEqual(["a", "b", "leader", "b", "leader"].map((host) => `${host}.invalid secret`));
+});
+
+test("an error carries the server's code and request ID, and an unknown outcome the ID that was sent", async () => {
+  const denied = await clientOf(() => failure("permission_denied", 403)).kv.get("k").catch((error) => error);
+  expect(denied).toBeInstanceOf(KonsulError);
+  expect(denied).toMatchObject({ code: "permission_denied", status: 403, requestId: "r-1" });
+  const stop = new AbortController();
+  let requestId = "";
+  const konsul = clientOf(async (_, { headers, signal }) => {
+    requestId = headers.get("x-request-id");
+    queueMicrotask(() => stop.abort());
+    return hang(signal);
+  });
+  const unknown = await konsul.kv.put("k", "v", { signal: stop.signal }).catch((error) => error);
+  expect(unknown).toMatchObject({ name: "OutcomeUnknownError", code: "outcome_unknown", requestId });
+  expect(await konsul.kv.put("k", "v", { signal: stop.signal }).catch((error) => error)).toBe(stop.signal.reason);
+});
+
+test("another server's response is never taken for a result, or for a missing key", async () => {
+  const foreign = [() => new Response("<h1>Hi</h1>"), () => Response.json({}), () => new Response("", { status: 404 })];
+  for (const respond of foreign) {
+    const konsul = new Konsul({ addresses: ["a.invalid"], fetch: async () => respond() });
+    const calls = [
+      async () => konsul.kv.get("k"),
+      async () => konsul.kv.put("k", "v"),
+      async () => konsul.kv.delete("k"),
+      async () => konsul.kv.list({ prefix: "" }).next(),
+      async () => konsul.kv.watch({ key: "k" }).next(),
+      async () => konsul.services.discover("web"),
+      async () => konsul.withLock("k", {}, () => 1),
+    ];
+    for (const call of calls) expect(await call().catch((error) => error.code)).toBe("invalid_response");
+  }
+});
+
+test("the point in time of a list is kept while its reader takes no further page", async () => {
+  const queries: string[] = [];
+  const fetch = async (url: string) => {
+    queries.push(new URL(url).search);
+    return json({ entries: [], at: 7, ...(url.includes("after=") ? {} : { next: "b" }) });
+  };
+  const options = { addresses: ["http://a.invalid"], token: undefined, timeoutMs: 1000, attemptMs: 1000, fetch };
+  for await (const { next } of keyPages(new Transport(options), { parameters: { prefix: "p" }, keepMs: 1 }))
+    if (next !== undefined) await until("the list was read again", () => queries.length > 2);
+  expect([...new Set(queries)]).toEqual([
+    "?prefix=p&limit=1000&at=0",
+    "?prefix=p&limit=1&at=7",
+    "?prefix=p&limit=1000&after=b&at=7",
+  ]);
+});
+
+test("a lock is acquired through rate limits, and at an agent that rejects the idempotency key of a session", async () => {
+  const responses = [failure("rate_limited", 429)];
+  const konsul = clientOf(async ({ pathname }, { method, headers, signal }) => {
+    if (pathname !== "/sessions") return method === "GET" ? hang(signal) : json({ lock_index: 5, modify_index: 5 });
+    const old = json({ error: "bad_request", field: "Idempotency-Key" }, 400);
+    return responses.pop() ?? (headers.has("idempotency-key") ? old : json({ id: "s" }));
+  });
+  expect(await konsul.withLock("k", {}, ({ fencingToken }) => fencingToken)).toBe(5);
+});

@@ -1,0 +1,256 @@
+import { AgentList, type Fetch } from "./agent-list.ts";
+import { ConnectionError } from "./connection-error.ts";
+import { isTransient, isTransientStatus, KonsulError, OutcomeUnknownError } from "./errors.ts";
+import { bodyOf, errorOf, notAnAgent, type Reply } from "./reply.ts";
+import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
+import { backoffMs, Scope, sleep } from "./scope.ts";
+
+const REDIRECTS_MAX = 3;
+const BACKOFF_MS_MAX = 400;
+
+export interface TransportOptions {
+  readonly addresses: readonly string[];
+  readonly token: string | undefined;
+  /** How long a request is retried. */
+  readonly timeoutMs: number;
+  /** The time limit of one attempt. */
+  readonly attemptMs: number;
+  readonly fetch: Fetch;
+  /** Aborts all requests. */
+  readonly signal?: AbortSignal;
+}
+
+export interface AgentRequest {
+  /** Default: GET. */
+  readonly method?: string;
+  /** With the query. */
+  readonly path: string;
+  /** Text is JSON. Bytes are a value. */
+  readonly body?: string | Uint8Array | Blob | undefined;
+  /** Default: `always` for GET, else `if-not-applied`. */
+  readonly retry?: Retry;
+  readonly signal?: AbortSignal | undefined;
+  /** Override the transport's options. */
+  readonly timeoutMs?: number;
+  readonly attemptMs?: number;
+  /** Is called before each retry, and can veto it. */
+  readonly shouldRetry?: ((error: KonsulError) => boolean) | undefined;
+}
+
+/** `id` is the request ID of a write, and its idempotency key. */
+type Prepared = AgentRequest & { readonly retry: Retry; readonly id: string | undefined };
+
+/** A failed attempt, with its response if there was one. */
+interface Failure {
+  readonly error: KonsulError;
+  readonly reply?: Reply;
+}
+
+interface Opened {
+  readonly address: string;
+  readonly url: string;
+  readonly response: Response;
+}
+
+/** Sends requests to the agents: failover, redirects to the leader, time limits and retries. */
+export class Transport {
+  readonly options: TransportOptions;
+  readonly #agents: AgentList;
+
+  constructor(options: TransportOptions) {
+    this.options = options;
+    this.#agents = new AgentList(options.addresses, options.fetch);
+  }
+
+  /** The body of a successful response, after retries. @throws KonsulError, or the reason of the signal */
+  async json<Body>(request: AgentRequest): Promise<Body> {
+    let reply: Reply;
+    try {
+      reply = await this.request(request);
+      if (reply.status >= 300) throw errorOf(reply);
+    } catch (error) {
+      const isUnknown = retryOf(request) !== "always" && error instanceof KonsulError && mayBeApplied(error);
+      throw isUnknown ? new OutcomeUnknownError(error) : error;
+    }
+    if (!reply.headers.has("x-konsul-index")) throw notAnAgent(reply);
+    return bodyOf(reply);
+  }
+
+  /**
+   * Retries until the timeout, and returns the last response of any status. If an attempt may have applied a write, and
+   * no later one tells its result, the failure of that attempt is the outcome. @throws ConnectionError
+   */
+  async request(given: AgentRequest): Promise<Reply> {
+    const request = prepare(given);
+    const deadline = performance.now() + (request.timeoutMs ?? this.options.timeoutMs);
+    const scope = new Scope(request.signal, this.options.signal);
+    let unknown: Failure | undefined;
+    try {
+      for (let attempts = 1; ; attempts += 1) {
+        const failure = await this.#attempt(request).then(toFailure, (error: unknown): Failure => {
+          if (error instanceof KonsulError) return { error };
+          if (unknown === undefined) throw error;
+          return unknown;
+        });
+        if (!("error" in failure)) return failure;
+        const { error, reply } = failure;
+        if (isResultOfWrite(error)) return settle(failure);
+        if (request.retry !== "always" && mayBeApplied(error)) unknown ??= failure;
+        const leftMs = deadline - performance.now();
+        // An agent that hangs can use up the whole timeout. Another one still gets its turn.
+        const isInTime = leftMs > 0 || (attempts === 1 && this.#isOfOneAgent(error));
+        if (!isInTime || scope.signal.aborted || !this.#mayRetry(request, error)) return settle(unknown ?? failure);
+        const askedMs = error.status === 429 ? Number(reply?.headers.get("retry-after")) * 1000 || 0 : 0;
+        await sleep(Math.min(leftMs, askedMs + backoffMs(attempts, BACKOFF_MS_MAX)), scope.signal);
+      }
+    } finally {
+      scope.close();
+    }
+  }
+
+  /** One attempt, for callers with their own retry loop. After a failure, the next one goes to another agent. */
+  async attempt(request: AgentRequest): Promise<Reply> {
+    return this.#attempt(prepare(request));
+  }
+
+  /** The body of a successful response as it arrives. `silenceMs` limits the wait for each part. @throws KonsulError */
+  async *stream(given: AgentRequest, silenceMs: number): AsyncGenerator<Uint8Array> {
+    const request = prepare(given);
+    const scope = new Scope(request.signal, this.options.signal);
+    try {
+      const opened = await this.#open(request, scope);
+      const { ok, body } = opened.response;
+      if (!ok || body === null) throw errorOf(await this.#read(request, opened, scope));
+      try {
+        for await (const part of body) {
+          scope.limit(Infinity);
+          yield part;
+          scope.limit(silenceMs);
+        }
+      } catch (cause) {
+        throw this.#failed(request, { ...opened, cause, hasBegun: true }, scope);
+      }
+    } finally {
+      scope.abort();
+    }
+  }
+
+  /** Leaves the current agent: it responds, but too slowly or with old data. */
+  skip(): void {
+    this.#agents.skip();
+  }
+
+  #mayRetry({ retry, shouldRetry }: Prepared, error: KonsulError): boolean {
+    if (!isTransient(error) || !mayPassSoon(error, this.options.addresses.length)) return false;
+    return (retry !== "if-not-applied" || !mayBeApplied(error)) && shouldRetry?.(error) !== false;
+  }
+
+  #isOfOneAgent(error: KonsulError): boolean {
+    return error instanceof ConnectionError && error.failure.probed === undefined && this.options.addresses.length > 1;
+  }
+
+  async #attempt(request: Prepared): Promise<Reply> {
+    const scope = new Scope(request.signal, this.options.signal);
+    try {
+      return await this.#read(request, await this.#open(request, scope), scope);
+    } finally {
+      scope.close();
+    }
+  }
+
+  /** Follows redirects itself, so that the token goes along. */
+  async #open(request: Prepared, scope: Scope): Promise<Opened> {
+    const { fetch, token, attemptMs } = this.options;
+    scope.signal.throwIfAborted();
+    const address = await this.#agents.choose(scope.signal, attemptMs);
+    scope.limit(request.attemptMs ?? attemptMs);
+    const init = { ...initOf(request, token), signal: scope.signal };
+    for (let [url, redirects] = [`${address}${request.path}`, 0]; ; redirects += 1) {
+      let response: Response;
+      try {
+        response = await fetch(url, init);
+      } catch (cause) {
+        throw this.#failed(request, { address, url, cause }, scope);
+      }
+      const { ok, status, headers } = response;
+      const location = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
+      // The page of a proxy has status 200, too.
+      const isForeign = ok && !headers.has("x-konsul-index") && !isJson(headers);
+      if (location === null && !isForeign) return { address, url, response };
+      void response.body?.cancel().catch(() => {});
+      if (location === null || !URL.canParse(location, url)) {
+        this.#agents.skip(address);
+        throw notAnAgent({ url, status });
+      }
+      url = new URL(location, url).href;
+    }
+  }
+
+  async #read(request: Prepared, opened: Opened, scope: Scope): Promise<Reply> {
+    const { address, url, response } = opened;
+    const { ok, status, headers } = response;
+    try {
+      const bytes = new Uint8Array(await response.arrayBuffer());
+      // A response that ends with its connection has no other sign of being complete.
+      if (ok && isJson(headers) && !/(?:[}\]]|^null)\s*$/.test(new TextDecoder().decode(bytes.subarray(-8))))
+        throw new Error("the response is truncated");
+      if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
+      return { url, status, headers, bytes };
+    } catch (cause) {
+      throw this.#failed(request, { address, url, cause, hasBegun: true }, scope);
+    }
+  }
+
+  /** What a request throws whose connection failed or was aborted. */
+  #failed(
+    { retry, id }: Prepared,
+    { address, url, cause, hasBegun = false }: Omit<Opened, "response"> & { cause: unknown; hasBegun?: boolean },
+    { signal, exceededMs }: Scope,
+  ): unknown {
+    const isCancelled = signal.aborted && exceededMs === undefined;
+    if (isCancelled && retry === "always") return signal.reason;
+    if (!isCancelled) this.#agents.skip(address);
+    const why: unknown = signal.aborted ? signal.reason : cause;
+    return new ConnectionError({ url, cause: why, hasBegun, requestId: id, timeoutMs: exceededMs });
+  }
+}
+
+function retryOf({ method = "GET", retry }: AgentRequest): Retry {
+  return retry ?? (method === "GET" ? "always" : "if-not-applied");
+}
+
+function prepare(request: AgentRequest): Prepared {
+  const retry = retryOf(request);
+  return { ...request, retry, id: retry === "always" ? undefined : crypto.randomUUID() };
+}
+
+function initOf({ method = "GET", body, retry, id }: Prepared, token: string | undefined): RequestInit {
+  const headers = new Headers();
+  if (token !== undefined) headers.set("X-Konsul-Token", token);
+  if (id !== undefined) headers.set("X-Request-Id", id);
+  if (id !== undefined && retry === "with-key") headers.set("Idempotency-Key", id);
+  if (typeof body === "string") headers.set("Content-Type", "application/json");
+  if (body instanceof Uint8Array) headers.set("Content-Type", "application/octet-stream");
+  return {
+    method,
+    headers,
+    redirect: "manual",
+    // Bun silently resends a request whose reused connection breaks, and reports only the last failure. That would
+    // hide that a write may have been applied, so writes get their own connection there.
+    ...(retry === "always" ? {} : { keepalive: false }),
+    ...(body === undefined ? {} : { body: body instanceof Uint8Array ? new Uint8Array(body) : body }),
+  };
+}
+
+function toFailure(reply: Reply): Reply | Failure {
+  return reply.status < 300 ? reply : { error: errorOf(reply), reply };
+}
+
+function settle({ error, reply }: Failure): Reply {
+  if (reply === undefined) throw error;
+  return reply;
+}
+
+function isJson(headers: Headers): boolean {
+  return headers.get("content-type")?.startsWith("application/json") === true;
+}
