@@ -6,7 +6,7 @@ const CORE = ["base", "raft", "fsm", "telemetry", "config", "node", "storage", "
 const UNDER_APIS = ["base", "fsm", "history", "replica", "cluster", "telemetry", "acl", "app"];
 const APIS = ["api/http", "api/native", "api/consul", "api/etcd", "api/dns", "ui"];
 const UNDER_AGENT = [...CORE, "check", "history", "acl", "app", "config/consul", ...APIS];
-const UNDER_CLI = ["base", "config", "config/consul", "app", "api/consul", "api/etcd", "agent"];
+const UNDER_CLI = ["base", "client", "config", "config/consul", "app", "api/consul", "api/etcd", "agent"];
 
 export const MODULES = {
   base: [],
@@ -36,21 +36,22 @@ export const MODULES = {
   "agent/server": [...UNDER_AGENT, "agent", "agent/protocol"],
   "agent/offline": [...CORE, "history", "agent"],
   agent: [...UNDER_AGENT, "agent/protocol", "agent/client", "agent/server", "agent/offline"],
+  client: ["base"],
   cli: UNDER_CLI,
   "cli/consul": [...UNDER_CLI, "cli"],
   main: ["cli", "cli/consul"],
 };
 
 /**
- * `main` imports single files to load no more than it needs, and `ui` because a browser has no `node:zlib`. The parts of
- * `agent` share the files at its top.
+ * `main` imports single files to load no more than it needs, and `ui` and `client` because `node:zlib` is no web
+ * standard. The parts of `agent` share the files at its top.
  */
 function importsByFile(from, to) {
-  return from === "main" || from === "ui" || (from.startsWith("agent") && to.startsWith("agent"));
+  return from === "main" || from === "ui" || from === "client" || (from.startsWith("agent") && to.startsWith("agent"));
 }
 
 /** What these modules may import from outside the project; other modules are free in it, and so are unit tests. */
-const PACKAGES = { base: ["node:zlib"], raft: [], fsm: [] };
+const PACKAGES = { base: ["node:zlib"], raft: [], fsm: [], client: [] };
 
 /** Unit tests wait and declare their requirements as all other tests do. */
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;

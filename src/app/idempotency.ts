@@ -18,7 +18,7 @@ export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | 
  */
 export function refuseKey({ headers }: Request): void {
   if (!headers.has("idempotency-key")) return;
-  throw badRequest("Idempotency-Key", "is taken by writes to keys and services only");
+  throw badRequest("Idempotency-Key", "is taken by writes to keys, services and sessions only");
 }
 
 /** @throws ApiError if the request is a repetition and its first answer is not available */

@@ -20,7 +20,10 @@ function clientOf(respond: (url: URL, init: any) => Response | Promise<Response>
 }
 
 /** What an attempt can meet, and whether the write is applied by then. */
-const FATES: readonly (readonly [isApplied: boolean, respond: (signal: AbortSignal) => Response | Promise<Response>])[] = [
+const FATES: readonly (readonly [
+  isApplied: boolean,
+  respond: (signal: AbortSignal) => Response | Promise<Response>,
+])[] = [
   [true, () => json({ modify_index: 7 })],
   [true, () => failure("outcome_unknown", 504)],
   [true, () => new Response("Bad gateway", { status: 502 })],
@@ -74,12 +77,17 @@ test("a request leaves an agent that hangs, follows the redirect with its token,
     },
     { timeout: "100ms" },
   );
-  expect([await konsul.kv.put("k", "1"), await konsul.kv.put("k", "2")]).toEqual([{ modifyIndex: 7 }, { modifyIndex: 7 }]);
+  expect([await konsul.kv.put("k", "1"), await konsul.kv.put("k", "2")]).toEqual([
+    { modifyIndex: 7 },
+    { modifyIndex: 7 },
+  ]);
   expect(seen).toEqual(["a", "b", "leader", "b", "leader"].map((host) => `${host}.invalid secret`));
 });
 
 test("an error carries the server's code and request ID, and an unknown outcome the ID that was sent", async () => {
-  const denied = await clientOf(() => failure("permission_denied", 403)).kv.get("k").catch((error) => error);
+  const denied = await clientOf(() => failure("permission_denied", 403))
+    .kv.get("k")
+    .catch((error) => error);
   expect(denied).toBeInstanceOf(KonsulError);
   expect(denied).toMatchObject({ code: "permission_denied", status: 403, requestId: "r-1" });
   const stop = new AbortController();

@@ -28,7 +28,7 @@ test("a write that is repeated under its key has its effect once, on every node 
   expect((await send(near.url, "PUT /kv/counter?cas=0", "job-2", "1")).body.error).toBe("cas_conflict");
 }, 300_000);
 
-test("transactions, deletes and services take keys; requests with secrets or ids in the answer do not", async () => {
+test("transactions, deletes and services take keys; requests with secrets in the answer do not", async () => {
   const { url } = await startAgent();
   await send(url, "PUT /kv/a", "k1", "1");
   const removed = await send(url, "DELETE /kv/a", "k2");
@@ -41,5 +41,5 @@ test("transactions, deletes and services take keys; requests with secrets or ids
   for (const key of ["with space", "x".repeat(129)]) {
     expect((await send(url, "PUT /kv/a", key, "1")).body.field).toBe("Idempotency-Key");
   }
-  expect((await send(url, "POST /sessions", "k4", '{"ttl":"1h"}')).body.field).toBe("Idempotency-Key");
+  expect((await send(url, "POST /acl/tokens", "k4", '{"policies":[]}')).body.field).toBe("Idempotency-Key");
 });

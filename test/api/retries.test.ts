@@ -27,6 +27,8 @@ const REQUESTS = {
     ["/register", { ...service, ttl: "1h", deregister_after: "2h" }],
   ],
   "DELETE /deregister/{name}": [["/deregister/web"]],
+  "POST /sessions": [["/sessions", { ttl: "1h" }]],
+  "DELETE /sessions/{id}": [["/sessions/SESSION"]],
   "PUT /health/check/{id}": ["passing", "critical"].map((status) => ["/health/check/service:web", { status }]),
 };
 
@@ -68,4 +70,17 @@ test("a write with a TTL may be retried at any server, and another write with it
   expect(first.message).toBe("Stored");
   for (const node of nodes) expect(await put(node, "a?ttl=1h&cas=0")).toEqual(first);
   for (const other of ["a?ttl=2h&cas=0", "b?ttl=1h&cas=0"]) expect((await put(nodes[1], other)).error).toBe("conflict");
+});
+
+test("a session's ID depends on the token as well as the key, and other settings under the same key are rejected", async () => {
+  const { call } = await startAgent({ "acl.enabled": true });
+  const first = (await call("POST /acl/bootstrap")).body;
+  const second = (await call("POST /acl/tokens", { policies: first.policies }, { "X-Konsul-Token": first.secret }))
+    .body;
+  const create = async ({ secret }, ttl = "1h") =>
+    (await call("POST /sessions", { ttl }, { "Idempotency-Key": "job", "X-Konsul-Token": secret })).body;
+  const ids = [(await create(first)).id, (await create(second)).id, (await create(first)).id];
+  expect([new Set(ids).size, ids[2]]).toEqual([2, ids[0]]);
+  expect(ids[1]).toMatch(/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/);
+  expect((await create(first, "2h")).error).toBe("conflict");
 });

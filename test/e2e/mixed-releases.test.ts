@@ -1,5 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
+import { Konsul } from "../../src/client/package.ts";
 import { call } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
@@ -30,6 +31,20 @@ async function writeAt(url: string, name: string) {
   const { id } = await done(url, "POST /sessions", { name, ttl: "1h", lock_delay: "0s" });
   await done(url, `PUT /kv/${name}/lock?acquire=${id}`, "held");
   await done(url, `PUT /sessions/${id}/renew`);
+}
+
+/** Older servers reject the key of a session. Under any leader, newer ones create it once. The client works with both. */
+async function retrySessionAt(url: string, name: string) {
+  const create = async () =>
+    until("the session is decided", () => call(url, "POST /sessions", { ttl: "1h" }, { "Idempotency-Key": name }), {
+      is: ({ status }) => status !== 503 && status !== 504,
+    });
+  const [first, second] = [await create(), await create()];
+  // A newer follower may redirect to an older leader.
+  if (first.status === 200 && second.status === 200) expect(second.body.id).toBe(first.body.id);
+  else expect([first, second].map(({ body }) => body.field)).toContain("Idempotency-Key");
+  await using konsul = new Konsul({ addresses: [url], timeout: "60s" });
+  expect(await konsul.withLock(`${name}/client`, {}, ({ fencingToken }) => fencingToken)).toBeGreaterThan(0);
 }
 
 async function stateAt(url: string, names: readonly string[]) {
@@ -83,6 +98,7 @@ test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
         for (const [asked, url] of urls.entries()) {
           names.push(`new-${at + 1}-leader-${leader}-asked-${asked}`);
           await writeAt(url, names.at(-1));
+          await retrySessionAt(url, names.at(-1));
         }
         const [one, ...others] = await Promise.all(urls.map(async (url) => stateAt(url, names)));
         for (const other of others) expect(other).toEqual(one);

@@ -39,7 +39,13 @@ const valuesOf = (entries?: Map<string, { value: string }>) =>
 test("keys and values come back exactly, through every call that carries them", async () => {
   const { kv } = connect();
   const keys = ["x/..", "x/a b+c%2F?&#", "x/ü😀", "x//", "x/\n"];
-  const values = ["", "\uFEFFtext\r\n", '{"flags": 12345678901234567890}', new Uint8Array([0, 255, 128]), Buffer.from("b")];
+  const values = [
+    "",
+    "\uFEFFtext\r\n",
+    '{"flags": 12345678901234567890}',
+    new Uint8Array([0, 255, 128]),
+    Buffer.from("b"),
+  ];
   for (const [at, key] of keys.entries()) {
     const bytes = new Uint8Array(Buffer.from(values[at]));
     await kv.put(key, values[at]);
@@ -54,20 +60,31 @@ test("keys and values come back exactly, through every call that carries them", 
   expect(await Array.fromAsync(kv.keys({ prefix: "x/" }))).toEqual(keys.toSorted());
   await kv.putJson("x/json", { a: [1] });
   expect((await kv.get("x/json"))?.json()).toEqual({ a: [1] });
-  expect([await kv.delete("x/json"), await kv.delete("x/json"), await kv.get("x/json")]).toEqual([true, false, undefined]);
+  expect([await kv.delete("x/json"), await kv.delete("x/json"), await kv.get("x/json")]).toEqual([
+    true,
+    false,
+    undefined,
+  ]);
   expect(await kv.deletePrefix("x/")).toBe(keys.length);
 });
 
 test("update loses no concurrent change, and keeps the key's TTL and flags", async () => {
   const { kv } = connect();
   await agent.call("PUT /kv/count?ttl=1h&flags=18446744073709551615", "0");
-  await Promise.all(Array.from({ length: 12 }, async () => kv.update("count", (old) => String(Number(old?.value) + 1))));
+  await Promise.all(
+    Array.from({ length: 12 }, async () => kv.update("count", (old) => String(Number(old?.value) + 1))),
+  );
   const { text, body } = await agent.call("GET /kv/count");
   expect([body.value, body.ttl, text]).toEqual(["12", "1h", expect.stringContaining("18446744073709551615")]);
   expect((await kv.get("count"))?.expires).toBeInstanceOf(Date);
   const conflict = await errorOf(kv.put("count", "0", { cas: 0 }));
   expect(conflict).toMatchObject({ code: "cas_conflict", details: { modify_index: body.modify_index } });
-  const failed = await errorOf(kv.transaction([{ op: "check-index", key: "count", index: 1 }, { op: "delete", key: "count" }]));
+  const failed = await errorOf(
+    kv.transaction([
+      { op: "check-index", key: "count", index: 1 },
+      { op: "delete", key: "count" },
+    ]),
+  );
   expect(failed).toMatchObject({ name: "KonsulError", code: "conflict", details: { errors: [{ operation: 0 }] } });
 });
 
@@ -85,7 +102,10 @@ test("every write whose first response is lost is applied once, and returns its 
   const { kv } = konsul;
   const { modifyIndex } = await kv.put("once/a", "1", { cas: 0, ttl: "1h" });
   await kv.update("once/a", (old) => `${old?.value}+`);
-  await kv.transaction([{ op: "check-index", key: "once/b", index: 0 }, { op: "set", key: "once/b", value: "" }]);
+  await kv.transaction([
+    { op: "check-index", key: "once/b", index: 0 },
+    { op: "set", key: "once/b", value: "" },
+  ]);
   expect(await kv.revert("once/a", { to: modifyIndex })).toMatchObject({ changed: 1 });
   expect((await kv.history("once/a")).versions.map(({ entry }) => entry?.value)).toEqual(["1", "1+", "1"]);
   expect([await kv.delete("once/b"), await kv.deletePrefix("once/")]).toEqual([true, 1]);
@@ -98,10 +118,14 @@ test("a long list, a watch of it and a revert span their pages, and each shows o
   const keyOf = (at: number) => `many/${String(at).padStart(4, "0")}`;
   let to = 0;
   for (let from = 0; from < 1200; from += 120) {
-    const operations = Array.from({ length: 120 }, (_, at) => ({ op: "set", key: keyOf(from + at), value: "0" }) as const);
+    const operations = Array.from(
+      { length: 120 },
+      (_, at) => ({ op: "set", key: keyOf(from + at), value: "0" }) as const,
+    );
     to = (await kv.transaction(operations)).modifyIndex;
   }
-  const setEnds = async (value: string) => kv.transaction([0, 1199].map((at) => ({ op: "set", key: keyOf(at), value })));
+  const setEnds = async (value: string) =>
+    kv.transaction([0, 1199].map((at) => ({ op: "set", key: keyOf(at), value })));
   const values: string[] = [];
   for await (const { value } of kv.list({ prefix: "many/" })) if (values.push(value) === 1) await setEnds("1");
   expect([values.length, new Set(values).size]).toEqual([1200, 1]);
@@ -148,7 +172,9 @@ test("watches, registrations and locks notice an agent that comes back as anothe
   await first.stop();
   const second = await startAgent({ port: Number(new URL(first.url).port) });
   await second.call("PUT /kv/w/new", "2");
-  await until("the prefix is that of the new cluster", () => valuesOf(states.seen.at(-1)), { equals: { "w/new": "2" } });
+  await until("the prefix is that of the new cluster", () => valuesOf(states.seen.at(-1)), {
+    equals: { "w/new": "2" },
+  });
   await until("the key is gone", () => key.seen.at(-1) === undefined);
   await until("the stream was reset", () => changes.seen.some(({ type }) => type === "reset"));
   await until("it is registered again", async () => (await second.call("GET /services/web")).status, { equals: 200 });
@@ -166,10 +192,13 @@ test("watches, registrations and locks notice an agent that comes back as anothe
 test("changes resume after an ID, each once", async () => {
   const { kv } = connect();
   const { modifyIndex } = await kv.put("c/before", "");
-  await kv.transaction([{ op: "set", key: "c/a", value: "1" }, { op: "delete", key: "c/before" }]);
+  await kv.transaction([
+    { op: "set", key: "c/a", value: "1" },
+    { op: "delete", key: "c/before" },
+  ]);
   await kv.put("c/a", "2");
   const seen: string[] = [];
-  for (let after = String(modifyIndex); seen.length < 3; ) {
+  for (let after = String(modifyIndex); seen.length < 3;) {
     for await (const change of kv.changes({ prefix: "c/", after })) {
       seen.push(change.type === "put" ? `${change.key}=${change.entry.value}` : change.type);
       after = change.id;
@@ -252,14 +281,15 @@ test("the signal is aborted in the first statement after a freeze, and after a s
 
 test("with ACLs, through a follower and a client agent: the documented permissions suffice, and a denial ends a watch", async () => {
   const { leader, followers, token, peers } = await startCluster({ "acl.enabled": true });
-  const admin = async (request: string, body?: unknown) => (await leader.call(request, body, { "x-konsul-token": token })).body;
+  const admin = async (request: string, body?: unknown) =>
+    (await leader.call(request, body, { "x-konsul-token": token })).body;
   const rules = [
     { resource: "kv", prefix: "app/", capabilities: ["read", "write", "list"] },
     { resource: "service", exact: "app", capabilities: ["read", "register", "deregister"] },
     { resource: "session", capabilities: ["write"] },
   ];
   await admin("PUT /acl/policies/app", { rules });
-  for (const { url } of [followers[0], await startMachine(peers)]) {
+  for (const { url } of [followers[0], await startMachine(peers, { "raft.node_name": "m1" })]) {
     const { secret, accessor_id: accessor } = await admin("POST /acl/tokens", { policies: ["app"] });
     const konsul = connect({ addresses: [url], token: `${secret}\n` });
     await konsul.kv.put("app/k", url);

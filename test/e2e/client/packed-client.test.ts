@@ -44,7 +44,10 @@ beforeAll(async () => {
 
   // The example's watch never ends, so the lines after it run in a second program without it.
   single = await startAgent(["--dev", "--dns-port=0"]);
-  const example = readFileSync(join(import.meta.dir, "example.ts.txt"), "utf8").replace("http://127.0.0.1:8888", single.url);
+  const example = readFileSync(join(import.meta.dir, "example.ts.txt"), "utf8").replace(
+    "http://127.0.0.1:8888",
+    single.url,
+  );
   const functions = `
     function apply(entries: Map<string, { value: string }>) {
       console.log(JSON.stringify([entry?.value, entries.get("app/colour")?.value]));
@@ -99,7 +102,9 @@ describe.each(Object.entries(RUNTIMES))("%s", (name, runtime) => {
     const ticks = () => candidates.flatMap(({ lines }) => lines.filter((line) => "time" in line));
     const highestToken = () => Math.max(0, ...candidates.map((one) => last(one, "fencingToken") ?? 0));
     const untilLeader = async (above: number) =>
-      until("a candidate leads", () => candidates.find((one) => last(one, "fencingToken") > above && last(one, "time") > Date.now() - 500));
+      until("a candidate leads", () =>
+        candidates.find((one) => last(one, "fencingToken") > above && last(one, "time") > Date.now() - 500),
+      );
     const untilAll = async (what: string, is: (one: Candidate, at: number) => boolean) =>
       until(what, async () => {
         for (const { child, ended } of candidates) if (child.exitCode !== null) throw new Error((await ended).problems);
@@ -142,7 +147,12 @@ describe.each(Object.entries(RUNTIMES))("%s", (name, runtime) => {
     const [other] = servers.filter((server) => server !== hanging);
     const body = JSON.stringify({ operations: ["app/a", "app/b"].map((key) => ({ op: "set", key, value: "end" })) });
     const write = async () => {
-      const init = { method: "POST", body, headers: { "content-type": "application/json" }, signal: AbortSignal.timeout(2000) };
+      const init = {
+        method: "POST",
+        body,
+        headers: { "content-type": "application/json" },
+        signal: AbortSignal.timeout(2000),
+      };
       return (await fetch(`${other.url}/kv/txn`, init).catch(() => undefined))?.ok;
     };
     await until("the others take a write", write, { everyMs: 200 });

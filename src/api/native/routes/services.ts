@@ -12,7 +12,9 @@ import {
   type Day,
   type ServerContext,
 } from "../../../app/index.ts";
+import { CLUSTER_VERSION_MIN } from "../../../base/index.ts";
 import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
+import { agentNodeFields } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { jsonBody, REGISTRATION_BODY } from "../bodies/bodies.ts";
 import { checkName, readRegistration } from "../bodies/service-body.ts";
@@ -86,7 +88,7 @@ export function serviceRoutes(router: Router): void {
 
 export async function register(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
-  const address = context.replica.fsm.registry.node(localNode(context, call))?.address;
+  const address = localAddress(context, call);
   const read = await readRegistration(request, { ...context.services, address });
   const { name, id, instance, cas, saysRemoval, isHere } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
@@ -102,6 +104,16 @@ export async function register(context: Context, call: Call): Promise<Response> 
     return respond.json({ message: "Registered", name, id, modify_index: result.modifyIndex });
   }
   throw conflictOf(result);
+}
+
+/** The address of the agent that got the request. A new server is ready shortly before the catalog lists it. */
+function localAddress(context: Context, call: Call): string | undefined {
+  const { replica } = context;
+  const listed = replica.fsm.registry.node(localNode(context, call))?.address;
+  if (listed !== undefined || !isServer(context) || call.origin.kind !== "client") return listed;
+  const { core, self } = replica.status();
+  const member = replica.clusterVersion() === CLUSTER_VERSION_MIN ? undefined : core.membership.members.get(self);
+  return member && agentNodeFields(member.address === "" ? member.httpAddress : member.address, {}).address;
 }
 
 async function deregister(context: Context, call: Call, query: Query): Promise<Response> {

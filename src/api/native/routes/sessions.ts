@@ -3,9 +3,9 @@ import {
   ApiError,
   formatDuration,
   readFailure,
-  withoutIdempotency,
   write,
   writeFailure,
+  writeOptionsOf,
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
@@ -39,6 +39,7 @@ export function sessionRoutes(router: Router): void {
       needs: SESSION_WRITE,
       summary: "Creates a session, which holds locks: write a key with `?acquire=ID` or `?release=ID`",
       body: jsonBody(SESSION_BODY),
+      idempotencyKey: "taken",
       responses: { 200: SESSION, ...WRITE_FAILURES },
     })
     .get("/sessions/:id", getSession, {
@@ -52,6 +53,7 @@ export function sessionRoutes(router: Router): void {
       needs: SESSION_WRITE,
       summary: "Destroys a session and releases its locks",
       name: ID,
+      idempotencyKey: "taken",
       responses: { 200: SESSION_DESTROYED, 404: NO_SESSION, ...WRITE_FAILURES },
     })
     .put("/sessions/:id/renew", renewSession, {
@@ -59,6 +61,7 @@ export function sessionRoutes(router: Router): void {
       effect: "heartbeat",
       summary: "Renews a session's TTL",
       name: ID,
+      idempotencyKey: "ignored",
       responses: { 200: SESSION, 404: NO_SESSION, ...WRITE_FAILURES },
     });
 }
@@ -66,10 +69,23 @@ export function sessionRoutes(router: Router): void {
 export async function createSession(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   const terms = await readSessionTerms(request);
-  const id = crypto.randomUUID();
-  const result = await write(context, call, { kind: "session-create", id, terms }, withoutIdempotency(context, call));
+  const options = writeOptionsOf(context, call);
+  const id = newSessionId(options);
+  const result = await write(context, call, { kind: "session-create", id, terms }, options);
+  if (result.kind === "session-exists")
+    throw new ApiError("conflict", "This Idempotency-Key created a session over an hour ago, which still exists");
   if (result.kind !== "session-created") throw new ApiError("internal", `The session was not made: ${result.kind}`);
   return respond.json(oneSession(context, call, { id, row: { ...terms, createIndex: result.createIndex } }));
+}
+
+/**
+ * A retry must be the same command, on any server, so with an idempotency key the ID is derived from it. The token's
+ * secret keeps others from computing the ID of a key that they can guess.
+ */
+function newSessionId({ onceKey, secret }: ReturnType<typeof writeOptionsOf>): string {
+  if (onceKey === undefined) return crypto.randomUUID();
+  const hex = new Bun.CryptoHasher("sha256").update(JSON.stringify(["session", secret, onceKey])).digest("hex");
+  return hex.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5");
 }
 
 async function listSessions(context: Context, call: Call, query: Query): Promise<Response> {
@@ -93,7 +109,7 @@ async function getSession(context: Context, call: Call, query: Query): Promise<R
 export async function destroySession(context: Context, call: Call): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
-  const result = await write(context, call, { kind: "session-destroy", id }, withoutIdempotency(context, call));
+  const result = await write(context, call, { kind: "session-destroy", id });
   if (result.kind !== "session-destroyed") throw noSession(id);
   return respond.json({ message: "Ended", id, locks: result.locks });
 }
