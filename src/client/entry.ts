@@ -1,5 +1,5 @@
 import { asDeclared } from "./reply.ts";
-import type { WireEntry } from "./wire.ts";
+import type { KeyEntry } from "./api-types.ts";
 
 /** A key with its value. */
 export interface Entry {
@@ -20,7 +20,7 @@ export interface Entry {
   json<T = unknown>(): T;
 }
 
-export function toEntry(wire: WireEntry): Entry {
+export function toEntry(wire: KeyEntry): Entry {
   const { expires, session } = wire;
   return Object.assign(
     new StoredEntry(wire),
@@ -30,7 +30,7 @@ export function toEntry(wire: WireEntry): Entry {
 }
 
 /** A value in a JSON body. */
-export function valueFields(bytes: Uint8Array): Pick<WireEntry, "value" | "value_base64"> {
+export function valueFields(bytes: Uint8Array): Pick<KeyEntry, "value" | "value_base64"> {
   try {
     return { value: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes) };
   } catch {
@@ -39,7 +39,7 @@ export function valueFields(bytes: Uint8Array): Pick<WireEntry, "value" | "value
 }
 
 /** Tells versions apart. The index alone does not, because another cluster can have the same one. */
-export function digestOf(entries: readonly WireEntry[]): string {
+export function digestOf(entries: readonly KeyEntry[]): string {
   return JSON.stringify(entries.map((one) => [one.key, one.modify_index, one.value, one.value_base64]));
 }
 
@@ -50,7 +50,7 @@ class StoredEntry implements Entry {
   readonly createIndex: number;
   readonly #base64: string | undefined;
 
-  constructor(wire: WireEntry) {
+  constructor(wire: KeyEntry) {
     this.#base64 = wire.value_base64;
     this.key = wire.key;
     this.value = wire.value ?? (wire.value_base64 === undefined ? "" : new TextDecoder().decode(this.bytes()));

@@ -1,8 +1,16 @@
+import type { ErrorCode as ServerErrorCode, ErrorResponse } from "./api-types.ts";
+
+/** The server's error codes, and the client's own. A later server may add more. */
+export type ErrorCode = ServerErrorCode | "unreachable" | "invalid_response" | "lock_lost" | "closed";
+
+/** The further fields of an error response. `text` is the beginning of a body that is not the API's JSON. */
+export type ErrorDetails = Omit<ErrorResponse, "error" | "message" | "request_id"> & { readonly text?: string };
+
 /** What an error says beyond its code and message. */
 export interface ErrorFields {
   readonly status?: number | undefined;
   readonly requestId?: string | undefined;
-  readonly details?: Readonly<Record<string, unknown>>;
+  readonly details?: ErrorDetails;
   readonly cause?: unknown;
 }
 
@@ -13,15 +21,15 @@ export class KonsulError extends Error {
    * The server's error code, such as `cas_conflict`, `permission_denied` or `no_leader`, or one of the client's own:
    * `unreachable`, `invalid_response`, `lock_lost` and `closed`. Match on it: messages may change.
    */
-  readonly code: string;
+  readonly code: ErrorCode;
   /** The HTTP status, if there was a response. */
   readonly status: number | undefined;
   /** Identifies the request in the agent's log and audit log. */
   readonly requestId: string | undefined;
   /** The other fields of the error response, such as `modify_index` of `cas_conflict`. */
-  readonly details: Readonly<Record<string, unknown>>;
+  readonly details: ErrorDetails;
 
-  constructor(code: string, message: string, { status, requestId, details = {}, cause }: ErrorFields = {}) {
+  constructor(code: ErrorCode, message: string, { status, requestId, details = {}, cause }: ErrorFields = {}) {
     super(message, cause === undefined ? {} : { cause });
     this.code = code;
     this.status = status;
@@ -62,7 +70,7 @@ export function isTransientStatus(status: number): boolean {
   return status >= 500 || status === 429 || status === 307;
 }
 
-export function hasCode(error: unknown, code: string): error is KonsulError {
+export function hasCode(error: unknown, code: ErrorCode): error is KonsulError {
   return error instanceof KonsulError && error.code === code;
 }
 

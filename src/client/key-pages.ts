@@ -3,11 +3,14 @@ import { KonsulError } from "./errors.ts";
 import { bodyOf, notAnAgent, withQuery, type Parameters, type Reply } from "./reply.ts";
 import { Scope } from "./scope.ts";
 import type { AgentRequest, Transport } from "./transport.ts";
-import type { WireEntry, WirePage } from "./wire.ts";
+import type { ErasedKey, KeyEntry, KeyNamePage, KeyPage } from "./api-types.ts";
 
 const PAGE_SIZE = 1000;
 /** A server retains the point in time of a list for a minute after each page. */
 const KEEP_MS = 20_000;
+
+/** It has `keys` or `entries`, as the query says. */
+export type Page = Partial<KeyNamePage & KeyPage>;
 
 export interface PageQuery extends Pick<AgentRequest, "signal" | "shouldRetry"> {
   /** `prefix`, `keys` and the read parameters. */
@@ -20,7 +23,7 @@ export interface PageQuery extends Pick<AgentRequest, "signal" | "shouldRetry"> 
 }
 
 /** The pages of a list of keys, all of one point in time. @throws KonsulError */
-export async function* keyPages(transport: Transport, query: PageQuery): AsyncGenerator<WirePage> {
+export async function* keyPages(transport: Transport, query: PageQuery): AsyncGenerator<Page> {
   const { parameters, signal, shouldRetry, keepMs = KEEP_MS } = query;
   const pathOf = (more: Parameters): string => withQuery("/kv/", { ...parameters, ...more });
   let at: string | number | undefined = query.at ?? 0;
@@ -49,10 +52,10 @@ export function followPrefix(
   transport: Transport,
   prefix: string,
   settings: Omit<BlockingQuery<never>, "path" | "read">,
-): AsyncGenerator<readonly WireEntry[]> {
-  const read = async (reply: Reply, hasTimedOut: boolean): Promise<Reading<readonly WireEntry[]> | undefined> => {
+): AsyncGenerator<readonly KeyEntry[]> {
+  const read = async (reply: Reply, hasTimedOut: boolean): Promise<Reading<readonly KeyEntry[]> | undefined> => {
     const { entries = [], next } = pageOf(reply);
-    if (next === undefined) return { state: entries };
+    if (next === undefined) return { state: entries.map(unerased) };
     if (hasTimedOut) return undefined;
     const parameters = { prefix, min_index: reply.headers.get("x-konsul-index") ?? undefined };
     return readAll(transport, { parameters, signal: settings.signal });
@@ -60,12 +63,19 @@ export function followPrefix(
   return follow(transport, { ...settings, path: withQuery("/kv/", { prefix, limit: PAGE_SIZE }), read });
 }
 
-async function readAll(transport: Transport, query: PageQuery): Promise<Reading<readonly WireEntry[]>> {
-  const state: WireEntry[] = [];
+/** A list of the past can name a key whose value was erased. @throws KonsulError, as a read of that key does */
+export function unerased(entry: KeyEntry | ErasedKey): KeyEntry {
+  if (!("erased" in entry)) return entry;
+  const message = `That version of ${entry.key} was erased from the history`;
+  throw new KonsulError("forgotten", message, { status: 410, details: { key: entry.key } });
+}
+
+async function readAll(transport: Transport, query: PageQuery): Promise<Reading<readonly KeyEntry[]>> {
+  const state: KeyEntry[] = [];
   let index: number | undefined;
   try {
     for await (const page of keyPages(transport, query)) {
-      state.push(...(page.entries ?? []));
+      state.push(...(page.entries ?? []).map(unerased));
       index = page.at;
     }
   } catch (cause) {
@@ -77,8 +87,8 @@ async function readAll(transport: Transport, query: PageQuery): Promise<Reading<
   return { state, index };
 }
 
-function pageOf(reply: Reply): WirePage {
-  const page = bodyOf<WirePage>(reply);
+function pageOf(reply: Reply): Page {
+  const page = bodyOf<Page>(reply);
   if (!Array.isArray(page.entries ?? page.keys)) throw notAnAgent(reply);
   return page;
 }

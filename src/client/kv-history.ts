@@ -3,7 +3,7 @@ import { toEntry } from "./entry.ts";
 import type { History, HistoryOptions, RevertOptions, RevertResult, Version } from "./kv-types.ts";
 import { withQuery } from "./reply.ts";
 import type { Transport } from "./transport.ts";
-import type { WireRevert, WireVersion, WireVersions } from "./wire.ts";
+import type { KeyReverted, PrefixReverted, KeyVersion, KeyVersions } from "./api-types.ts";
 
 /** A prefix is reverted in requests of this many keys, so that each ends within its time limit. */
 const REVERT_KEYS = 1000;
@@ -12,7 +12,7 @@ export async function readHistory(transport: Transport, key: string, options: Hi
   checkOptions(options, ["limit", "stale", "signal"]);
   const { limit, stale, signal } = options;
   const parameters = { key, versions: true, limit: checkInteger("limit", limit, 1), consistent: stale !== true };
-  const { versions, more, complete } = await transport.json<WireVersions>({
+  const { versions, more, complete } = await transport.json<KeyVersions>({
     path: withQuery("/kv", parameters),
     signal,
   });
@@ -33,15 +33,15 @@ export async function revert(
   for (let [to, from]: [string, string | undefined] = [toPoint("to", options.to), undefined]; ;) {
     const parameters = { ...scope, revert: to, dry_run: dryRun, from, limit: isKey ? undefined : REVERT_KEYS };
     const path = withQuery(isKey ? "/kv" : "/kv/", parameters);
-    const part: WireRevert = await transport.json({ method: "PUT", path, retry, signal });
+    const part: KeyReverted | PrefixReverted = await transport.json({ method: "PUT", path, retry, signal });
     [created, changed, deleted] = [created + part.created, changed + part.changed, deleted + part.deleted];
-    skipped.push(...(part.skipped ?? []));
-    if (part.next === undefined) return { to: part.to, created, changed, deleted, skipped };
-    [to, from] = [String(part.to), part.next];
+    if ("skipped" in part) skipped.push(...part.skipped);
+    [to, from] = [String(part.to), "next" in part ? part.next : undefined];
+    if (from === undefined) return { to: part.to, created, changed, deleted, skipped };
   }
 }
 
-function toVersion(wire: WireVersion): Version {
+function toVersion(wire: KeyVersion): Version {
   const { kind, modify_index: modifyIndex, time, by, key, create_index, flags } = wire;
   const hasValue = key !== undefined && create_index !== undefined && flags !== undefined;
   return {

@@ -6,7 +6,7 @@ import { followEvents, type EventQuery } from "./event-stream.ts";
 import { followPrefix } from "./key-pages.ts";
 import type { Change, ChangesOptions, KeyWatchOptions, PrefixWatchOptions } from "./kv-types.ts";
 import { asDeclared, bodyOf, withQuery, type Reply } from "./reply.ts";
-import type { WireEntry } from "./wire.ts";
+import type { KeyEntry } from "./api-types.ts";
 
 type Options = Partial<KeyWatchOptions & PrefixWatchOptions & ChangesOptions>;
 
@@ -37,7 +37,7 @@ export function watchChanges(context: Context, options: Options): AsyncGenerator
   const { transport, onError } = context;
   return context.watch<Change>(options.signal, async function* (signal) {
     for await (const { name, id, data } of followEvents(transport, { scope, after, signal, onError })) {
-      const wire = asDeclared<WireEntry>(data);
+      const wire = asDeclared<KeyEntry>(data);
       if (name === "put") yield { type: name, id, key: wire.key, entry: toEntry(wire) };
       else if (name === "delete") yield { type: name, id, key: wire.key, modifyIndex: wire.modify_index };
       else if (name === "reset") yield { type: name, id };
@@ -45,8 +45,8 @@ export function watchChanges(context: Context, options: Options): AsyncGenerator
   });
 }
 
-function readKey(reply: Reply): { readonly state: readonly WireEntry[] } {
-  return { state: reply.status === 404 ? [] : [bodyOf<WireEntry>(reply)] };
+function readKey(reply: Reply): { readonly state: readonly KeyEntry[] } {
+  return { state: reply.status === 404 ? [] : [bodyOf<KeyEntry>(reply)] };
 }
 
 function scopeOf({ key, prefix }: Options): EventQuery["scope"] {

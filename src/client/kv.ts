@@ -14,14 +14,14 @@ import {
 import type { Context } from "./context.ts";
 import { toEntry, valueFields, type Entry } from "./entry.ts";
 import { hasCode } from "./errors.ts";
-import { keyPages } from "./key-pages.ts";
+import { keyPages, unerased, type Page } from "./key-pages.ts";
 import { readHistory, revert } from "./kv-history.ts";
 import type * as kv from "./kv-types.ts";
 import { watchChanges, watchKeys } from "./kv-watch.ts";
 import { withQuery, type Parameters } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
-import type { WireDeleteTree, WireEntry, WirePage, WireTransaction, WireWrite } from "./wire.ts";
+import type { PrefixDeleted, KeyEntry, TransactionResult, KeyWritten } from "./api-types.ts";
 
 /** The key-value store, as `konsul.kv`. */
 export class KeyValueStore {
@@ -107,12 +107,12 @@ export class KeyValueStore {
     checkOptions(options, ["signal"]);
     const path = keyPath(checkName("prefix", prefix), { recurse: true });
     const request = { method: "DELETE", path, retry: "with-key", signal: options.signal } as const;
-    return (await this.#transport.json<WireDeleteTree>(request)).deleted;
+    return (await this.#transport.json<PrefixDeleted>(request)).deleted;
   }
 
   /** The entries under a prefix in byte order. Pages are fetched as needed, and all show one point in time. */
   async *list(options: kv.ListOptions): AsyncGenerator<Entry, void> {
-    for await (const { entries = [] } of this.#pages(options, false)) yield* entries.map(toEntry);
+    for await (const { entries = [] } of this.#pages(options, false)) yield* entries.map(unerased).map(toEntry);
   }
 
   /** Like {@link KeyValueStore.list}, but only the names. It needs no permission to read the values. */
@@ -130,7 +130,7 @@ export class KeyValueStore {
     const body = JSON.stringify({ operations: operations.map(toWireOperation) });
     const retry = operations.some(({ op }) => op === "set" || op === "delete") ? "with-key" : "always";
     const request = { method: "POST", path: "/kv/txn", body, retry, signal: options.signal } as const;
-    const { modify_index: modifyIndex, results } = await this.#transport.json<WireTransaction>(request);
+    const { modify_index: modifyIndex, results } = await this.#transport.json<TransactionResult>(request);
     return { modifyIndex, entries: results.flatMap((one) => (one.op === "get" ? [toEntry(one)] : [])) };
   }
 
@@ -172,10 +172,10 @@ export class KeyValueStore {
     return revert(this.#transport, { prefix: checkName("prefix", prefix) }, options);
   }
 
-  async #read(key: string, { at, stale, signal }: kv.GetOptions): Promise<WireEntry | undefined> {
+  async #read(key: string, { at, stale, signal }: kv.GetOptions): Promise<KeyEntry | undefined> {
     const path = keyPath(key, { consistent: stale !== true, at: at === undefined ? undefined : toPoint("at", at) });
     try {
-      return await this.#transport.json<WireEntry>({ path, signal });
+      return await this.#transport.json<KeyEntry>({ path, signal });
     } catch (error) {
       // The 404 of a wrong base URL names no key.
       if (hasCode(error, "not_found") && "key" in error.details) return undefined;
@@ -187,11 +187,11 @@ export class KeyValueStore {
     const { cas, ttl, signal } = options;
     const lifetime = ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`;
     const path = keyPath(key, { cas: checkInteger("cas", cas, 0), ttl: lifetime, ...more });
-    const written = await this.#transport.json<WireWrite>({ method: "PUT", path, body, retry: "with-key", signal });
+    const written = await this.#transport.json<KeyWritten>({ method: "PUT", path, body, retry: "with-key", signal });
     return { modifyIndex: written.modify_index };
   }
 
-  #pages(options: kv.ListOptions, keys: boolean): AsyncGenerator<WirePage> {
+  #pages(options: kv.ListOptions, keys: boolean): AsyncGenerator<Page> {
     checkOptions(options, ["prefix", "limit", "at", "stale", "signal"]);
     const { prefix, limit, at, stale, signal } = options;
     return keyPages(this.#transport, {

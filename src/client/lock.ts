@@ -6,7 +6,7 @@ import { bodyOf, withQuery } from "./reply.ts";
 import { mayBeApplied } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
-import type { WireEntry, WireLock } from "./wire.ts";
+import type { KeyEntry, LockWritten } from "./api-types.ts";
 
 /** How long a release is retried: enough for an election. */
 const RELEASE_MS = 3000;
@@ -32,7 +32,7 @@ export class Lock {
   readonly takenAway: Promise<string>;
   readonly #claim: Claim;
 
-  private constructor(claim: Claim, acquired: WireLock) {
+  private constructor(claim: Claim, acquired: LockWritten) {
     this.#claim = claim;
     this.session = claim.session;
     this.fencingToken = acquired.lock_index;
@@ -139,7 +139,7 @@ class Claim {
   }
 
   /** Undefined: the session was lost first. */
-  async acquire(wait: Wait): Promise<WireLock | undefined> {
+  async acquire(wait: Wait): Promise<LockWritten | undefined> {
     const { session } = this;
     while (!session.isLost) {
       try {
@@ -187,14 +187,14 @@ class Claim {
     await session.end();
   }
 
-  async #tryAcquire(): Promise<WireLock> {
+  async #tryAcquire(): Promise<LockWritten> {
     const { value: body, signal } = this.#request;
     const path = withQuery(this.#path, { acquire: this.session.id });
     const mayHaveHeld = this.#mayHold;
     signal?.throwIfAborted();
     this.#mayHold = true;
     try {
-      return bodyOf<WireLock>(await this.#transport.attempt({ method: "PUT", path, body, retry: "always", signal }));
+      return bodyOf<LockWritten>(await this.#transport.attempt({ method: "PUT", path, body, retry: "always", signal }));
     } catch (error) {
       if (error instanceof KonsulError && error.status !== undefined && !mayBeApplied(error))
         this.#mayHold = mayHaveHeld;
@@ -216,12 +216,12 @@ class Claim {
     }
   }
 
-  #entries(from: "consistent" | number, signal: AbortSignal): AsyncGenerator<WireEntry | undefined> {
+  #entries(from: "consistent" | number, signal: AbortSignal): AsyncGenerator<KeyEntry | undefined> {
     return follow(this.#transport, {
       path: this.#path,
       from,
       signal,
-      read: (reply) => ({ state: reply.status === 404 ? undefined : bodyOf<WireEntry>(reply) }),
+      read: (reply) => ({ state: reply.status === 404 ? undefined : bodyOf<KeyEntry>(reply) }),
     });
   }
 }

@@ -2,7 +2,7 @@ import { isTransient } from "./errors.ts";
 import type { SessionCalls } from "./kept-session.ts";
 import { bodyOf, errorOf } from "./reply.ts";
 import type { AgentRequest, Transport } from "./transport.ts";
-import type { WireSession } from "./wire.ts";
+import type { Session } from "./api-types.ts";
 
 export interface SessionSettings {
   readonly name: string;
@@ -22,8 +22,8 @@ export function nativeSessions(
     open: async () => {
       const reply = await transport.request({ ...create, retry: "with-key" });
       // Agents before 0.4.0 reject the key. A duplicate session does no harm: it holds no lock, and expires.
-      const isRejected = reply.status === 400 && errorOf(reply).details["field"] === "Idempotency-Key";
-      return bodyOf<WireSession>(isRejected ? await transport.request({ ...create, retry: "always" }) : reply).id;
+      const isRejected = reply.status === 400 && errorOf(reply).details.field === "Idempotency-Key";
+      return bodyOf<Session>(isRejected ? await transport.request({ ...create, retry: "always" }) : reply).id;
     },
     renew: async (id, signal) => {
       try {

@@ -2,7 +2,7 @@
 // The public API of the package konsul-client.
 export type { CallOptions, Duration, PointInTime, ReadOptions, Value } from "./arguments.ts";
 export type { Entry } from "./entry.ts";
-export { KonsulError, LockLostError, OutcomeUnknownError } from "./errors.ts";
+export { KonsulError, LockLostError, OutcomeUnknownError, type ErrorCode, type ErrorDetails } from "./errors.ts";
 export { Konsul, type KonsulOptions } from "./konsul.ts";
 export type * from "./kv-types.ts";
 export type { KeyValueStore } from "./kv.ts";

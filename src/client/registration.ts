@@ -39,7 +39,10 @@ export interface CheckDefinition {
   readonly failureThreshold?: number | undefined;
 }
 
-/** An instance that stays registered until it is closed or disposed, or until the client closes. */
+/**
+ * An instance that stays registered until it is closed or disposed, or until the client closes. A client agent accepts
+ * it at once, and other agents see it after the next sync with the servers.
+ */
 export interface Registration extends AsyncDisposable {
   readonly name: string;
   readonly id: string;

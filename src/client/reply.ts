@@ -1,4 +1,5 @@
 import { parseExact } from "../base/exact-json.ts";
+import type { ErrorResponse } from "./api-types.ts";
 import { KonsulError } from "./errors.ts";
 
 const TEXT_CHARACTERS_MAX = 1000;
@@ -30,7 +31,7 @@ export function asDeclared<Body>(body: unknown): Body {
 /** The error that a response describes. A body that is not the native API's error is in `details.text`. */
 export function errorOf({ status, headers, bytes }: Omit<Reply, "url">): KonsulError {
   const text = new TextDecoder().decode(bytes);
-  const { error, message, request_id: id, ...details } = parseObject(text) ?? {};
+  const { error, message, request_id: id, ...details } = asDeclared<Partial<ErrorResponse>>(parseObject(text) ?? {});
   const requestId = typeof id === "string" ? id : (headers.get("x-request-id") ?? undefined);
   if (typeof error === "string")
     return new KonsulError(error, typeof message === "string" ? message : error, { status, requestId, details });

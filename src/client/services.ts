@@ -6,7 +6,7 @@ import type { WatchOptions } from "./kv-types.ts";
 import { register, type Registration, type ServiceDefinition } from "./registration.ts";
 import { bodyOf, withQuery, type Reply } from "./reply.ts";
 import { sleep } from "./scope.ts";
-import type { WireService } from "./wire.ts";
+import type { Service, ServiceInstance } from "./api-types.ts";
 
 /** After a failure that no quick retry cures, such as a denied token. */
 const RESTART_MS = 5000;
@@ -18,13 +18,13 @@ export interface Instance {
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   readonly weight: number;
-  readonly status: "passing" | "warning" | "critical";
+  readonly status: ServiceInstance["status"];
 }
 
 export interface InstanceFilter {
   /** Only instances that have all of these tags. */
   readonly tags?: readonly string[] | undefined;
-  /** Also instances whose status is `warning` or `critical`. Default: only `passing`. */
+  /** Also instances whose status is `warning`, `critical` or `maintenance`. Default: only `passing`. */
   readonly includeUnhealthy?: boolean | undefined;
 }
 
@@ -142,7 +142,7 @@ function readInstances(reply: Reply): { readonly state: readonly Instance[] } {
   return { state: reply.status === 404 ? [] : toInstances(bodyOf(reply)) };
 }
 
-function toInstances({ instances }: WireService): readonly Instance[] {
+function toInstances({ instances }: Service): readonly Instance[] {
   return instances.map(({ id, address, port, tags, meta, weight, status }) => ({
     id,
     address,

@@ -189,6 +189,18 @@ test("watches, registrations and locks notice an agent that comes back as anothe
   expect(await errorOf(konsul.kv.get("k"))).toMatchObject({ code: "closed" });
 });
 
+test("the past is read by index and by date, and an erased value is an error, never an empty one", async () => {
+  const { kv } = connect();
+  const { modifyIndex: at } = await kv.put("past/k", "secret");
+  await kv.put("past/k", "new");
+  expect((await kv.get("past/k", { at }))?.value).toBe("secret");
+  expect((await kv.get("past/k", { at: new Date(Date.now() + 1000) }))?.value).toBe("new");
+  await agent.call("DELETE /kv/past/k?history");
+  for (const read of [async () => kv.get("past/k", { at }), async () => kv.list({ prefix: "past/", at }).next()])
+    expect(await errorOf(read())).toMatchObject({ code: "forgotten" });
+  expect((await kv.history("past/k")).versions.map(({ entry }) => entry?.value)).toEqual(["new", undefined]);
+});
+
 test("changes resume after an ID, each once", async () => {
   const { kv } = connect();
   const { modifyIndex } = await kv.put("c/before", "");

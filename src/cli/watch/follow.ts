@@ -20,7 +20,7 @@ export async function* follow(client: Client, source: Source, isPolled = false):
     yield* distinct(states(client, source, isPolled), ({ isThere, bytes }) => `${isThere} ${Bun.hash(bytes)}`);
   } catch (cause) {
     // Consul's API gives its reasons as plain text.
-    const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details["text"] : undefined;
+    const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details.text : undefined;
     throw typeof text === "string" ? new CommandFailed(text) : explained(cause);
   }
 }
