@@ -9,6 +9,7 @@ import { createLogger } from "../../src/telemetry/index.ts";
 import { afterTests } from "../clean-up.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { reportLog, until } from "../until.ts";
+import { checkResponse } from "./check-response.ts";
 import { untilWorkersClosed, useBundledWorkers } from "./workers.ts";
 
 /** For an agent on a machine whose clock is ahead by so much. */
@@ -200,8 +201,12 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     }),
     /** The whole log so far. */
     log: () => lines.join("\n"),
-    call: async (request: string, body?: unknown, headers: Readonly<Record<string, string>> = {}) =>
-      call(url, request, body, headers),
+    /** Fails if a response of the native API does not match the OpenAPI document. */
+    call: async (request: string, body?: unknown, headers: Readonly<Record<string, string>> = {}) => {
+      const response = await call(url, request, body, headers);
+      checkResponse(request, response);
+      return response;
+    },
     /** Starts the stopped agent once more, with the same settings and data. */
     again: async () => openAgent(settings, { aheadMs }),
     /** Stops at once, without handing over the lead. */

@@ -1,0 +1,137 @@
+// `agent.call` validates every response against the OpenAPI document. This test makes sure that none is left out.
+import { afterAll, expect, test } from "bun:test";
+import { declaredRoutes } from "../../src/api/native/testing/declared-routes.ts";
+import { startCluster, startMachine, stopAgents, type TestAgent } from "../api/agent.ts";
+import { checkResponse, formsOf, validated } from "../api/check-response.ts";
+import { until } from "../until.ts";
+
+afterAll(stopAgents);
+
+type Send = (request: string, body?: unknown) => Promise<any>;
+
+test("every form of every operation's successful response is seen, and matches its schema", async () => {
+  const { leader, followers, nodes, peers, token } = await startCluster({ "acl.enabled": true });
+  const headers = { "x-konsul-token": token };
+  const at =
+    (agent: TestAgent): Send =>
+    async (request, body) => {
+      const response = await agent.call(request, body, headers);
+      expect([request, response.status, response.text]).toEqual([request, 200, response.text]);
+      return response.body;
+    };
+  const send = at(leader);
+  const machine = await startMachine(peers, { "raft.node_name": "app-1" });
+  await useKeys(send);
+  await useServices(send, at(machine));
+  await useAcls(send, leader);
+  await watch(send, leader);
+  for (const path of READS) await send(`GET ${path}`);
+  await send("PUT /cluster/autopilot", { min_quorum: 3 });
+  await send("POST /cluster/snapshot");
+  await send("POST /cluster/upgrade/finalize");
+  await machine.stop();
+  await send("DELETE /machines/app-1");
+
+  const backup = await (await fetch(`${leader.url}/snapshot`, { headers })).bytes();
+  await send("GET /snapshot");
+  await send("PUT /snapshot?check", backup);
+  await send("PUT /snapshot", backup);
+
+  const [first, second] = followers.map((node) => nodes.indexOf(node));
+  await send("POST /cluster/transfer", { to: `node-${nodes.indexOf(leader)}` });
+  await send("POST /cluster/join", { address: peers[first] });
+  await send(`POST /cluster/demote/node-${first}`);
+  await until("the learner is promoted", () => leader.call(`POST /cluster/promote/node-${first}`, undefined, headers), {
+    is: ({ status }) => status === 200,
+  });
+  await at(nodes[first])("POST /leave");
+  await send(`DELETE /cluster/leave/node-${second}`);
+
+  expect(
+    declaredRoutes()
+      .flatMap(formsOf)
+      .filter((form) => !validated.has(form)),
+  ).toEqual([]);
+});
+
+const READS = [
+  ["/changes", "/health", "/health/live", "/health/ready", "/metrics", "/debug?collect", "/machines", "/machines/app-1"],
+  ["status", "leader", "peers", "config", "health", "autopilot", "autopilot/state", "upgrade", "attention", "servers", "backups", "times"].map(
+    (one) => `/cluster/${one}`,
+  ),
+].flat();
+
+async function useKeys(send: Send) {
+  const { id } = await send("POST /sessions", { ttl: "1m" });
+  for (const key of ["/kv/app/a?", "/kv/txn?", "/kv?key=b&"]) {
+    const { modify_index: first } = await send(`PUT ${key}ttl=1m`, "one");
+    for (const form of ["", "raw"]) await send(`GET ${key}${form}`);
+    await send(`PUT ${key}`, new Uint8Array([255]));
+    await send(`PUT ${key}revert=${first}`);
+    await send(`PUT ${key}acquire=${id}`, "held");
+    for (const form of ["", "versions", "versions&brief"]) await send(`GET ${key}${form}`);
+    for (const form of ["", "recurse", "history"]) await send(`DELETE ${key}${form}`);
+  }
+  for (const request of ["GET /sessions", `GET /sessions/${id}`, `PUT /sessions/${id}/renew`, `DELETE /sessions/${id}`])
+    await send(request);
+
+  const { modify_index: index } = await send("PUT /kv/app/c?ttl=1m", "one");
+  const operations = [
+    { op: "set", key: "app/d", value: "one" },
+    { op: "delete", key: "app/e" },
+    { op: "get", key: "app/c" },
+    { op: "check-index", key: "app/c", index },
+  ];
+  await send("POST /kv/txn?dry_run", { operations: operations.slice(0, 2) });
+  await send("POST /kv/txn", { operations });
+  for (const form of ["", "at=0&limit=1", "keys", "folders", "rows", "ending", "search=one"])
+    await send(`GET /kv/?${form}`);
+  await send(`PUT /kv/?prefix=app/&revert=${index}`);
+  for (const form of ["recurse", "recurse&history"]) await send(`DELETE /kv/?${form}`);
+}
+
+async function useServices(send: Send, atMachine: Send) {
+  await atMachine("PUT /register", { name: "db", port: 5432 });
+  await send("PUT /register", { name: "web", address: "10.0.0.1", port: 80, ttl: "1m", meta: { zone: "a" } });
+  await send("PUT /heartbeat/web");
+  await send("PUT /health/check/service:web", { status: "warning", output: "slow" });
+  await send("PUT /services/web/maintenance?enable");
+  for (const path of ["/services/", "/services/web"])
+    for (const form of ["", "detail"]) await send(`GET ${path}?${form}`);
+  for (const path of ["/health/service/web", "/health/checks", "/find?text=10.0"]) await send(`GET ${path}`);
+  await send("DELETE /deregister/web");
+}
+
+const POLICY = { rules: [{ resource: "kv", prefix: "app/", capabilities: ["read", "list"] }] };
+
+async function useAcls(send: Send, agent: TestAgent) {
+  await send("POST /acl/preview", POLICY);
+  await send("PUT /acl/policies/reader", POLICY);
+  const { accessor_id: id } = await send("POST /acl/tokens", { policies: ["reader"], ttl: "1h" });
+  for (const path of ["policies", "policies/reader", "tokens", "tokens/self", `tokens/${id}`, `may?accessor=${id}`])
+    await send(`GET /acl/${path}`);
+  await agent.call("GET /acl/tokens/self");
+  await send(`PUT /acl/tokens/${id}`, { description: "reads" });
+  await send(`DELETE /acl/tokens/${id}`);
+  await send("DELETE /acl/policies/reader");
+}
+
+/** A watch ends, so that its body is complete, when its token is deleted. */
+async function watch(send: Send, agent: TestAgent) {
+  await send("PUT /acl/policies/watcher", POLICY);
+  const { accessor_id: id, secret } = await send("POST /acl/tokens", { policies: ["watcher"] });
+  // The ID of another cluster's event causes a reset.
+  const request = "GET /watch?prefix=app/&last_event_id=1@other";
+  const response = await fetch(agent.url + request.slice(4), { headers: { "x-konsul-token": secret } });
+  await send("PUT /kv/app/watched", "1");
+  await send("DELETE /kv/app/watched");
+  let text = "";
+  let isRevoked = false;
+  for await (const chunk of response.body ?? []) {
+    text += Buffer.from(chunk).toString();
+    if (isRevoked || !text.includes("event: delete")) continue;
+    isRevoked = true;
+    await send(`DELETE /acl/tokens/${id}`);
+  }
+  checkResponse(request, { status: response.status, headers: response.headers, text });
+}
