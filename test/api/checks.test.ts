@@ -42,7 +42,7 @@ describe("checks that the cluster runs", () => {
       const answer = await register(on.url, { ...WEB, checks: [check] });
       expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining(why)]);
     }
-    expect(await startAgent({ "checks.allow": ["127.0.0.0/99"] }).catch(String)).toContain("is none");
+    expect(await startAgent({ "checks.allow": ["127.0.0.0/99"] }).catch(String)).toContain("is not a network");
   });
 
   test("connect to no address outside of the allowed networks", async () => {

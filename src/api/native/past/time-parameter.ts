@@ -2,7 +2,11 @@ import { badRequest, indexOf, isoOf, type Context, type ServerContext, type Use 
 import { parsePointInTime, type LogIndex, type PointInTime } from "../../../base/index.ts";
 import type { Query } from "../query.ts";
 
-export const NOT_RETAINED = "the history does not retain that point in time, or the value was erased";
+/** The errors of every route that takes a point in time. */
+export const HISTORY_FAILURES = {
+  409: "the index is in the future, or the history is disabled",
+  410: "the history does not retain that point in time, or the value was erased",
+} as const;
 
 /** The syntax of a parameter that names a point in time. */
 export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or a time ago such as 2h";

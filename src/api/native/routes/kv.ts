@@ -27,7 +27,7 @@ import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
 import { pageElsewhere } from "../keys/page-elsewhere.ts";
 import { answerList, MAX_AGE } from "../lists.ts";
 import { CAS, READ } from "../parameters.ts";
-import { MOMENT, momentOf, NOT_RETAINED } from "../past/time-parameter.ts";
+import { HISTORY_FAILURES, MOMENT, momentOf } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
@@ -100,7 +100,7 @@ export function keyRoutes(router: Router): void {
       ],
       responses: {
         200: anyOf([KEY_PAGE, KEY_NAME_PAGE, KEY_TREE_LEVEL, KEY_PREVIEW_PAGE, KEY_SEARCH], "a page"),
-        410: NOT_RETAINED,
+        ...HISTORY_FAILURES,
       },
     })
     .put("/kv/", revertPrefix, {
@@ -114,7 +114,7 @@ export function keyRoutes(router: Router): void {
         parameter("limit", "integer", "at most this many keys; the response then has the next one"),
         parameter("from", "string", "the next of the previous response"),
       ],
-      responses: { 200: PREFIX_REVERTED, 410: NOT_RETAINED, ...WRITE_FAILURES },
+      responses: { 200: PREFIX_REVERTED, ...WRITE_FAILURES, ...HISTORY_FAILURES },
     })
     .delete("/kv/", deleteAll, {
       needs: ({ url }) => toDelete(url, ""),
@@ -177,7 +177,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         parameter("brief", "boolean", "with versions: the first line that changed, without the values"),
         parameter("limit", "integer", `with versions: 1 to ${VERSIONS.max}, ${VERSIONS.usual} by default`),
       ],
-      responses: { 200: KEY_READ, 404: "the key does not exist", 410: NOT_RETAINED },
+      responses: { 200: KEY_READ, 404: "the key does not exist", ...HISTORY_FAILURES },
     })
     .put(path, withKey(putKey), {
       needs: exact("write"),
@@ -199,7 +199,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         ...WRITE_FAILURES,
         404: "the session, or the key to revert, does not exist",
         409: "`cas_conflict`, `lock_held`, or the version cannot be restored",
-        410: NOT_RETAINED,
+        410: HISTORY_FAILURES[410],
         413: "the value is too large",
       },
     })

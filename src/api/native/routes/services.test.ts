@@ -26,3 +26,29 @@ test("a service without an address is never sent to a leader, which would regist
   expect(await failureOf({ ...web, address: "10.0.0.3" })).toBeInstanceOf(NotLeading);
   expect(await failureOf(web)).toMatchObject({ code: "no_leader" });
 });
+
+test("a service without an address gets that of a server that is not in the catalog yet", async () => {
+  let registered = {};
+  const members = new Map([["a~1", { address: "10.0.0.1:7000" }]]);
+  const context = {
+    role: "server",
+    ownNodeName: () => "a",
+    services: { ttlMs: 0 },
+    replica: {
+      status: () => ({ self: "a~1", core: { membership: { clusterVersion: 4, members } } }),
+      fsm: { registry: { node: () => undefined } },
+      write: async ({ instance }) => {
+        registered = instance;
+        return { kind: "done", result: { kind: "service-registered" } };
+      },
+    },
+  };
+  const request = new Request("http://localhost/register", { method: "PUT", body: '{"name":"web","port":80}' });
+  await register(context, {
+    request,
+    caller: { demand() {}, confirm() {} },
+    origin: { kind: "client" },
+    respond: { json() {} },
+  });
+  expect(registered).toMatchObject({ address: "10.0.0.1", port: 80 });
+});

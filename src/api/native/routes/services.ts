@@ -112,7 +112,7 @@ function localAddress(context: Context, call: Call): string | undefined {
   const listed = replica.fsm.registry.node(localNode(context, call))?.address;
   if (listed !== undefined || !isServer(context) || call.origin.kind !== "client") return listed;
   const { core, self } = replica.status();
-  const member = replica.clusterVersion() === CLUSTER_VERSION_MIN ? undefined : core.membership.members.get(self);
+  const member = core.membership.clusterVersion === CLUSTER_VERSION_MIN ? undefined : core.membership.members.get(self);
   return member && agentNodeFields(member.address === "" ? member.httpAddress : member.address, {}).address;
 }
 
