@@ -130,6 +130,6 @@ function permissionOf({ needs, method }: DeclaredRoute): string {
   if (needs === "open") return "none";
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- permissions depend on these fields alone
   const call = { method, rawName: "name", url: new URL("http://localhost/") } as unknown as Call;
-  const all = typeof needs === "function" ? needs(call) : [needs.askedByHandler];
+  const all = typeof needs === "function" ? needs(call) : [needs.checkedByHandler];
   return all.map(({ resource, capability }) => code(`${resource}:${capability}`)).join(", ") || "any valid token";
 }

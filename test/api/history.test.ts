@@ -45,12 +45,12 @@ describe("the past of keys", () => {
     expect((await call("PUT /kv/one?revert=0&acquire=id")).body.field).toBe("acquire");
   });
 
-  test("a moment that is still to come has no values, but a time may end with one", async () => {
+  test("a moment that is in the future has no values, but a time may end with one", async () => {
     await put({ later: "1" });
     const [soon, far] = [30_000, 86_400_000].map((ms) => new Date(Date.now() + ms).toISOString());
     for (const route of ["GET /kv/later?at=", "GET /kv/?at=", "PUT /kv/later?revert=", "GET /changes?since="]) {
       const { status, body } = await call(`${route}${far}`);
-      expect([status, body.message]).toEqual([400, expect.stringContaining("is still to come")]);
+      expect([status, body.message]).toEqual([400, expect.stringContaining("is in the future")]);
     }
     expect((await call(`GET /kv/later?at=${soon}`)).body).toMatchObject({ value: "1" });
     expect((await call(`GET /changes?since=1h&until=${far}`)).status).not.toBe(400);

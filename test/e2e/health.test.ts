@@ -29,7 +29,7 @@ async function untilReadySays(url: string, wanted: (health: Health) => boolean):
   return until("the readiness probe reports the expected state", () => ask(url, "/health/ready"), { is: wanted });
 }
 
-const AWAY = /^this node does not reach node-\d, node-\d$/;
+const AWAY = /^this server cannot reach node-\d, node-\d$/;
 
 describe("a node", () => {
   test("without a leader is live and not ready, and says why; it is ready again with one", async () => {
@@ -46,7 +46,7 @@ describe("a node", () => {
     // A silent peer is named, even without a leader.
     expect(health.checks["peers_reachable"]).toEqual({ status: "warn", message: expect.stringMatching(AWAY) });
     const said = await konsul(["health"], { url: last.url });
-    expect([said.code, said.out]).toEqual([1, expect.stringContaining("leader: no node leads")]);
+    expect([said.code, said.out]).toEqual([1, expect.stringContaining("leader: there is no leader")]);
     const seen = await konsul(["cluster", "status"], { url: last.url });
     expect(seen.out.match(/^node-\d +unreachable /gm)).toHaveLength(2);
     expect((await konsul(["health", "--live"], { url: last.url })).code).toBe(0);

@@ -19,7 +19,7 @@ const MAKE_ROOM = /Delete keys/;
 /** What each command gives without a quorum, without a token, and without space. */
 const WAYS = {
   "cluster status": [/^0 .*^unavailable/ms, SEND_TOKEN, /^0 .*disk of .* is full.* Delete keys/s],
-  health: [/no quorum of the voters/, SEND_TOKEN, /only deletes are taken/],
+  health: [/no quorum of the voters/, SEND_TOKEN, /only deletes are accepted/],
   "kv get kept": [WORKS, SEND_TOKEN, WORKS],
   "snapshot save FOLDER/a": [STALE, SEND_TOKEN, WORKS],
   "snapshot save FOLDER/b --stale": [WORKS, SEND_TOKEN, WORKS],

@@ -55,10 +55,30 @@ test("every form of every operation's successful response is seen, and matches i
 });
 
 const READS = [
-  ["/changes", "/health", "/health/live", "/health/ready", "/metrics", "/debug?collect", "/machines", "/machines/app-1"],
-  ["status", "leader", "peers", "config", "health", "autopilot", "autopilot/state", "upgrade", "attention", "servers", "backups", "times"].map(
-    (one) => `/cluster/${one}`,
-  ),
+  [
+    "/changes",
+    "/health",
+    "/health/live",
+    "/health/ready",
+    "/metrics",
+    "/debug?collect",
+    "/machines",
+    "/machines/app-1",
+  ],
+  [
+    "status",
+    "leader",
+    "peers",
+    "config",
+    "health",
+    "autopilot",
+    "autopilot/state",
+    "upgrade",
+    "attention",
+    "servers",
+    "backups",
+    "times",
+  ].map((one) => `/cluster/${one}`),
 ].flat();
 
 async function useKeys(send: Send) {

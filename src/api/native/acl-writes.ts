@@ -16,7 +16,7 @@ export const ACLS_DISABLED = "ACLs are disabled";
 /** @throws ApiError if ACLs are disabled */
 export function requireEnabled({ access }: Context): void {
   if (!access.isEnabled)
-    throw new ApiError("conflict", "Access control is off on this node: set acl.enabled on all nodes");
+    throw new ApiError("conflict", "ACLs are disabled on this server: set acl.enabled on all servers");
 }
 
 /** Changes tokens or policies, and returns the index of the change. @throws ApiError for every other outcome */
@@ -24,9 +24,9 @@ export async function changeAcl(context: Context, call: WriteCall, command: AclC
   return indexOf(await write(context, call, command));
 }
 
-/** The same for changes that follow from the present state: see `editAcl`. @throws ApiError */
+/** The same for changes that are computed from the current state: see `editAcl`. @throws ApiError */
 export async function changeFrom(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
-  // No `Idempotency-Key`: a repetition computes other changes, and does no harm.
+  // No `Idempotency-Key`: a retry computes different changes, and is harmless.
   const terms = withoutIdempotency(context, call);
   return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, terms)));
 }
@@ -36,19 +36,19 @@ function indexOf(result: AclResult): LogIndex {
   throw failureOf(result);
 }
 
-/** The answer to a write that changed nothing. */
+/** The error for a write that changed nothing. */
 export function failureOf(result: AclResult): ApiError {
   switch (result.kind) {
     case "acl-not-found":
       return new ApiError("not_found", "There is no such token or policy");
     case "acl-built-in":
-      return new ApiError("conflict", "This one is built in: it cannot be changed or deleted");
+      return new ApiError("conflict", "A built-in token or policy cannot be changed or deleted");
     case "acl-unknown-policy":
-      return new ApiError("bad_request", `There is no policy ${result.name}: make it first`, {
+      return new ApiError("bad_request", `There is no policy ${result.name}: create it first`, {
         fields: { field: "policies" },
       });
     case "acl-policy-in-use":
-      return new ApiError("conflict", `The token ${result.accessor} has this policy: take it from there first`, {
+      return new ApiError("conflict", `The token ${result.accessor} has this policy: remove it from the token first`, {
         fields: { accessor_id: result.accessor },
       });
     case "acl-changed":

@@ -24,7 +24,7 @@ import { transactionRoute } from "./routes/txn.ts";
 import { upgradeRoutes } from "./routes/upgrade.ts";
 import { watchRoute } from "./routes/watch.ts";
 
-/** The whole native API, in the order of its document. */
+/** All routes of the native API, in the order of the OpenAPI document. */
 export function addRoutes(router: Router, { isMetricsPublic }: { readonly isMetricsPublic: boolean }): void {
   keyRoutes(router);
   transactionRoute(router);

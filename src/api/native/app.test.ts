@@ -5,7 +5,7 @@ import { createLogger, Metrics } from "../../telemetry/index.ts";
 import { createApp, RequestMetrics, RouteTable, startHttpServer, type Api, type Endpoint } from "../http/index.ts";
 import { nativeApi } from "./native-api.ts";
 
-/** An API that says little, beside the native one. */
+/** A minimal API beside the native one. */
 function apiWith(routes: Readonly<Record<string, Endpoint["handle"]>>): Api {
   return {
     name: "Small",
@@ -76,7 +76,7 @@ describe("a request", () => {
     expect(text).toContain("konsul_http_requests_in_flight 0");
   });
 
-  test("whose route asks for no right gets no answer but a fault, at once or later", async () => {
+  test("whose route checks no permission gets an internal error, with a sync or an async handler", async () => {
     const { app, lines } = open({ now: () => new Response("secret"), late: async () => new Response("secret") });
     for (const path of ["/v3/now", "/v3/late"]) {
       expect(await put(app, path)).toEqual([500, expect.not.stringContaining("secret")]);
@@ -84,7 +84,7 @@ describe("a request", () => {
     }
   });
 
-  test("that meets a fault is answered in the API's words, and the log has the fault under its id", async () => {
+  test("that hits a bug gets the API's own error format, and the log has the error under its request ID", async () => {
     const fail = () => {
       throw new Error("out of order");
     };
@@ -108,7 +108,7 @@ describe("a request", () => {
   });
 });
 
-test("a client that goes away in the middle of its body is no fault", async () => {
+test("a client that disconnects in the middle of its body is not an internal error", async () => {
   const read: Endpoint["handle"] = async (_, { request }) => new Response(await request.bytes());
   const { app, metrics, lines } = open({ read });
   const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });

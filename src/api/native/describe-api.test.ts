@@ -8,7 +8,7 @@ interface Operation {
   readonly responses: object;
 }
 
-test("every operation of the document has a name of its own, and says what it does, takes and answers", () => {
+test("every operation of the document has a unique ID, a summary, described parameters and a response", () => {
   const operations = Object.entries(PATHS).flatMap(([path, methods]) =>
     Object.values(methods).map((operation: Operation) => ({ path, ...operation })),
   );

@@ -7,7 +7,7 @@ import { keyList } from "./keys/key-list.ts";
 import { answerList } from "./lists.ts";
 import { Query } from "./query.ts";
 
-test("a token that gets more rights while its list is made shows them to no other token", async () => {
+test("permissions that a token gains while its list is built leak to no other token", async () => {
   const fsm = createKonsulFsm();
   const apply = (command: Command) =>
     fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });

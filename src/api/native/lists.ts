@@ -10,36 +10,34 @@ import type { Call } from "./route.ts";
 /** Services, nodes and checks. */
 export const REGISTRY: readonly StateScope[] = [registryScope.everything, registryScope.nodes];
 
-/** The fields of an answer, one after the other. An iterator gives the rows of an array. Undefined: a step without text. */
+/** The fields of a response, in order. An iterator value is written as an array. Undefined: a step without output. */
 export type FieldsInSteps = Rows<readonly [name: string, value: unknown]>;
 
 export interface List {
-  /** The parts of the state that the answer shows. */
+  /** The parts of the state that the response reflects. */
   readonly scopes: readonly StateScope[];
-  /**
-   * The first step fixes the moment, and no step reads more than a few rows. All callers with the same path and query
-   * share the answer: it must depend on nothing else.
+  /** The first step takes a snapshot, and no step reads more than a few rows. All clients with the same path and query
+   * share the response, so it must depend on nothing else.
    */
   readonly fields: (gate: OutputGate, reach: Reach | undefined) => FieldsInSteps;
-  /** The answer also shows the time, or what this server remembers. */
+  /** The response also depends on the time, or on this server's local memory. */
   readonly isOfNow?: boolean;
-  /** How old it may be; undefined: nothing may have changed since. */
+  /** The maximum age of a cached response; undefined: it must reflect the current state. */
   readonly ageMsMax?: number | undefined;
-  /**
-   * What the client's rules open now, if the answer depends on them. `fields` gets it, and must ask for no other right:
-   * all who have equal rules share the answer.
+  /** The client's current permissions, if the response depends on them. `fields` receives them and must check no others,
+   * because all clients with equal rules share the response.
    */
   readonly reach?: () => Reach;
 }
 
-/** For lists that many read again after each change. */
+/** For lists that many clients reload after each change. */
 export const MAX_AGE = parameter(
   "max_age",
   "string",
-  `accepts a list that was made for another client so long ago; X-Konsul-Index names its moment; ${DURATION}`,
+  `accepts a cached response up to this age, whose index is in X-Konsul-Index; ${DURATION}`,
 );
 
-/** How old a list the client accepts. @throws ApiError */
+/** The maximum age of a cached list that the client accepts. @throws ApiError */
 export function ageMsMaxOf(query: Query): number | undefined {
   const ageMsMax = query.durationMs("max_age");
   if (ageMsMax === undefined) return undefined;
@@ -48,14 +46,14 @@ export function ageMsMaxOf(query: Query): number | undefined {
   return ageMsMax;
 }
 
-/** Answers a list, which is made once for all who ask for it at the same time. */
+/** Responds with a list, which is built once for all concurrent requests. */
 export async function answerList(
   { replica }: Pick<Context, "replica">,
   { request, respond, caller }: Pick<Call, "request" | "respond" | "caller">,
   { fields, ageMsMax, reach, ...list }: List,
 ): Promise<Response> {
   let [found, held]: [FoundList | undefined, Reach | undefined] = [undefined, undefined];
-  // A right may be taken away while the list is made.
+  // A permission may be revoked while the list is built.
   while (found === undefined || held?.rules !== reach?.().rules) {
     const present = reach?.();
     const gate = present === undefined ? caller.sharedGate : caller.gateOfRules;
@@ -74,16 +72,16 @@ export async function answerList(
   });
 }
 
-interface Look extends Pick<List, "isOfNow"> {
+interface Scan extends Pick<List, "isOfNow"> {
   readonly key: string;
-  /** As `fields` of a list: the first step fixes the moment, and no step reads more than a few rows. */
+  /** Like `fields` of a list: the first step takes a snapshot, and no step reads more than a few rows. */
   readonly look: () => Generator<undefined, unknown>;
 }
 
-/** The result of a long look at the registry, as JSON has it. It is shared as a list is. */
-export async function lookOnce({ replica }: Pick<Context, "replica">, { look, ...terms }: Look): Promise<unknown> {
+/** The result of an incremental scan of the registry, as parsed JSON. It is shared like a list. */
+export async function lookOnce({ replica }: Pick<Context, "replica">, { look, ...options }: Scan): Promise<unknown> {
   const { text } = await replica.lists.get({
-    ...terms,
+    ...options,
     scopes: REGISTRY,
     *write() {
       yield JSON.stringify(yield* look());

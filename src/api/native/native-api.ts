@@ -12,24 +12,24 @@ import { homeRoutes } from "./routes/home.ts";
 import { KEY_PATH } from "./routes/kv.ts";
 import { swaggerRoutes } from "./routes/swagger.ts";
 
-export interface NativeApiTerms {
+export interface NativeApiOptions {
   readonly isMetricsPublic: boolean;
   readonly hasSwagger: boolean;
-  /** Another API serves the page for people below `/ui/`. */
+  /** Another API serves the web UI below `/ui/`. */
   readonly hasUi: boolean;
 }
 
 /** Konsul's own API: all paths that belong to no other. */
-export function nativeApi(terms: NativeApiTerms): Api {
+export function nativeApi(options: NativeApiOptions): Api {
   return {
     name: "Konsul",
     prefix: "/",
     forgivesSlashes: true,
     addRoutes: (routes) => {
       const router = new Router(routes);
-      addRoutes(router, terms);
-      if (terms.hasSwagger) swaggerRoutes(router, routes);
-      homeRoutes(router, terms);
+      addRoutes(router, options);
+      if (options.hasSwagger) swaggerRoutes(router, routes);
+      homeRoutes(router, options);
     },
     secretOf,
     refuse,
@@ -52,7 +52,7 @@ function secretOf({ headers }: Request): string | undefined {
   return own !== null && own !== "" ? own : bearerOf(headers);
 }
 
-/** JSON with the code of the error. */
+/** The error response: JSON with the error code. */
 function refuse(failure: Failure, { request, pathname, requestId, context }: Refused): Response {
   const { message, status, headers } = failure;
   const error =
@@ -69,8 +69,8 @@ function refuse(failure: Failure, { request, pathname, requestId, context }: Ref
   const own = { "X-Request-Id": requestId, "Cache-Control": "no-store" };
   if (end !== undefined) return new Response(end, { headers: { ...own, "Content-Type": EVENTS, ...EVENT_HEADERS } });
   const { code, fields } = error;
-  // As on a member that knows no leader.
-  const isNone = code === "no_leader" && pathname === "/cluster/leader";
+  // The same status as on a member that knows no leader.
+  const isLeaderQuery = code === "no_leader" && pathname === "/cluster/leader";
   const body = { error: code, message, request_id: requestId, ...fields };
-  return Response.json(body, { status: isNone ? 404 : status, headers: { ...own, ...headers } });
+  return Response.json(body, { status: isLeaderQuery ? 404 : status, headers: { ...own, ...headers } });
 }

@@ -1,33 +1,35 @@
 import { DURATION } from "../../app/index.ts";
 import { parameter, type QueryParameter } from "../http/index.ts";
 
-const QUIET = [
-  parameter("consistent", "boolean", "linearizable, on any node; without it the answer is this node's own state"),
-  parameter("min_index", "integer", "waits until this node has applied this index"),
-  parameter("max_stale", "string", `refuses when the leader was not heard for longer; ${DURATION}`),
+/** Parameters of reads of sessions, tokens and policies. Their changes notify nobody, so these reads cannot block. */
+export const QUIET_READ: readonly QueryParameter[] = [
+  parameter("consistent", "boolean", "a linearizable read, on any agent; without it, a stale read of the local state"),
+  parameter("min_index", "integer", "waits until this agent has applied this index"),
+  parameter("max_stale", "string", `fails if the last contact with the leader is older; ${DURATION}`),
 ];
 
-/** Parameters of reads of sessions, tokens and policies. Nothing tells when these change, so no read can wait. */
-export const QUIET_READ: readonly QueryParameter[] = QUIET;
-
-/** Parameters of reads that can wait for a change. */
+/** Parameters of reads that support blocking queries. */
 export const READ: readonly QueryParameter[] = [
-  ...QUIET,
-  parameter("index", "integer", "blocks until something that the read covers changed after this index"),
-  parameter("wait", "string", `longest wait of a blocking read, 5m by default; ${DURATION}`),
+  ...QUIET_READ,
+  parameter("index", "integer", "blocking query: waits until the result changes after this index"),
+  parameter("wait", "string", `the maximum wait of a blocking query, 5m by default; ${DURATION}`),
 ];
 
-export const CAS = parameter("cas", "integer", "only if the key's modify_index is this; 0: only if the key is absent");
+export const CAS = parameter(
+  "cas",
+  "integer",
+  "compare-and-set: only if the key has this modify_index; 0: only if it does not exist",
+);
 
 export const INSTANCE = parameter(
   "id",
   "string",
-  "the instance; without it the one that has the service's name as id, or all",
+  "the instance ID; by default the service's name, or all instances for a deregistration",
 );
 
-export const PASSING = parameter("passing", "boolean", "only instances that pass");
+export const PASSING = parameter("passing", "boolean", "only passing instances");
 
 export const FILTERS: readonly QueryParameter[] = [
-  parameter("tag", "string", "only instances with this tag; with all of them where it is there more than once"),
-  parameter("meta", "string", "only instances with this NAME:VALUE; as with tag"),
+  parameter("tag", "string", "only instances with this tag; if repeated, with all of them"),
+  parameter("meta", "string", "only instances with this NAME:VALUE in their metadata; may be repeated"),
 ];

@@ -6,9 +6,8 @@ import type { Query } from "./query.ts";
 
 const EVERYTHING: StateScope = { prefix: utf8("") };
 
-/**
- * Waits as the parameters of a read say: for the leader, for an index, for a change in `scope`. All reads but watches
- * pass here before they look at the state. Undefined: it may look at once.
+/** Waits as the read parameters require: for the leader, for an index, or for a change in `scope`. Every read except a
+ * watch calls this before it reads the state. Undefined: there is nothing to wait for.
  * @throws ApiError (or rejects with one)
  */
 export function prepareRead(

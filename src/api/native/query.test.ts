@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { durationOf } from "../../app/index.ts";
 import { Query } from "./query.ts";
 
-test("a duration is one in bodies and queries alike; without a unit it has seconds", () => {
+test("durations parse alike in bodies and queries, and the default unit is seconds", () => {
   for (const [text, ms] of [
     ["1h", 3_600_000],
     ["5m0s", 300_000],

@@ -5,20 +5,21 @@ import type { ReadOptions } from "../../replica/index.ts";
 
 const DEFAULT_WAIT_MS = 300_000;
 
-const AT_ONCE: ReadOptions = { isConsistent: false };
+const STALE_READ: ReadOptions = { isConsistent: false };
 
-/** The query of a request: every parameter is known, checked and named when it is wrong. */
+/** The query parameters of a request. An unknown or invalid parameter is rejected by name. */
 export class Query {
-  /** Undefined: there is no query, as with most requests, and nothing to call the runtime for. */
+  /** Undefined: there is no query, as with most requests, which saves a call into the runtime. */
   readonly #parameters: URLSearchParams | undefined;
 
-  /** `known`: every other parameter is refused. Undefined: none is. @throws ApiError */
+  /** `known`: any other parameter is rejected. Undefined: all are accepted. @throws ApiError */
   constructor(url: RequestUrl, known?: readonly string[]) {
     if (url.search === "") return;
     this.#parameters = url.searchParams;
     if (known === undefined) return;
     for (const name of this.#parameters.keys()) {
       if (!known.includes(name)) {
+        // The CLI recognizes an older server by these words.
         throw badRequest(name, `is no parameter of this route; it takes ${known.join(", ") || "none"}`);
       }
     }
@@ -28,7 +29,7 @@ export class Query {
     return this.#parameters?.has(name) ?? false;
   }
 
-  /** The value as it was written. */
+  /** The value, unparsed. */
   raw(name: string): string | undefined {
     return this.#parameters?.get(name) ?? undefined;
   }
@@ -69,9 +70,9 @@ export class Query {
     return durationOf(name, this.raw(name));
   }
 
-  /** The parameters that every read has. */
+  /** Parses the read parameters. */
   readTerms(scope: StateScope, request: { readonly signal: AbortSignal }): ReadOptions {
-    if (this.#parameters === undefined) return AT_ONCE;
+    if (this.#parameters === undefined) return STALE_READ;
     const index = this.index("index");
     const waitMs = this.durationMs("wait") ?? DEFAULT_WAIT_MS;
     const minIndex = this.index("min_index");

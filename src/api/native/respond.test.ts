@@ -6,7 +6,7 @@ function responder(requestId: string, freshness: Freshness): Responder {
   return new Responder({ freshness: () => freshness }, requestId);
 }
 
-test("Responder: each answer keeps its own headers, whatever is answered after it", () => {
+test("Responder: later responses do not change the headers of an earlier one", () => {
   const freshnesses: readonly Freshness[] = [
     { stateIndex: 7, lineage: "c", hasLeader: true, lastContactMs: 0 },
     { stateIndex: 7, lineage: "c", hasLeader: false, lastContactMs: 12.4 },
@@ -25,7 +25,7 @@ test("Responder: each answer keeps its own headers, whatever is answered after i
   ]);
 });
 
-test("Responder: an answer's own headers and status are no other's", () => {
+test("Responder: the extra headers and the status of one response do not leak into the next", () => {
   const respond = responder("id", { stateIndex: 1, lineage: "c", hasLeader: true, lastContactMs: 0 });
   const own = respond.json({}, 503, { "Retry-After": "1" });
   const other = respond.json({});

@@ -14,7 +14,7 @@ function headersOf(type: string): CommonHeaders {
   return headers;
 }
 
-/** Makes the answer to one request. Each answer carries the request id and the freshness of this node's state. */
+/** Builds the response to one request. Each response carries the request ID and the freshness of this node's state. */
 export class Responder {
   readonly requestId: string;
   readonly #replica: Pick<Replica, "freshness">;

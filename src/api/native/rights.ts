@@ -12,11 +12,11 @@ export const CLUSTER_READ = anywhere("cluster", "read");
 /** To take a backup; `cluster:admin` includes it. */
 export const BACKUP = anywhere("cluster", "backup");
 export const ACL_ADMIN = anywhere("acl", "admin");
-/** A backup contains tokens and policies, so the right to restore one gives every other right. */
+/** A backup contains tokens and policies, so the permission to restore one implies every other permission. */
 export const RESTORE = (): readonly AclNeed[] => [...CLUSTER_ADMIN(), ...ACL_ADMIN()];
 export const SESSION_READ = anywhere("session", "read");
 export const SESSION_WRITE = anywhere("session", "write");
-/** Any token that is known, or none. */
+/** Any valid token, or none. */
 export const ANY_TOKEN = (): readonly AclNeed[] => [];
 
 /** On the service that the path names. */
@@ -24,7 +24,7 @@ export function onNamed(resource: "service" | "health", capability: Capability):
   return ({ rawName }) => [{ resource, capability, scope: { exact: decodeName(rawName) } }];
 }
 
-/** To list all services. With `?readable` the handler asks for each of them. */
+/** To list all services. With `?readable` the handler checks each of them. */
 export function toListServices({ url }: Call): readonly AclNeed[] {
   return new Query(url).flag("readable") ? [] : onEveryService("service")();
 }
@@ -47,19 +47,19 @@ export function toDelete(url: RequestUrl, key: string): readonly AclNeed[] {
   return [{ resource: "kv", capability: "delete", scope }, ...(query.flag("history") ? CLUSTER_ADMIN() : [])];
 }
 
-/** To list the keys under `?prefix=`. With `?readable` the handler asks for each of them. */
+/** To list the keys under `?prefix=`. With `?readable` the handler checks each of them. */
 export function toList({ url }: Call): readonly AclNeed[] {
   const query = new Query(url);
   return query.flag("readable") ? [] : toListAll(query);
 }
 
-/** To list all keys under `?prefix=`, and to read their values unless only names are wanted. */
+/** To list all keys under `?prefix=`, and to read their values unless only names are requested. */
 export function toListAll(query: Query): readonly AclNeed[] {
   const [list, read] = underPrefix(query);
   return isOfNames(query) ? [list] : [list, read];
 }
 
-/** To write and to delete all keys under `?prefix=`, whose old values come back. */
+/** To write and to delete all keys under `?prefix=`, and to read the values that are restored. */
 export function toRevert({ url }: Call): readonly AclNeed[] {
   const needs = underPrefix(new Query(url));
   const [{ scope }] = needs;
@@ -83,7 +83,7 @@ function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
   ];
 }
 
-/** The actions of operators: they are logged with their actor and outcome. */
+/** Operator actions are logged with their actor and outcome. */
 export function isOperatorAction(needs: Needs): boolean {
   return needs === CLUSTER_ADMIN || needs === BACKUP || needs === ACL_ADMIN || needs === RESTORE;
 }

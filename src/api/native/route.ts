@@ -10,17 +10,16 @@ export interface Call extends RequestContext {
   readonly respond: Responder;
 }
 
-/**
- * The rights that a caller needs: a function of path and query, or `askedByHandler` if they depend on the body. In that
- * case the caller needs some right of this kind before the body is read, and the handler checks the exact rights. No
- * answer leaves without a check.
+/** The required permissions: a function of path and query, or `checkedByHandler` if they depend on the body. In that case
+ * the caller needs some permission of this kind before the body is read, and the handler checks the exact ones. No
+ * response is sent without a check.
  */
 export type Needs =
   | "open"
-  | { readonly askedByHandler: Pick<AclNeed, "resource" | "capability"> }
+  | { readonly checkedByHandler: Pick<AclNeed, "resource" | "capability"> }
   | ((call: Call) => readonly AclNeed[]);
 
-/** Parses the request, calls the replica, and answers. @throws ApiError for every other outcome */
+/** Parses the request, calls the replica, and responds. @throws ApiError for every outcome but success */
 export type Handle<C = ServerContext> = (context: C, call: Call, query: Query) => Response | Promise<Response>;
 
 /** Everything about a route besides its path and its handler. */
@@ -29,7 +28,7 @@ export interface RouteOptions extends RouteTraits {
   readonly summary: string;
   /** Describes the parameter in the path. */
   readonly name?: string;
-  /** Any other parameter is refused, unless the route takes `any`. */
+  /** Any other parameter is rejected, unless the route takes `any`. */
   readonly query?: readonly QueryParameter[] | "any";
   readonly body?: RequestBody;
   /**
@@ -38,7 +37,7 @@ export interface RouteOptions extends RouteTraits {
    */
   readonly responses?: Readonly<Record<number, Schema | Required<DescribedResponse> | string>>;
   /**
-   * `taken`: a repetition gets the first answer again. Missing: a write with an idempotency key is refused, as it could
+   * `taken`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
    * not keep that promise.
    */
   readonly idempotencyKey?: "taken" | "ignored";

@@ -46,8 +46,8 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
 /** Checks the permissions, then runs the handler. @throws ApiError */
 function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
   if (call.effect !== "read" && route.idempotencyKey === undefined) refuseKey(call.request);
-  const late = demand(route, call);
-  return late === undefined ? handle(route, context, call) : late.then(async () => handle(route, context, call));
+  const pending = demand(route, call);
+  return pending === undefined ? handle(route, context, call) : pending.then(async () => handle(route, context, call));
 }
 
 /** Checks the permissions that do not depend on the body. Undefined: allowed. @throws ApiError (or rejects with one) */
@@ -57,7 +57,7 @@ function demand<C>({ needs }: Route<C>, call: Call): undefined | Promise<undefin
     caller.open();
     return undefined;
   }
-  return typeof needs === "function" ? caller.demand(needs(call)) : caller.demandSome(needs.askedByHandler);
+  return typeof needs === "function" ? caller.demand(needs(call)) : caller.demandSome(needs.checkedByHandler);
 }
 
 function handle<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {

@@ -10,7 +10,7 @@ test("a node that waits for a cluster knows no leader, as a member without one",
   expect(fetch(new Request("http://localhost/kv/a")).status).toBe(503);
 });
 
-test("a node that is not ready ends a browser's watch so that it comes back, and refuses other clients", async () => {
+test("a node that is not ready ends a browser's watch so that it reconnects, and rejects other clients", async () => {
   const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
   const watch = (accept: string): Response =>
     fetch(new Request("http://localhost/watch", { headers: { Accept: accept } }));

@@ -26,8 +26,8 @@ export interface TokenBody {
   readonly ttlMs: number | undefined;
 }
 
-/** A body in which no name stands twice. @throws ApiError that names the field */
-async function readOnce(request: Request, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
+/** Reads a body, and rejects duplicate fields. @throws ApiError that names the field */
+async function readStrictly(request: Request, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
   const bytes = await readBytes(request, BODY_BYTES_MAX);
   const fields = fieldsOf(bytes, schema);
   const problem = repetitionIn(fromUtf8(bytes));
@@ -37,7 +37,7 @@ async function readOnce(request: Request, schema: ObjectSchema): Promise<Readonl
 
 /** @throws ApiError that names the field */
 export async function readPolicy(request: Request): Promise<PolicyBody> {
-  const body = await readOnce(request, POLICY_BODY);
+  const body = await readStrictly(request, POLICY_BODY);
   const { rules } = body;
   if (!Array.isArray(rules) || rules.length > ACL_LIMITS.rulesMax) {
     throw badRequest("rules", `must be a list of at most ${ACL_LIMITS.rulesMax} rules`);
@@ -47,17 +47,17 @@ export async function readPolicy(request: Request): Promise<PolicyBody> {
 
 /** @throws ApiError that names the field */
 export async function readToken(request: Request): Promise<TokenBody> {
-  const body = await readOnce(request, TOKEN_BODY);
+  const body = await readStrictly(request, TOKEN_BODY);
   const ttlMs = durationOf("ttl", body["ttl"]);
-  if (ttlMs === 0) throw badRequest("ttl", "must be more than 0; without it the token never expires");
+  if (ttlMs === 0) throw badRequest("ttl", "must be greater than 0; without it the token never expires");
   return { description: descriptionOf(body), policies: policiesOf(body), ttlMs };
 }
 
-/** `policies` undefined: the token keeps its own. @throws ApiError that names the field */
+/** `policies` undefined: they stay unchanged. @throws ApiError that names the field */
 export async function readTokenChange(
   request: Request,
 ): Promise<Pick<TokenBody, "description"> & { readonly policies: readonly string[] | undefined }> {
-  const body = await readOnce(request, TOKEN_CHANGE_BODY);
+  const body = await readStrictly(request, TOKEN_CHANGE_BODY);
   const keepsPolicies = body["policies"] === undefined && body["description"] !== undefined;
   return { description: descriptionOf(body), policies: keepsPolicies ? undefined : policiesOf(body) };
 }
@@ -69,12 +69,11 @@ function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly s
   return [...new Set(policies.map((name: unknown) => checkAclName("policies", name)))];
 }
 
-/**
- * The secret that a client chooses for the first token, so that it has it also if the answer is lost. Undefined: it
- * leaves the choice to the server. @throws ApiError that names the field
+/** The secret that a client chose for the bootstrap token, so that a lost response does not lose it. Undefined: the
+ * server generates one. @throws ApiError that names the field
  */
 export async function readFirstSecret(request: Request): Promise<string | undefined> {
-  // A body is optional here, and its size need not be announced.
+  // The body is optional, and may come without a `Content-Length`.
   const bytes = await readBytes(request, BODY_BYTES_MAX);
   if (bytes.length === 0) return undefined;
   const { secret } = fieldsOf(bytes, BOOTSTRAP_BODY);
@@ -83,7 +82,7 @@ export async function readFirstSecret(request: Request): Promise<string | undefi
   throw badRequest("secret", "must be 32 to 255 visible ASCII characters");
 }
 
-/** Names of policies and accessors of tokens. @throws ApiError */
+/** Validates a policy name or a token's accessor ID. @throws ApiError */
 export function checkAclName(field: string, name: unknown): string {
   if (typeof name === "string" && NAME.test(name) && name.length <= ACL_LIMITS.nameBytesMax) return name;
   throw badRequest(field, `must be 1 to ${ACL_LIMITS.nameBytesMax} letters, digits, dots and dashes`);

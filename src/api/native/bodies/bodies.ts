@@ -2,24 +2,28 @@ import { duration, integer, list, object, text, type ObjectSchema } from "../../
 import { ACL_CAPABILITIES, ACL_LIMITS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
 import type { RequestBody } from "../../http/index.ts";
 
-/*
- * The JSON bodies of the routes, for the document at /swagger/json and for the functions that read them: a field that
- * is not here is refused. A test sends each field's example, a value of another type, and a field that is not here.
+/* The JSON request bodies, for the OpenAPI document and for their parsers, which reject any undeclared field. A test
+ * sends each field's example, a value of another type, and an undeclared field.
  */
 
 const PORT_MAX = 65_535;
 
 const VALUE = {
-  value: text("text", { description: "a value that is text" }),
-  value_base64: text("AAH/", { description: "a value of any bytes, as base64 with padding", format: "byte" }),
-  flags: integer(42, { description: "0 to 2^64-1, for the client's own use; also as text", format: "uint64" }),
+  value: text("text", { description: "the value as text; exactly one of `value` and `value_base64` is required" }),
+  value_base64: text("AAH/", { description: "a binary value, as base64 with padding", format: "byte" }),
+  flags: integer(42, {
+    description: "0 to 2^64-1, for the client's own use; a string of digits is accepted, too",
+    format: "uint64",
+  }),
 } as const;
-const CAS = integer(0, { description: "only if its modify_index is this; 0: only if it is absent" });
+const CAS = integer(0, {
+  description: "compare-and-set: only if it has this modify_index; 0: only if it does not exist",
+});
 const ONE_VALUE = { oneOf: ["value", "value_base64"] } as const;
 
 export const KEY_BODY = object({ ...VALUE, cas: CAS }, ONE_VALUE);
 
-const op = (name: string) => text(name, { enum: [name] });
+const op = (name: string) => text(name, { enum: [name], description: "the operation" });
 const key = text("web/a", { description: "1 to 1024 bytes of UTF-8" });
 
 /** The fields of a transaction's operation, by its `op`. */
@@ -28,7 +32,11 @@ export const OPERATION_BODIES = {
   delete: object({ op: op("delete"), key }, { required: ["op", "key"] }),
   get: object({ op: op("get"), key }, { required: ["op", "key"] }),
   "check-index": object(
-    { op: op("check-index"), key, index: integer(0, { description: "the key's modify_index; 0: it is absent" }) },
+    {
+      op: op("check-index"),
+      key,
+      index: integer(0, { description: "for `check-index`: the expected modify_index; 0: the key must not exist" }),
+    },
     { required: ["op", "key", "index"] },
   ),
 } as const;
@@ -37,6 +45,7 @@ export const TXN_BODY = object(
   {
     operations: list({ oneOf: Object.values(OPERATION_BODIES) }, [{ op: "set", key: "web/a", value: "1" }], {
       maxItems: 128,
+      description: "1 to 128 operations, applied in order",
     }),
   },
   { required: ["operations"] },
@@ -44,35 +53,53 @@ export const TXN_BODY = object(
 
 export const CHECK_BODY = object(
   {
-    name: text("alive", { description: "without it: http or tcp; a ttl check is always called ttl" }),
+    name: text("alive", { description: "`http` or `tcp` by default; a TTL check is always named `ttl`" }),
     http: text("http://127.0.0.1:80/", {
-      description: "the URL that the leader asks; checks.allow must name its network",
+      description: "the URL to request; `checks.allow` must include its network",
     }),
-    tcp: text("127.0.0.1:80", { description: "HOST:PORT that the leader dials; checks.allow must name its network" }),
-    ttl: duration("30s", "the owner reports at least this often"),
-    interval: duration("10s", "between two checks, 500ms to 24h"),
-    timeout: duration("5s", "at most the interval"),
-    success_threshold: integer(1, { minimum: 1, maximum: 100, description: "so many in a row until it passes" }),
-    failure_threshold: integer(1, { minimum: 1, maximum: 100, description: "so many in a row until it is critical" }),
+    tcp: text("127.0.0.1:80", { description: "the HOST:PORT to connect to; `checks.allow` must include its network" }),
+    ttl: duration("30s", "the application must report at least this often"),
+    interval: duration("10s", "the time between two runs, 500ms to 24h, 10s by default"),
+    timeout: duration("5s", "the time limit of a run, at most the interval, 5s by default"),
+    success_threshold: integer(1, {
+      minimum: 1,
+      maximum: 100,
+      description: "consecutive successes until it is passing",
+    }),
+    failure_threshold: integer(1, {
+      minimum: 1,
+      maximum: 100,
+      description: "consecutive failures until it is critical",
+    }),
   },
   { oneOf: ["http", "tcp", "ttl"] },
 );
 
 export const REGISTRATION_BODY = object(
   {
-    name: text("web", { description: "of the service" }),
-    id: text("web-1", { description: "of the instance; without it, the name" }),
-    address: text("10.0.0.1", { description: "without it, that of the agent that is asked" }),
-    port: integer(8080, { maximum: PORT_MAX }),
-    tags: list(text("blue"), ["blue"], { maxItems: 64 }),
-    meta: { type: "object", additionalProperties: text("a"), example: { zone: "a" } },
-    weight: integer(1, { maximum: PORT_MAX, description: "1 without it" }),
-    ttl: duration("30s", "without a heartbeat for this long it is critical; 0: it needs none"),
+    name: text("web", { description: "the name of the service" }),
+    id: text("web-1", { description: "the instance ID; the service's name by default" }),
+    address: text("10.0.0.1", {
+      description: "its host name or IP address; by default that of the agent that receives the request",
+    }),
+    port: integer(8080, { maximum: PORT_MAX, description: "its port" }),
+    tags: list(text("blue"), ["blue"], { maxItems: 64, description: "up to 64 tags" }),
+    meta: {
+      type: "object",
+      additionalProperties: text("a"),
+      example: { zone: "a" },
+      description: "up to 64 pairs of metadata",
+    },
+    weight: integer(1, { maximum: PORT_MAX, description: "its weight for load balancing; 1 by default" }),
+    ttl: duration("30s", "it becomes critical after this time without a heartbeat; 0: it needs none"),
     deregister_after: duration(
       "10m",
-      "critical for this long, it is removed; 0: never; without it, silent for ten TTLs",
+      "it is deregistered after being critical for this long; 0: never; by default after ten TTLs without a heartbeat",
     ),
-    checks: list(CHECK_BODY, [{ name: "alive", ttl: "30s" }], { maxItems: 16 }),
+    checks: list(CHECK_BODY, [{ name: "alive", ttl: "30s" }], {
+      maxItems: 16,
+      description: "up to 16 health checks, each with one of `http`, `tcp` and `ttl`",
+    }),
     cas: CAS,
   },
   { required: ["name", "port"] },
@@ -80,45 +107,56 @@ export const REGISTRATION_BODY = object(
 
 export const CHECK_REPORT_BODY = object(
   {
-    status: text("passing", { enum: ["passing", "warning", "critical"] }),
-    output: text("all is well", { description: "at most 1024 bytes" }),
+    status: text("passing", { enum: ["passing", "warning", "critical"], description: "the result of the check" }),
+    output: text("ok", { description: "details for operators, at most 1024 bytes" }),
   },
   { required: ["status"] },
 );
 
 export const SESSION_BODY = object(
   {
-    name: text("worker"),
-    ttl: duration("15s", "ends unless it is renewed within, 1s to 24h; 0: it never ends by itself"),
-    behavior: text("release", { enum: ["release", "delete"], description: "of the keys it holds, when it ends" }),
-    lock_delay: duration("15s", "time after the loss of a lock in which no session gets it, 0 to 60s"),
+    name: text("worker", { description: "a label for operators" }),
+    ttl: duration("15s", "it expires unless renewed within this time, 1s to 24h; 0: never"),
+    behavior: text("release", {
+      enum: ["release", "delete"],
+      description: "what happens to its locked keys when it ends; `release` by default",
+    }),
+    lock_delay: duration("15s", "how long its locks cannot be acquired after it ends, 0 to 60s, 15s by default"),
   },
   { required: ["ttl"] },
 );
 
-const description = text("purpose of the token");
-const policies = list(text(MANAGEMENT_POLICY), [MANAGEMENT_POLICY], { maxItems: ACL_LIMITS.policiesMax });
+const description = text("purpose of the token", { description: "a description for operators" });
+const policies = list(text(MANAGEMENT_POLICY), [MANAGEMENT_POLICY], {
+  maxItems: ACL_LIMITS.policiesMax,
+  description: "the names of its policies",
+});
 
-/** Without policies, the token keeps its own. */
+/** Without `policies`, they stay unchanged. */
 export const TOKEN_CHANGE_BODY = object({ description, policies });
 export const TOKEN_BODY = object(
-  { description, policies, ttl: duration("12h", "it expires after this; without it, never") },
+  { description, policies, ttl: duration("12h", "it expires after this time; never by default") },
   { required: ["policies"] },
 );
 
 export const BOOTSTRAP_BODY = object({
-  secret: text("a-secret-of-at-least-32-characters", { description: "the token's secret; without it, a new one" }),
+  secret: text("a-secret-of-at-least-32-characters", { description: "the token's secret; generated by default" }),
 });
 
 const CAPABILITIES = [...new Set(Object.values(ACL_CAPABILITIES).flat())];
 
 export const RULE_BODY = object(
   {
-    resource: text("kv", { enum: Object.keys(ACL_CAPABILITIES) }),
-    prefix: text("web/", { description: "only one of prefix, exact and glob; none: all of them" }),
-    exact: text("web/a"),
-    glob: text("web/*"),
-    capabilities: list(text("read", { enum: CAPABILITIES }), ["read"]),
+    resource: text("kv", { enum: Object.keys(ACL_CAPABILITIES), description: "the kind of resource" }),
+    prefix: text("web/", {
+      description:
+        "matches names that start with it; a rule has at most one of `prefix`, `exact` and `glob`, and without any matches all names",
+    }),
+    exact: text("web/a", { description: "matches this name" }),
+    glob: text("web/*", { description: "matches names by this pattern" }),
+    capabilities: list(text("read", { enum: CAPABILITIES }), ["read"], {
+      description: "what the rule allows, such as `read` and `write`, or `deny`",
+    }),
   },
   { required: ["resource", "capabilities"] },
 );
@@ -128,6 +166,7 @@ export const POLICY_BODY = object(
     description,
     rules: list(RULE_BODY, [{ resource: "kv", prefix: "web/", capabilities: ["read"] }], {
       maxItems: ACL_LIMITS.rulesMax,
+      description: "the rules of the policy",
     }),
   },
   { required: ["rules"] },
@@ -135,13 +174,13 @@ export const POLICY_BODY = object(
 
 export const JOIN_BODY = object(
   {
-    address: text("10.0.1.12:7000", { description: "HOST:PORT of the node's peer port" }),
-    node_id: text("node-3", { description: "turns away what answers there under another id" }),
+    address: text("10.0.1.12:7000", { description: "HOST:PORT of the server's peer port" }),
+    node_id: text("node-3", { description: "rejects the server if it has another node ID" }),
   },
   { required: ["address"] },
 );
 
-export const TRANSFER_BODY = object({ to: text("node-2", { description: "id of the voter that is to lead" }) });
+export const TRANSFER_BODY = object({ to: text("node-2", { description: "the node ID of the new leader" }) });
 
 export function jsonBody(schema: ObjectSchema, { required = true }: { readonly required?: boolean } = {}): RequestBody {
   return { required, content: { "application/json": { schema } } };
@@ -149,7 +188,7 @@ export function jsonBody(schema: ObjectSchema, { required = true }: { readonly r
 
 const BYTES = { type: "string", format: "binary" } as const;
 
-/** Every type but JSON is the value itself. */
+/** A body of any type but JSON is the value itself. */
 export const KEY_REQUEST: RequestBody = {
   required: false,
   content: { "application/json": { schema: KEY_BODY }, "application/octet-stream": { schema: BYTES } },

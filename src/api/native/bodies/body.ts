@@ -4,7 +4,7 @@ import { isJson, parseJson, readBytes } from "../../http/index.ts";
 import { parseFlags } from "../keys/flags.ts";
 import { KEY_BODY } from "./bodies.ts";
 
-/** JSON text of a value may be this much longer than the value: escapes and base64. */
+/** Escapes and base64 can make a value's JSON longer than the value by this factor. */
 export const JSON_GROWTH = 6;
 export interface WrittenValue {
   readonly value: Uint8Array;
@@ -12,7 +12,7 @@ export interface WrittenValue {
   readonly cas: LogIndex | undefined;
 }
 
-/** A body that is an object with no other fields than these. @throws ApiError that names the field */
+/** Reads a JSON object, and rejects undeclared fields. @throws ApiError that names the field */
 export async function readFields(
   request: Request,
   schema: ObjectSchema,
@@ -55,11 +55,11 @@ export function hintOf({ headers }: Request, value: Uint8Array): string | undefi
 export function valueOf(body: Readonly<Record<string, unknown>>): Uint8Array {
   const { value, value_base64: base64 } = body;
   if ((value === undefined) === (base64 === undefined))
-    throw badRequest("value", "must be there, or value_base64, and not both");
+    throw badRequest("value", "or value_base64 is required, but not both");
   if (value !== undefined) {
     if (typeof value !== "string")
-      throw badRequest("value", "must be text; bytes go into value_base64, structures are sent as text");
-    if (!value.isWellFormed()) throw badRequest("value", "holds half a surrogate pair: it is no Unicode text");
+      throw badRequest("value", "must be a string: send binary data as value_base64, and serialize other JSON values");
+    if (!value.isWellFormed()) throw badRequest("value", "contains an unpaired surrogate, which is not valid Unicode");
     return utf8(value);
   }
   if (typeof base64 !== "string" || !isBase64(base64)) {

@@ -34,20 +34,20 @@ export function readChecks(value: unknown, refuse: RefuseCheck): Checks {
     if (kind === "ttl") ttls.push(durationOf("checks.ttl", check["ttl"]) ?? 0);
     else checks.push(readActive(check, kind, refuse));
   }
-  if (ttls.length > 1) throw badRequest("checks", `must hold one TTL at most: there are ${ttls.length}`);
+  if (ttls.length > 1) throw badRequest("checks", `must contain at most one TTL check: there are ${ttls.length}`);
   const sorted = checks.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const twice = sorted.find(({ name }, at) => sorted[at + 1]?.name === name);
-  if (twice !== undefined) throw badRequest("checks", `must have names of their own: "${twice.name}" is there twice`);
+  if (twice !== undefined) throw badRequest("checks", `must have unique names: "${twice.name}" occurs twice`);
   return { checks: sorted, ttlMs: ttls[0] };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
 function toRecord(check: unknown): Fields {
-  if (!isObject(check)) throw badRequest("checks", 'must hold objects such as {"name": "alive", "ttl": "30s"}');
+  if (!isObject(check)) throw badRequest("checks", 'must contain objects such as {"name": "alive", "ttl": "30s"}');
   const field = unknownField(check, CHECK_BODY);
   if (field !== undefined) {
-    throw badRequest(`checks.${field}`, `is no field of a check; it takes ${namesOf(CHECK_BODY)}`);
+    throw badRequest(`checks.${field}`, `is not a field of a check; it takes ${namesOf(CHECK_BODY)}`);
   }
   return check;
 }
@@ -85,7 +85,7 @@ function readActive(check: Fields, kind: "http" | "tcp", refuse: RefuseCheck): A
   };
 }
 
-/** Reads the name of a check, which becomes part of its id. */
+/** Reads the name of a check, which becomes part of its ID. */
 function nameOf(value: unknown): string {
   const isName = typeof value === "string" && /^[^\p{C}/:]+$/u.test(value) && value.isWellFormed();
   if (isName && Buffer.byteLength(value) <= NAME_BYTES_MAX) return value;

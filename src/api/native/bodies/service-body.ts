@@ -16,9 +16,9 @@ export interface Registration {
   readonly id: string;
   readonly instance: ServiceInstance;
   readonly cas: number | undefined;
-  /** The client says itself for how long the instance may be critical. The default is about silence alone. */
+  /** The request has `deregister_after`, which applies to any critical check. The default applies only to the TTL. */
   readonly saysRemoval: boolean;
-  /** The client names no address: the service is at the one of the agent that it asks. */
+  /** The request has no address, so the service gets that of the agent. */
   readonly isHere: boolean;
 }
 
@@ -31,7 +31,7 @@ export async function readRegistration(request: Request, defaults: ServiceDefaul
   const { checks, ttlMs: checkTtlMs } = readChecks(body["checks"], defaults.refuseCheck);
   const ownTtlMs = durationOf("ttl", body["ttl"]);
   if (ownTtlMs !== undefined && checkTtlMs !== undefined) {
-    throw badRequest("checks", "must hold no TTL where ttl is given");
+    throw badRequest("checks", "must not contain a TTL check if ttl is given");
   }
   const ttlMs = ownTtlMs ?? checkTtlMs ?? defaults.ttlMs;
   const after = durationOf("deregister_after", body["deregister_after"]);
@@ -39,7 +39,7 @@ export async function readRegistration(request: Request, defaults: ServiceDefaul
   if (after !== undefined && after !== 0 && after < ttlMs) {
     throw badRequest("deregister_after", "must be 0 (never) or at least the TTL");
   }
-  // Without a port, too, it is no registration: the address is what older programs are told of.
+  // If the port is missing as well, the error names the address, as in earlier releases.
   const isHere = body["address"] === undefined && body["port"] !== undefined && defaults.address !== undefined;
   const instance: ServiceInstance = {
     address: isHere ? defaults.address : textOf("address", body["address"]),
@@ -68,9 +68,9 @@ export async function readCheckReport(request: Request): Promise<CheckReport> {
   return { status, output: output === "" ? "" : textOf("output", output) };
 }
 
-/** Names of services and instances. @throws ApiError */
+/** Validates a service name or an instance ID. @throws ApiError */
 export function checkName(field: string, value: unknown): string {
-  if (typeof value !== "string" || value === "") throw badRequest(field, "must be there, as text");
+  if (typeof value !== "string" || value === "") throw badRequest(field, "is required, and must be a string");
   const isPlain = value.isWellFormed() && !value.includes("\0") && !value.includes("/");
   if (!isPlain || Buffer.byteLength(value) > NAME_BYTES_MAX) {
     throw badRequest(field, `must have at most ${NAME_BYTES_MAX} bytes, no slash and no NUL`);

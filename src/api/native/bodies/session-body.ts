@@ -4,7 +4,7 @@ import { SESSION_BODY } from "./bodies.ts";
 import { readFields } from "./body.ts";
 
 const BODY_BYTES_MAX = 16 * 1024;
-/** Below this, a slow network ends sessions of clients that live. */
+/** Below this, a slow network would expire the sessions of live clients. */
 const TTL_MS_MIN = 1000;
 const TTL_MS_MAX = 86_400_000;
 const LOCK_DELAY_MS = 15_000;
@@ -23,9 +23,9 @@ export async function readSessionTerms(request: Request): Promise<SessionTerms> 
 
 function ttlOf(value: unknown): number {
   const ms = durationOf("ttl", value);
-  if (ms === undefined) throw badRequest("ttl", "must be there, as a duration such as 15s, or 0");
+  if (ms === undefined) throw badRequest("ttl", "is required, and must be a duration such as 15s, or 0");
   if (ms === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
-  throw badRequest("ttl", `must be 1s to 24h, or 0 (it never ends by itself): it is ${formatDuration(ms)}`);
+  throw badRequest("ttl", `must be 1s to 24h, or 0 (it never expires): it is ${formatDuration(ms)}`);
 }
 
 function lockDelayOf(value: unknown): number {

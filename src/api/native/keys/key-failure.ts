@@ -1,7 +1,7 @@
 import { ApiError, unexpected } from "../../../app/index.ts";
 import type { KvResult } from "../../../fsm/index.ts";
 
-/** The outcomes that any write to a key can have. */
+/** The errors that any write to a key can have. */
 export function failureOf(result: KvResult): ApiError {
   if (result.kind === "not-found") return new ApiError("not_found", "There is no such key");
   if (result.kind === "cas-conflict") {

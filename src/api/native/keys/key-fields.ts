@@ -3,7 +3,7 @@ import { exactNumber, fromUtf8 } from "../../../base/index.ts";
 import type { KonsulFsm, KvRow, OutputGate } from "../../../fsm/index.ts";
 
 /**
- * The fields of a key in answers and events. The value is text if it is UTF-8, else base64. Each case is one object
+ * The fields of a key in responses and events. The value is text if it is UTF-8, else base64. Each case is one object
  * literal, because building the object step by step would cost more than the read.
  */
 export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields {
@@ -18,8 +18,7 @@ export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields 
   return lock === undefined ? fields : { ...fields, ...lockFields(lock) };
 }
 
-/**
- * When a key with a lease is deleted at the earliest, unless somebody renews it. `ttl`: the lease is the
+/** The earliest expiry of a key with a lease, unless the lease is renewed. `ttl`: the lease is the
  * key's own. `leased`: an etcd client holds it.
  */
 export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease }: KvRow): KeyFields {
@@ -40,7 +39,7 @@ function textOf(value: Uint8Array): string | undefined {
   }
 }
 
-/** `lock_index` is the fencing token; `session` is there only while a session holds the lock. */
+/** `lock_index` is the fencing token; `session` is present only while a session holds the lock. */
 function lockFields({ index, session }: NonNullable<KvRow["lock"]>): KeyFields {
   return { lock_index: index, ...(session === "" ? {} : { session }) };
 }

@@ -6,30 +6,30 @@ import { ageMsMaxOf, type FieldsInSteps, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
 import { expiryFields, keyFields, type KeyFields } from "./key-fields.ts";
-import { ending, folders, rows, search } from "./kv-browse.ts";
+import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 import { seenKeys, type SeenKeys } from "./seen-keys.ts";
 
-/** The most that the values in a page of a moment take, so that one server can hand the page to another. */
-const HANDED_BYTES_MAX = 1024 * 1024;
+/** Limits the values in a page of a snapshot, so that one server can forward the page to another. */
+const FORWARDED_BYTES_MAX = 1024 * 1024;
 
-/** Whether the answer to these parameters names keys alone. Every other form shows something of their values. */
+/** Whether the response has only key names. Every other form reveals something about the values. */
 export function isOfNames(query: Query): boolean {
   if (query.text("search") !== undefined || query.flag("ending")) return false;
   return query.flag("folders") || (query.flag("keys") && !query.flag("rows"));
 }
 
-interface KeyListTerms {
-  /** The moment that the pages share. */
+interface KeyListOptions {
+  /** The index of the snapshot that all pages share. */
   readonly at: LogIndex | undefined;
-  /** Whose rights decide with `?readable`. */
+  /** Its permissions filter the list with `?readable`. */
   readonly caller: Caller;
 }
 
-/** The keys that the parameters ask for. @throws ApiError */
+/** The list of keys that the parameters select. @throws ApiError */
 export function keyList(
   context: ServerContext,
   query: Query,
-  { at, caller }: KeyListTerms,
+  { at, caller }: KeyListOptions,
 ): List & { readonly prefix: Uint8Array } {
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
   const limit = query.integer("limit", { min: 1, max: 10_000 }) ?? context.limits.page;
@@ -54,21 +54,26 @@ export function keyList(
   if (query.flag("ending")) {
     const fields = (gate: OutputGate, held: Reach | undefined): FieldsInSteps => {
       const names = held && new ReadableNames(held, "kv");
-      return ending(context.replica.fsm, { prefix, limit, gate, isSeen: (name) => names?.allows(name) ?? true });
+      return expiringKeys(context.replica.fsm, {
+        prefix,
+        limit,
+        gate,
+        isVisible: (name) => names?.allows(name) ?? true,
+      });
     };
     return { ...list, fields };
   }
-  if (query.flag("folders")) return { ...list, fields: browse((keys, gate) => folders(keys, prefix, gate)) };
+  if (query.flag("folders")) return { ...list, fields: browse((keys, gate) => treeLevel(keys, prefix, gate)) };
   if (query.flag("rows")) {
     const offset = query.integer("offset", { min: 0, max: Number.MAX_SAFE_INTEGER }) ?? 0;
-    return { ...list, fields: browse((keys, gate) => rows(keys, prefix, { offset, limit, gate })) };
+    return { ...list, fields: browse((keys, gate) => previews(keys, prefix, { offset, limit, gate })) };
   }
-  if (isPartial) throw badRequest("readable", "goes with folders, rows, ending or search alone");
+  if (isPartial) throw badRequest("readable", "requires folders, rows, ending or search");
   const range = {
     prefix,
     limit,
     ...(after === undefined ? {} : { after }),
-    ...(at === undefined ? {} : { bytesMax: HANDED_BYTES_MAX }),
+    ...(at === undefined ? {} : { bytesMax: FORWARDED_BYTES_MAX }),
   };
   const page = { ...range, hasValues: !query.flag("keys"), at };
   return { ...list, fields: (gate) => pageOf(context, page, gate), isOfNow: at !== undefined };
@@ -76,7 +81,7 @@ export function keyList(
 
 interface Page extends KvRange {
   readonly hasValues: boolean;
-  /** Undefined: as the keys are now. 0: the same, and the pages to come show this moment, too. Else its index. */
+  /** Undefined: the current state. 0: the same, and its snapshot is kept for the next pages. Otherwise that snapshot's index. */
   readonly at: LogIndex | undefined;
 }
 
@@ -87,10 +92,10 @@ function* pageOf(
 ): FieldsInSteps {
   const { fsm } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
-  const moment = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);
+  const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);
   let next: Uint8Array | undefined;
   const items = function* (): Generator {
-    const page = hasValues ? moment.pairs(range) : moment.names(range);
+    const page = hasValues ? snapshot.pairs(range) : snapshot.names(range);
     let step = page.next();
     for (; step.done !== true; step = page.next()) {
       const { value } = step;
@@ -102,8 +107,8 @@ function* pageOf(
   if (next !== undefined) yield ["next", gate.keyName(next)];
   if (index === undefined) return;
   yield ["at", index];
-  // A list that fits one page needs no moment.
-  if (at === 0 && next !== undefined) kvMoments.keep(index, moment);
+  // A list that fits on one page needs no snapshot.
+  if (at === 0 && next !== undefined) kvMoments.keep(index, snapshot);
 }
 
 function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {

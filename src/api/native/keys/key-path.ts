@@ -3,8 +3,7 @@ import { fromUtf8, utf8 } from "../../../base/index.ts";
 
 const KEYS = "/kv/";
 
-/**
- * Whether the route of single keys answers this path: all below `/kv/` but `/kv/txn`, which takes transactions, too.
+/** Whether the path is that of a single key: anything below `/kv/` except `/kv/txn`, which also takes transactions.
  */
 export function isKeyPath(path: string): boolean {
   return path.startsWith(KEYS) && path.length > KEYS.length && path !== "/kv/txn";
@@ -25,14 +24,14 @@ export function percentDecode(raw: string): Uint8Array {
     else if (/^[0-9A-Fa-f]{2}$/.test(hex)) {
       bytes.push(Number.parseInt(hex, 16));
       at += 2;
-    } else throw new ApiError("invalid_key", `The key has a "%" that no two hexadecimal digits follow, at ${at}`);
+    } else throw new ApiError("invalid_key", `The key has a "%" without two hexadecimal digits after it, at ${at}`);
   }
   return new Uint8Array(bytes);
 }
 
 /**
- * Decodes a name from the path. It is strict, because a tolerant reading could give the name of something else. @throws
- * ApiError bad_request
+ * Decodes a name from the path. It is strict, because lenient decoding could yield the name of something else.
+ * @throws ApiError bad_request
  */
 export function decodeName(raw: string): string {
   try {
@@ -42,23 +41,23 @@ export function decodeName(raw: string): string {
   }
 }
 
-/** The text behind `name=`, still percent-encoded, because `URLSearchParams` would replace bytes that are not UTF-8. */
+/** The text after `name=`, still percent-encoded, because `URLSearchParams` would replace bytes that are not UTF-8. */
 export function rawParameter(url: RequestUrl, name: string): string {
   for (const pair of url.search.slice(1).split("&")) {
     if (pair.startsWith(`${name}=`)) return pair.slice(name.length + 1).replaceAll("+", "%20");
   }
-  throw new ApiError("bad_request", "The parameter key is missing: it takes any key at all", {
+  throw new ApiError("bad_request", "The parameter key is required", {
     fields: { field: "key" },
   });
 }
 
-/** A key, and the same as text. */
+/** A key as bytes and as text. */
 export interface NamedKey {
   readonly key: Uint8Array;
   readonly keyText: string;
 }
 
-/** The very key that a percent-encoded text means. @throws ApiError invalid_key */
+/** Decodes and validates a percent-encoded key. @throws ApiError invalid_key */
 export function parseKey(raw: string): NamedKey {
   const plain = plainKey(raw);
   if (plain !== undefined) return { key: plain, keyText: raw };

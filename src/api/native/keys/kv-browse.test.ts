@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { createPrng, utf8 } from "../../../base/index.ts";
 import { createKonsulFsm, encodeCommand, OutputGate } from "../../../fsm/index.ts";
-import { ending, folders, rows, search } from "./kv-browse.ts";
+import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 
 const gate = OutputGate.OPEN;
 
@@ -16,7 +16,7 @@ function momentWith(names, valueOf = (name) => name) {
   return fsm.kv.moment();
 }
 
-/** The fields of an answer, and the steps that it took. */
+/** The fields of a response, and the steps that it took. */
 function read(fields) {
   const [found, steps] = [{}, { count: 0 }];
   for (const field of fields) {
@@ -26,7 +26,7 @@ function read(fields) {
   return { ...found, steps: steps.count };
 }
 
-test("folders and rows are those that a look at every key finds (seed 12)", () => {
+test("tree levels and previews match a scan of all keys (seed 12)", () => {
   const prng = createPrng(12);
   const part = () => prng.pick(["a", "b", "é", "a-b", "", "0"]);
   const names = new Set(Array.from({ length: 400 }, () => Array.from({ length: prng.between(1, 4) }, part).join("/")));
@@ -40,29 +40,29 @@ test("folders and rows are those that a look at every key finds (seed 12)", () =
       const slash = name.indexOf("/", prefix.length);
       if (slash !== -1) counts[name.slice(0, slash + 1)] = (counts[name.slice(0, slash + 1)] ?? 0) + 1;
     }
-    expect(read(folders(moment, utf8(prefix), gate))).toMatchObject({
+    expect(read(treeLevel(moment, utf8(prefix), gate))).toMatchObject({
       keys: below.length,
       folders: Object.entries(counts).map(([at, keys]) => ({ prefix: at, keys })),
       names: below.filter((name) => !name.includes("/", prefix.length)).slice(0, 200),
     });
     for (const offset of [0, 1, below.length - 1, below.length, below.length + 9].filter((one) => one >= 0)) {
-      const found = read(rows(moment, utf8(prefix), { offset, limit: 3, gate }));
+      const found = read(previews(moment, utf8(prefix), { offset, limit: 3, gate }));
       expect([found.total, found.rows.map(({ key }) => key)]).toEqual([below.length, below.slice(offset, offset + 3)]);
     }
   }
 });
 
-test("what an open page asks for after each change takes as long with many keys as with few", () => {
+test("the web UI's requests take as many steps with many keys as with few", () => {
   const moment = momentWith(Array.from({ length: 9000 }, (_, at) => `f${at % 3}/${at}`));
-  expect(read(folders(moment, utf8(""), gate))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
-  expect(read(rows(moment, utf8(""), { offset: 8000, limit: 5, gate }))).toMatchObject({ total: 9000, steps: 3 });
+  expect(read(treeLevel(moment, utf8(""), gate))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
+  expect(read(previews(moment, utf8(""), { offset: 8000, limit: 5, gate }))).toMatchObject({ total: 9000, steps: 3 });
 });
 
-test("a search that ends for lack of time goes on behind the last key, and finds each once", () => {
+test("a search that runs out of time continues after the last key, and finds each key once", () => {
   const names = Array.from({ length: 50 }, (_, at) => `s/${String(at).padStart(2, "0")}`);
   const moment = momentWith(names, (name) => (name.endsWith("7") ? "Seven" : "x"));
   let [now, after, next, found, seen] = [0, undefined, undefined, [], []];
-  // Each look at the clock takes 100 ms.
+  // Each read of the clock takes 100 ms.
   const clock = { now: () => (now += 100) };
   do {
     const slice = read(search(moment, utf8("s/"), { wanted: "seven", limit: 9, after, clock, gate }));
@@ -75,7 +75,7 @@ test("a search that ends for lack of time goes on behind the last key, and finds
   expect(seen).toEqual([10, 20, 30, 40, 50]);
 });
 
-test("keys that end by themselves are listed by when they do, without those that stay", () => {
+test("only expiring keys are listed, sorted by expiry", () => {
   const fsm = createKonsulFsm();
   for (const [name, ttlMs] of [
     ["e/late", 9000],
@@ -85,10 +85,10 @@ test("keys that end by themselves are listed by when they do, without those that
   ] as const)
     apply(fsm, { kind: "lease-put", id: name, ttlMs, key: utf8(name), value: utf8("x") });
   for (const name of ["e/kept", "e/stays"]) apply(fsm, { kind: "kv-set", key: utf8(name), value: utf8("x") });
-  const { total, rows: found } = read(ending(fsm, { prefix: utf8("e/"), limit: 1, isSeen: () => true, gate }));
+  const { total, rows: found } = read(expiringKeys(fsm, { prefix: utf8("e/"), limit: 1, isVisible: () => true, gate }));
   expect([total, found.map(({ key }) => key)]).toEqual([2, ["e/soon"]]);
   expect(
-    read(ending(fsm, { prefix: utf8(""), limit: 9, isSeen: (name) => name !== "e/late", gate })).rows.map(
+    read(expiringKeys(fsm, { prefix: utf8(""), limit: 9, isVisible: (name) => name !== "e/late", gate })).rows.map(
       ({ key }) => key,
     ),
   ).toEqual(["f/other", "e/soon"]);

@@ -5,29 +5,29 @@ import type { FieldsInSteps } from "../lists.ts";
 import { expiryFields } from "./key-fields.ts";
 import type { SeenKeys } from "./seen-keys.ts";
 
-/** Keys that one step looks at: they are quick to read. */
+/** The keys that one step reads. Each is cheap. */
 const KEYS_IN_STEP = 10;
 const SLASH = 0x2f;
 const NAMES_MAX = 200;
 const SEARCH_MS = 1000;
 
-/** The next level below a prefix: folders with the number of keys in them at any depth, and the names beside them. */
-export function* folders(moment: SeenKeys, prefix: Uint8Array, gate: OutputGate): FieldsInSteps {
-  const [first, end] = moment.placesUnder(prefix);
+/** The next level below a prefix: longer prefixes with their key counts at any depth, and the keys without a further slash. */
+export function* treeLevel(visible: SeenKeys, prefix: Uint8Array, gate: OutputGate): FieldsInSteps {
+  const [first, end] = visible.placesUnder(prefix);
   const found: { readonly prefix: string; readonly keys: number }[] = [];
   const names: string[] = [];
-  for (let [place, steps] = [first, 1]; place < end; steps += 1) {
-    const key = moment.keyAt(place) ?? prefix;
+  for (let [position, steps] = [first, 1]; position < end; steps += 1) {
+    const key = visible.keyAt(position) ?? prefix;
     const name = gate.keyName(key);
     const slash = key.indexOf(SLASH, prefix.length);
     if (slash === -1) {
       if (names.length < NAMES_MAX) names.push(name);
-      place += 1;
+      position += 1;
     } else {
-      const folder = key.subarray(0, slash + 1);
-      const [, behind] = moment.placesUnder(folder);
-      found.push({ prefix: fromUtf8(folder), keys: behind - place });
-      place = behind;
+      const child = key.subarray(0, slash + 1);
+      const [, childEnd] = visible.placesUnder(child);
+      found.push({ prefix: fromUtf8(child), keys: childEnd - position });
+      position = childEnd;
     }
     if (steps % KEYS_IN_STEP === 0) yield undefined;
   }
@@ -36,44 +36,44 @@ export function* folders(moment: SeenKeys, prefix: Uint8Array, gate: OutputGate)
   yield ["names", names];
 }
 
-/** Rows from a place in the list on, and how long the list is. */
-export function* rows(
-  moment: SeenKeys,
+/** The previews from an offset on, and the total number of keys. */
+export function* previews(
+  visible: SeenKeys,
   prefix: Uint8Array,
   { offset, limit, gate }: { readonly offset: number; readonly limit: number; readonly gate: OutputGate },
 ): FieldsInSteps {
-  const [first, end] = moment.placesUnder(prefix);
+  const [first, end] = visible.placesUnder(prefix);
   const total = end - first;
   yield ["total", total];
   yield ["offset", offset];
-  const after = offset === 0 ? undefined : moment.keyAt(first + offset - 1);
+  const after = offset === 0 ? undefined : visible.keyAt(first + offset - 1);
   const range = { prefix, limit, ...(after === undefined ? {} : { after }) };
-  yield ["rows", offset > total ? [] : moment.pairs(range).map((pair) => rowFields(pair, gate))];
+  yield ["rows", offset > total ? [] : visible.pairs(range).map((pair) => rowFields(pair, gate))];
 }
 
-interface EndingTerms {
+interface ExpiringKeysOptions {
   readonly prefix: Uint8Array;
   readonly limit: number;
   readonly gate: OutputGate;
-  readonly isSeen: (name: string) => boolean;
+  readonly isVisible: (name: string) => boolean;
 }
 
-/** Keys that end by themselves, the next one first. */
-export function* ending(
+/** Keys with a TTL or lease, sorted by expiry. */
+export function* expiringKeys(
   fsm: Pick<KonsulFsm, "kv" | "leases" | "dateOf">,
-  { prefix, limit, gate, isSeen }: EndingTerms,
+  { prefix, limit, gate, isVisible }: ExpiringKeysOptions,
 ): FieldsInSteps {
   const found: { readonly key: Uint8Array; readonly endsAt: number }[] = [];
   for (const { id, row } of fsm.leases.moment()) {
     for (const key of fsm.leases.keysOf(id))
-      if (hasPrefix(key, prefix) && isSeen(fromUtf8(key))) found.push({ key, endsAt: row.endsAt });
+      if (hasPrefix(key, prefix) && isVisible(fromUtf8(key))) found.push({ key, endsAt: row.endsAt });
     yield undefined;
   }
   found.sort((a, b) => a.endsAt - b.endsAt);
   yield ["total", found.length];
   const rowOf = ({ key }: { readonly key: Uint8Array }): readonly object[] => {
     const row = fsm.kv.get(key);
-    // It may have ended since the first step.
+    // It may have expired since the first step.
     return row === undefined ? [] : [{ ...rowFields({ key, row }, gate), ...expiryFields(fsm, row) }];
   };
   yield ["rows", found.slice(0, limit).values().flatMap(rowOf)];
@@ -93,21 +93,21 @@ interface Search {
 }
 
 /**
- * Finds keys whose name or value contains the text. Letter case does not matter. It ends after a second; `next` is then
- * the key to go on after.
+ * Finds keys whose name or value contains the text. The search is case-insensitive. It stops after a second;
+ * `next` is then the key to continue after.
  */
 export function* search(
-  moment: SeenKeys,
+  visible: SeenKeys,
   prefix: Uint8Array,
   { wanted, limit, after, clock, gate }: Search,
 ): FieldsInSteps {
   const low = wanted.toLowerCase();
   const until = clock.now() + SEARCH_MS;
-  const [first, end] = moment.placesUnder(prefix);
+  const [first, end] = visible.placesUnder(prefix);
   const [byName, byValue]: [object[], object[]] = [[], []];
   let [names, values] = [0, 0];
   let last: Uint8Array | undefined;
-  for (const pair of moment.pairs({ prefix, ...(after === undefined ? {} : { after }) })) {
+  for (const pair of visible.pairs({ prefix, ...(after === undefined ? {} : { after }) })) {
     const inName = fromUtf8(pair.key).toLowerCase().includes(low, fromUtf8(prefix).length);
     const at = inName ? 0 : (textOf(pair.row.value)?.toLowerCase().indexOf(low) ?? -1);
     if (inName && (names += 1) <= limit) byName.push({ ...rowFields(pair, gate), found_in: "name" });
@@ -117,7 +117,7 @@ export function* search(
     if (clock.now() >= until) break;
     yield undefined;
   }
-  const searched = last === undefined ? end - first : moment.placesUnder(last)[0] + 1 - first;
+  const searched = last === undefined ? end - first : visible.placesUnder(last)[0] + 1 - first;
   yield ["rows", [...byName, ...byValue].slice(0, limit)];
   yield ["by_name", names];
   yield ["by_value", values];

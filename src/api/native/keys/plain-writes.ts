@@ -12,26 +12,25 @@ import { Responder } from "../respond.ts";
 import { stored } from "../routes/kv.ts";
 import { rawKeyOf } from "./key-path.ts";
 
-/**
- * Takes the most frequent write: the bytes of a value for a key by its path alone, on the leader. As with plain reads,
- * every other write takes the route of the same path, which gives the same answers.
+/** The fast path for the most frequent write: a raw value for a key without parameters, on the leader. Every other write
+ * takes the regular route, which gives the same responses.
  */
 export class PlainWrites {
   readonly #context: ServerContext;
   readonly #requests: RequestMetrics;
-  /** Access control and tracing are off. */
-  readonly #isOn: boolean;
+  /** ACLs and tracing are disabled. */
+  readonly #isEnabled: boolean;
 
   constructor(context: ServerContext, requests: RequestMetrics) {
     this.#context = context;
     this.#requests = requests;
-    this.#isOn = !context.access.isEnabled && context.tracing === undefined;
+    this.#isEnabled = !context.access.isEnabled && context.tracing === undefined;
   }
 
-  /** Undefined: the route must answer the request. Nothing was done yet. */
+  /** Undefined: the regular route must handle the request. Nothing was done yet. */
   handle(routed: Routed): Promise<Response> | undefined {
     const { request, method, url } = routed;
-    if (!this.#isOn || url.search !== "" || method !== "PUT") return undefined;
+    if (!this.#isEnabled || url.search !== "" || method !== "PUT") return undefined;
     const { replica, clock, limits } = this.#context;
     const keyText = rawKeyOf(url.pathname);
     const key = plainKey(keyText);
@@ -50,7 +49,7 @@ export class PlainWrites {
       .bytes()
       .then((value) => {
         hint = hintOf(request, value);
-        // The lead may have moved while the body came.
+        // Leadership may have changed while the body arrived.
         return replica.write(
           { kind: "kv-set", key, value, flags: 0n },
           {
@@ -68,7 +67,7 @@ export class PlainWrites {
 function isPlainValue(request: Request, bytesMax: number): boolean {
   const { headers } = request;
   const size = headers.get("content-length");
-  // Each look at a header costs a write a fraction of a percent. The server refuses a length beside `Transfer-Encoding`.
+  // Each header lookup costs a write a fraction of a percent. The server rejects a length with `Transfer-Encoding`.
   if (size === null || Number(size) > bytesMax) return false;
   if (headers.has("content-encoding") || headers.has("content-range")) return false;
   return !headers.has("idempotency-key") && !isJson(request);

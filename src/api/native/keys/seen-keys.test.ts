@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { createPrng, utf8 } from "../../../base/index.ts";
 import { createKonsulFsm, encodeCommand, isAllowed, OutputGate } from "../../../fsm/index.ts";
 import { ReadableNames } from "../readable.ts";
-import { folders, rows, search } from "./kv-browse.ts";
+import { previews, search, treeLevel } from "./kv-browse.ts";
 import { seenKeys } from "./seen-keys.ts";
 
 const gate = OutputGate.OPEN;
@@ -16,7 +16,7 @@ function momentWith(names) {
   return fsm.kv.moment();
 }
 
-/** What an answer says, without the indexes of keys. */
+/** The content of a response, without the indexes of keys. */
 function read(fields) {
   const said = [...fields]
     .filter(Boolean)
@@ -34,7 +34,7 @@ function seenBy(names, rules) {
   return step.value;
 }
 
-test("what a token may read is shown as if there were nothing else (seed 31)", () => {
+test("the keys that a token can read are listed as if no others existed (seed 31)", () => {
   const prng = createPrng(31);
   const nameOf = (length) => Array.from({ length }, () => prng.pick(["a", "b", "a/", "b/", "/", "é"])).join("");
   const ruleOf = () => ({
@@ -55,8 +55,8 @@ test("what a token may read is shown as if there were nothing else (seed 31)", (
       const [offset, limit, after] = [prng.between(0, 5), prng.between(1, 6), utf8(nameOf(2))];
       const look = { gate, wanted: "a", limit, after, clock: { now: () => 0 } };
       const [seen, alone] = views.map((keys) => [
-        read(folders(keys, prefix, gate)),
-        read(rows(keys, prefix, { offset, limit, gate })),
+        read(treeLevel(keys, prefix, gate)),
+        read(previews(keys, prefix, { offset, limit, gate })),
         read(search(keys, prefix, look)),
       ]);
       expect(seen).toEqual(alone);

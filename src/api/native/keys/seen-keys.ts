@@ -2,98 +2,98 @@ import { compareBytes, EMPTY_BYTES, fromUtf8, utf8 } from "../../../base/index.t
 import type { KvMoment, KvPage, KvPair, KvRange } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
 
-/** The keys that a reader sees, as if there were no others. */
+/** The keys that a client can read, as if no others existed. */
 export type SeenKeys = Pick<KvMoment, "placesUnder" | "keyAt" | "pairs">;
 
-/** Neighbours that may be read: the places from `first` to `end` of the whole list, and how many may be read before. */
-interface Part {
+/** A run of readable keys: positions `first` to `end` in the full list, and the number of readable keys before it. */
+interface Run {
   readonly first: number;
   readonly end: number;
   readonly before: number;
 }
 
-/** Of all keys, those that a client may read. */
-export function* seenKeys(moment: KvMoment, names: ReadableNames): Generator<undefined, SeenKeys> {
-  const parts: Part[] = [];
+/** Filters a snapshot by a client's permissions. */
+export function* seenKeys(snapshot: KvMoment, names: ReadableNames): Generator<undefined, SeenKeys> {
+  const runs: Run[] = [];
   const add = (first: number, end: number): void => {
-    const last = parts.at(-1);
-    if (last?.end === first) parts.splice(-1, 1, { ...last, end });
+    const last = runs.at(-1);
+    if (last?.end === first) runs.splice(-1, 1, { ...last, end });
     else if (first < end)
-      parts.push({ first, end, before: last === undefined ? 0 : last.before + last.end - last.first });
+      runs.push({ first, end, before: last === undefined ? 0 : last.before + last.end - last.first });
   };
-  for (const beginning of names.beginnings) {
-    const [first, end] = moment.placesUnder(beginning);
-    if (names.allowsAll(fromUtf8(beginning))) add(first, end);
+  for (const prefix of names.beginnings) {
+    const [first, end] = snapshot.placesUnder(prefix);
+    if (names.allowsAll(fromUtf8(prefix))) add(first, end);
     else
-      for (let place = first; place < end;) {
+      for (let position = first; position < end;) {
         yield undefined;
-        const key = fromUtf8(moment.keyAt(place) ?? EMPTY_BYTES);
-        const open = openFolderOf(key, names);
-        const next = open === undefined ? place + 1 : Math.min(end, moment.placesUnder(utf8(open))[1]);
-        if (open !== undefined || names.allows(key)) add(place, next);
-        place = next;
+        const key = fromUtf8(snapshot.keyAt(position) ?? EMPTY_BYTES);
+        const readable = readablePrefixOf(key, names);
+        const next = readable === undefined ? position + 1 : Math.min(end, snapshot.placesUnder(utf8(readable))[1]);
+        if (readable !== undefined || names.allows(key)) add(position, next);
+        position = next;
       }
   }
-  return new SeenParts(moment, parts);
+  return new VisibleRuns(snapshot, runs);
 }
 
-/** The widest folder of a key in which everything may be read. */
-function openFolderOf(key: string, names: ReadableNames): string | undefined {
+/** The shortest prefix of a key that ends in a slash and under which everything is readable. */
+function readablePrefixOf(key: string, names: ReadableNames): string | undefined {
   for (let slash = key.indexOf("/"); slash !== -1; slash = key.indexOf("/", slash + 1)) {
-    const folder = key.slice(0, slash + 1);
-    if (names.allowsAll(folder)) return folder;
+    const prefix = key.slice(0, slash + 1);
+    if (names.allowsAll(prefix)) return prefix;
   }
   return undefined;
 }
 
-class SeenParts implements SeenKeys {
-  readonly #moment: KvMoment;
-  readonly #parts: readonly Part[];
+class VisibleRuns implements SeenKeys {
+  readonly #snapshot: KvMoment;
+  readonly #runs: readonly Run[];
 
-  constructor(moment: KvMoment, parts: readonly Part[]) {
-    this.#moment = moment;
-    this.#parts = parts;
+  constructor(snapshot: KvMoment, runs: readonly Run[]) {
+    this.#snapshot = snapshot;
+    this.#runs = runs;
   }
 
   placesUnder(prefix: Uint8Array): readonly [first: number, end: number] {
-    const [first, end] = this.#moment.placesUnder(prefix);
-    return [this.#seenBefore(first), this.#seenBefore(end)];
+    const [first, end] = this.#snapshot.placesUnder(prefix);
+    return [this.#visibleBefore(first), this.#visibleBefore(end)];
   }
 
-  keyAt(place: number): Uint8Array | undefined {
-    const part = this.#parts.findLast(({ before }) => before <= place);
-    if (part === undefined) return undefined;
-    const at = part.first + place - part.before;
-    return at < part.end ? this.#moment.keyAt(at) : undefined;
+  keyAt(position: number): Uint8Array | undefined {
+    const run = this.#runs.findLast(({ before }) => before <= position);
+    if (run === undefined) return undefined;
+    const at = run.first + position - run.before;
+    return at < run.end ? this.#snapshot.keyAt(at) : undefined;
   }
 
   *pairs({ prefix, after, limit = Infinity }: KvRange): KvPage<KvPair> {
-    const moment = this.#moment;
-    const [first, end] = moment.placesUnder(prefix);
-    const start = after === undefined ? first : Math.max(first, behind(moment, after));
+    const snapshot = this.#snapshot;
+    const [first, end] = snapshot.placesUnder(prefix);
+    const start = after === undefined ? first : Math.max(first, positionAfter(snapshot, after));
     let left = limit;
-    for (const part of this.#parts) {
-      const from = Math.max(start, part.first);
-      const count = Math.min(left, Math.min(end, part.end) - from);
+    for (const run of this.#runs) {
+      const from = Math.max(start, run.first);
+      const count = Math.min(left, Math.min(end, run.end) - from);
       if (count <= 0) continue;
-      const last = from === 0 ? undefined : moment.keyAt(from - 1);
+      const last = from === 0 ? undefined : snapshot.keyAt(from - 1);
       const range = { prefix: EMPTY_BYTES, limit: count, bytesMax: Infinity };
-      yield* moment.pairs(last === undefined ? range : { ...range, after: last });
+      yield* snapshot.pairs(last === undefined ? range : { ...range, after: last });
       left -= count;
     }
     return undefined;
   }
 
-  /** How many keys that may be read stand before a place of the whole list. */
-  #seenBefore(place: number): number {
-    const part = this.#parts.findLast(({ first }) => first < place);
-    return part === undefined ? 0 : part.before + Math.min(place, part.end) - part.first;
+  /** The number of readable keys before a position in the full list. */
+  #visibleBefore(position: number): number {
+    const run = this.#runs.findLast(({ first }) => first < position);
+    return run === undefined ? 0 : run.before + Math.min(position, run.end) - run.first;
   }
 }
 
-/** The place behind a key, which may be gone. */
-function behind(moment: KvMoment, key: Uint8Array): number {
-  const [place] = moment.placesUnder(key);
-  const found = moment.keyAt(place);
-  return found !== undefined && compareBytes(found, key) === 0 ? place + 1 : place;
+/** The position after a key, which need not exist. */
+function positionAfter(snapshot: KvMoment, key: Uint8Array): number {
+  const [position] = snapshot.placesUnder(key);
+  const found = snapshot.keyAt(position);
+  return found !== undefined && compareBytes(found, key) === 0 ? position + 1 : position;
 }

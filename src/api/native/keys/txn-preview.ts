@@ -6,7 +6,7 @@ import type { KeyFields } from "./key-fields.ts";
 type Content = Pick<KvRow, "value" | "flags" | "lock" | "lease">;
 
 /**
- * What each operation of a transaction would do to the current state. A token that may not read a key learns only
+ * What each operation of a transaction would do to the current state. A token that cannot read a key learns only
  * whether it exists, as it does with `cas`. @throws ApiError
  */
 export function previewOf(

@@ -9,13 +9,13 @@ export const HISTORY_FAILURES = {
 } as const;
 
 /** The syntax of a parameter that names a point in time. */
-export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or a time ago such as 2h";
+export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or an age such as 2h";
 
-/** The clocks of clients may be ahead of this server's by so much. */
+/** How far a client's clock may be ahead of this server's. */
 const AHEAD_MS_MAX = 60_000;
 
 /**
- * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's. Only the
+ * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's zone. Only the
  * end of a range, `until`, may be in the future. @throws ApiError
  */
 export function pointOf({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
@@ -32,7 +32,7 @@ export function pointOf({ clock, replica }: Context, query: Query, name: string)
   });
   if (!point.ok) throw badRequest(name, `is not a point in time: ${point.error}`);
   if (point.value.kind === "time" && name !== "until" && point.value.timeMs > now + AHEAD_MS_MAX)
-    throw badRequest(name, `is still to come: ${isoOf(point.value.timeMs)}`);
+    throw badRequest(name, `is in the future: ${isoOf(point.value.timeMs)}`);
   return point.value;
 }
 

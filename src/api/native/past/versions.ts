@@ -23,7 +23,7 @@ export interface Versions {
 
 interface VersionQuery {
   readonly limit: number;
-  /** With the first line that changed in place of the value. */
+  /** Returns the first changed line instead of the value. */
   readonly isBrief: boolean;
   readonly gate: OutputGate;
 }
@@ -64,7 +64,7 @@ export async function versionsOf(
   return { versions, more, complete: afterIndex === 0 && (await history.state()).floor === 0 };
 }
 
-/** When and by whom something was changed. */
+/** The time and the author of a change. */
 export function authorOf({ replica }: Context, change: Omit<DatedEntry, "index">): KeyFields {
   const { by } = change;
   if (by === "") return { ...timeFields(change), by: null };

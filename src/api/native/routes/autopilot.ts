@@ -27,7 +27,13 @@ export function autopilotRoutes(router: Router): void {
     .put("/cluster/autopilot", putAutopilot, {
       needs: CLUSTER_ADMIN,
       summary: "Updates fields of autopilot's configuration",
-      query: [parameter("cas", "integer", "only if they were last changed at this modify_index; 0: only if never")],
+      query: [
+        parameter(
+          "cas",
+          "integer",
+          "compare-and-set: only if it has this modify_index; 0: only if it was never changed",
+        ),
+      ],
       body: jsonBody(AUTOPILOT_BODY),
       responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
@@ -50,7 +56,7 @@ function clusterHealth(context: ServerContext): Readonly<Record<string, unknown>
   };
 }
 
-/** How autopilot judges the servers, and which conditions it waits for. */
+/** Autopilot's view of the servers, and which conditions it waits for. */
 function autopilotState(context: ServerContext): Readonly<Record<string, unknown>> {
   const { health, servers, waiting, lastAction } = context.autopilot.view();
   const isLeading = context.replica.status().core.role === "leader";
@@ -81,7 +87,7 @@ async function putAutopilot(context: ServerContext, call: Call, query: Query): P
   const result = await changeAutopilot(context, call, { body, index: query.index("cas") });
   if (result.kind === "settings-stale") {
     const fields = { modify_index: result.modifyIndex };
-    throw new ApiError("cas_conflict", "The settings were changed meanwhile: nothing was done", { fields });
+    throw new ApiError("cas_conflict", "The configuration was changed concurrently: nothing was stored", { fields });
   }
   return call.respond.json({ message: "Stored", modify_index: result.modifyIndex });
 }

@@ -26,16 +26,14 @@ export function backupRoutes(router: Router): void {
     .get("/snapshot", saveBackup, {
       needs: BACKUP,
       takesLong: true,
-      query: [parameter("stale", "boolean", "this node's own state, also while the cluster has no leader")],
+      query: [parameter("stale", "boolean", "backs up this server's local state, which also works without a leader")],
       summary: "Streams a backup of the entire state",
       responses: { 200: { description: "the backup", content: BACKUP_REQUEST.content } },
     })
     .put("/snapshot", restoreBackup, {
       needs: RESTORE,
       takesLong: true,
-      query: [
-        parameter("check", "boolean", "reads the backup, changes nothing, and tells what a restore would change"),
-      ],
+      query: [parameter("check", "boolean", "only verifies the backup, and reports what a restore would change")],
       summary: "Replaces the entire state with a backup",
       body: BACKUP_REQUEST,
       responses: {
@@ -46,13 +44,13 @@ export function backupRoutes(router: Router): void {
     });
 }
 
-/** The whole state of one moment. Unless it may be stale, every write is in it that was acknowledged before. */
+/** A point-in-time copy of the state. Without `stale`, it contains every write that was acknowledged before. */
 async function saveBackup(context: ServerContext, { caller, respond }: Call, query: Query): Promise<Response> {
   const failure = await context.replica.prepareRead({ isConsistent: !query.flag("stale") });
   if (failure?.kind === "no-leader")
     throw new ApiError(
       "no_leader",
-      "No node leads at the moment, so a backup may lack the newest writes: with --stale (?stale) it is taken all the same",
+      "There is no leader, so a backup could miss the latest writes: use --stale (?stale) to take it anyway",
     );
   if (failure !== undefined) throw readFailure(failure);
   const { stream } = takeBackup(context, caller);
@@ -81,16 +79,16 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
   });
 }
 
-/** Any node can tell: it compares the backup with its own state. */
+/** Runs on any server, which compares the backup with its local state. */
 async function checkBackup({ replica, clock }: Context, { caller, request, respond }: Call): Promise<Response> {
   if (request.body === null) throw damaged("there is no body");
   try {
     const { header, tokens, leftOut, ...compared } = await compareBackup({ replica, clock }, request.body);
     caller.confirm();
     const { takenAt, stateIndex, clusterId, version } = header;
-    const moment = { taken_at: takenAt, index: stateIndex, cluster_id: clusterId, version };
+    const origin = { taken_at: takenAt, index: stateIndex, cluster_id: clusterId, version };
     return respond.json({
-      ...moment,
+      ...origin,
       ...compared,
       left_out: leftOut,
       token_stays: caller.isOff || tokens.has(caller.actor),

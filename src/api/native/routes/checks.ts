@@ -13,14 +13,14 @@ import { splitCheckId } from "../services/check-id.ts";
 import { checksOf, instanceFields } from "../services/instance-fields.ts";
 import { answerInstances } from "../services/matching-instances.ts";
 
-/** Checks of instances. */
+/** Health checks of service instances. */
 export function checkRoutes(router: Router): void {
   router
     .get("/health/service/:name", serviceHealth, {
       needs: onNamed("health", "read"),
       atClient: "cache",
       summary: "Lists the instances of a service with their health checks",
-      name: "name of the service",
+      name: "the name of the service",
       query: [PASSING, ...FILTERS, ...READ],
       responses: { 200: SERVICE_HEALTH, 404: "the service has no instances" },
     })
@@ -36,7 +36,7 @@ export function checkRoutes(router: Router): void {
       atClient: "local-or-server",
       effect: "heartbeat",
       summary: "Reports the status of a check",
-      name: "service:NAME:INSTANCE",
+      name: "the check ID, `service:NAME:INSTANCE`",
       body: jsonBody(CHECK_REPORT_BODY),
       idempotencyKey: "taken",
       responses: { 200: CHECK_UPDATED, 404: "the check does not exist", ...WRITE_FAILURES },
@@ -68,7 +68,7 @@ async function listChecks(context: Context, call: Call, query: Query): Promise<R
   });
 }
 
-/** The id of a check is `service:NAME:INSTANCE`. */
+/** The ID of a check is `service:NAME:INSTANCE`. */
 async function updateCheck(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
   const check = nameOf(call);
@@ -78,7 +78,7 @@ async function updateCheck(context: Context, call: Call): Promise<Response> {
   if (isRunByCluster(context, name, rest)) {
     throw badRequest(
       "id",
-      `names a check that the cluster runs by itself; its owner reports to service:${name}:INSTANCE`,
+      `names an active check, which Konsul runs itself; the application reports to service:${name}:INSTANCE`,
     );
   }
   const report = await readCheckReport(request);

@@ -32,7 +32,7 @@ async function statusOf(
   return (await clusterStatus(context, call)).json();
 }
 
-test("the leader says how many may fail, which is none while one voter grows to three", async () => {
+test("the leader reports a failure tolerance of 0 while one voter grows to three", async () => {
   const whole = { state: "healthy", voters: 3, quorum: 2, healthy_voters: 3 };
   expect(await statusOf([A, B, C], [])).toMatchObject({ ...whole, failure_tolerance: 1 });
   expect(await statusOf([A, B, C], [A])).toMatchObject({ ...whole, failure_tolerance: 0 });
@@ -40,7 +40,7 @@ test("the leader says how many may fail, which is none while one voter grows to 
   expect(await statusOf([A, B, C], [], { dead: C })).toMatchObject(less);
 });
 
-test("a voter with a full disk may not be counted on, whether it answers the leader or not", async () => {
+test("a voter with a full disk is not healthy, whether or not it responds to the leader", async () => {
   const less = { state: "degraded", voters: 3, healthy_voters: 2, failure_tolerance: 0 };
   const nodes = [{ disk_full: false }, { disk_full: false }, { disk_full: true, state: "follower" }];
   expect(await statusOf([A, B, C], [], { full: C })).toMatchObject({ ...less, nodes });

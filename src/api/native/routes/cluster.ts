@@ -49,7 +49,7 @@ export function clusterRoutes(router: Router): void {
     .post("/cluster/snapshot", takeSnapshot, {
       needs: CLUSTER_ADMIN,
       summary: "Takes a Raft snapshot on the leader",
-      query: [parameter("local", "boolean", "this node takes it, whether it leads or not")],
+      query: [parameter("local", "boolean", "takes it on this server, even if it is a follower")],
       responses: {
         200: SNAPSHOT_TAKEN,
         307: WRITE_FAILURES[307],
@@ -95,14 +95,14 @@ function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[]
   });
 }
 
-/** The cluster as its leader sees it, and this node's own log. */
+/** The leader's view of the cluster, with the statistics of the local log. */
 export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
-  const seen = await leaderView(context, call);
+  const remote = await leaderView(context, call);
   const own = ownStatus(context);
-  return call.respond.json(seen === undefined ? own : { ...seen, stats: own["stats"] });
+  return call.respond.json(remote === undefined ? own : { ...remote, stats: own["stats"] });
 }
 
-/** Only the leader reports `healthy`: another node answers by itself only if it could not ask the leader. */
+/** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */
 function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const status = context.replica.status();
   const { core } = status;
@@ -113,10 +113,10 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const healthy = core.membership.voters.filter(isHealthy).length;
   const leader = context.replica.leader();
   const isTimeDisputed = context.clocks.isDisputed;
-  const isSound = isLeader && healthy === voters && !isTimeDisputed;
+  const isAllHealthy = isLeader && healthy === voters && !isTimeDisputed;
   return {
     cluster_id: context.clusterId,
-    state: leader === undefined ? "unavailable" : isSound ? "healthy" : "degraded",
+    state: leader === undefined ? "unavailable" : isAllHealthy ? "healthy" : "degraded",
     leader: leader === undefined ? null : nameFields(leader),
     nodes: nodeFields(context),
     quorum,
@@ -146,7 +146,7 @@ function autopilotOf(context: ServerContext): Readonly<Record<string, unknown>> 
 function clusterLeader(context: Context, { respond }: Call): Response {
   refuseIfUntrusted(context.replica);
   const leader = context.replica.leader();
-  if (leader === undefined) throw new ApiError("no_leader", "No node leads at the moment", { status: 404 });
+  if (leader === undefined) throw new ApiError("no_leader", "There is no leader", { status: 404 });
   return respond.json({ ...nameFields(leader), term: context.replica.status().core.term });
 }
 
@@ -190,12 +190,12 @@ export async function takeSnapshot(context: Context, { respond }: Call, query: Q
   const { clock, limits, replica } = context;
   const deadline = clock.now() + limits.requestTimeoutMs;
   let outcome = await replica.takeSnapshot();
-  // The node takes some by itself, for example after a restore. The latest writes may not be in that one.
+  // The node also takes snapshots automatically, for example after a restore. One in progress may miss the latest writes.
   while (outcome.kind === "busy" && clock.now() < deadline) {
     await pause(clock, BUSY_MS);
     outcome = await replica.takeSnapshot();
   }
-  if (outcome.kind === "busy") throw new ApiError("conflict", "A snapshot is being taken already");
+  if (outcome.kind === "busy") throw new ApiError("conflict", "Another snapshot is in progress");
   if (outcome.kind === "failed") throw new ApiError("internal", `The snapshot failed: ${outcome.reason}`);
   const { meta } = outcome;
   if (meta === undefined) throw new ApiError("conflict", "There is nothing to take a snapshot of yet");

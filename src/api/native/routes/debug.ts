@@ -15,22 +15,22 @@ export function debugRoute(router: Router): void {
     takesLong: true,
     summary: "Returns this server's redacted configuration, its last log lines and a CPU profile",
     query: [
-      parameter("profile", "integer", "seconds of a processor profile, 0 to 60; none"),
-      parameter("collect", "boolean", "collects garbage first, so that all memory that is left is in use"),
+      parameter("profile", "integer", "the duration of a CPU profile in seconds, 0 to 60; none by default"),
+      parameter("collect", "boolean", "collects garbage first, and reports the live heap"),
     ],
     responses: { 200: DEBUG_REPORT, 409: "another CPU profile is in progress" },
   });
 }
 
 const PROFILE_SECONDS_MAX = 60;
-/** Types of objects that are told. */
+/** The number of object types that are reported. */
 const HEAP_TYPES = 40;
 
-/** The part of a support bundle that only the node itself knows. Settings and log lines come without secrets. */
+/** The part of a support bundle that only the node itself has. Secrets are redacted from configuration and log lines. */
 async function debug(context: Context, { respond }: Call, query: Query): Promise<Response> {
   const seconds = query.integer("profile", { min: 0, max: PROFILE_SECONDS_MAX }) ?? 0;
   const profile = seconds === 0 ? null : await takeProfile(seconds);
-  // All memory that is left then is in use: without this, a leak and uncollected garbage look the same.
+  // Without a collection, a leak and uncollected garbage look the same.
   const isCollected = query.flag("collect");
   if (isCollected) await context.debug.collect();
   const { settings, recentLines } = context.debug;
@@ -47,7 +47,7 @@ async function debug(context: Context, { respond }: Call, query: Query): Promise
   });
 }
 
-/** How many objects of each type the main thread's heap has, the most frequent first: by this a leak is told. */
+/** The object counts by type in the main thread's heap, the most frequent first. They help to identify a leak. */
 function heapByType(): unknown {
   const { objectTypeCounts, heapSize, extraMemorySize } = heapStats();
   const counts = Object.entries(objectTypeCounts).toSorted(([, a], [, b]) => b - a);
@@ -61,5 +61,5 @@ function heapByType(): unknown {
 async function takeProfile(seconds: number): Promise<unknown> {
   const profile = await profileCpu(seconds * 1000);
   if (profile !== undefined) return profile;
-  throw new ApiError("conflict", "A profile of this node is being taken already: try again when it is done");
+  throw new ApiError("conflict", "Another CPU profile of this node is in progress: retry when it is done");
 }

@@ -16,25 +16,25 @@ export function findRoute(router: Router): void {
   router.get("/find", find, {
     needs: toListServices,
     summary: "Searches service instances by a part of their ID or address, such as 10.0.4.13 or 10.0.4.13:8080",
-    query: [{ ...parameter("text", "string", "letter case does not count"), required: true }, READABLE],
+    query: [{ ...parameter("text", "string", "the text to search for, case-insensitive"), required: true }, READABLE],
     responses: { 200: INSTANCE_SEARCH },
   });
 }
 
 async function find(context: Context, call: Call, query: Query): Promise<Response> {
   const text = query.raw("text")?.toLowerCase() ?? "";
-  if (text === "") throw badRequest("text", "must name a part of an id or address");
+  if (text === "") throw badRequest("text", "must be a part of an instance ID or address");
   const readable = await readableServices(call, query);
   const fields: List["fields"] = (gate, reach) =>
     matching(context.replica.fsm.services.list(), text, shownServices(reach), gate);
   return answerList(context, call, { ...readable, scopes: REGISTRY, fields });
 }
 
-/** What has exactly this id or address stands first. */
+/** Exact matches come first. */
 function* matching(
   all: Iterable<ServiceEntry>,
   text: string,
-  isSeen: (service: string) => boolean,
+  isVisible: (service: string) => boolean,
   gate: OutputGate,
 ): FieldsInSteps {
   const [exact, others]: [object[], object[]] = [[], []];
@@ -42,7 +42,7 @@ function* matching(
   for (const { name, id, row } of all) {
     const address = row.port === 0 ? row.address : `${row.address}:${row.port}`;
     const isFound = id.toLowerCase().includes(text) || address.toLowerCase().includes(text);
-    if (isFound && isSeen(name)) {
+    if (isFound && isVisible(name)) {
       count += 1;
       const found = [id, address, row.address].some((one) => one.toLowerCase() === text) ? exact : others;
       if (found.length < FOUND_MAX)

@@ -44,7 +44,7 @@ describe("/health/ready", () => {
     expect(await askedOf({})).toEqual([200, undefined]);
   });
 
-  test("says what is wrong: one threshold after the other, and what no threshold is needed for", async () => {
+  test("names the reason, for each threshold and for the conditions without one", async () => {
     for (const [change, reason] of [
       [{ lag: 101 }, "this node is 101 entries behind the leader"],
       [{ lagMs: 5_001 }, "this node has been behind for 5001 ms"],

@@ -58,7 +58,7 @@ async function metrics(context: Context, { respond }: Call): Promise<Response> {
 
 type Check = { readonly status: "pass" | "warn" | "fail"; readonly message: string };
 
-/** With the time that the servers agree on: the clock of a client may be wrong. */
+/** Includes the time that the servers agree on, because a client's clock may be wrong. */
 function live({ clock }: Context, { respond }: Call): Response {
   return respond.json({ status: "live", time: new Date(clock.wall()).toISOString() });
 }
@@ -79,25 +79,25 @@ function storageCheck({ replica, insight, limits, fullDisks }: ServerContext): C
       message: `the disk is full, and even deletes are rejected: free ${freeSpaceAdvice(toFree)}`,
     };
   if (replica.isDiskFull())
-    return { status: "fail", message: "the disk is full: only deletes are taken until there is space" };
+    return { status: "fail", message: "the disk is full: only deletes are accepted until there is space" };
   const free = insight.freeBytes() ?? Infinity;
   return free >= limits.diskReserveBytes
-    ? { status: "pass", message: "the disk kept its promises" }
-    : { status: "warn", message: `${free} bytes are free, less than limits.disk_reserve_bytes: make room` };
+    ? { status: "pass", message: "no storage fault was detected" }
+    : { status: "warn", message: `${free} bytes are free, less than limits.disk_reserve_bytes: free some space` };
 }
 
 function clocksCheck(context: ServerContext): Check {
   const problems = clockItems(context).map(({ title, text }) => `${title}. ${text}`);
   return problems.length === 0
-    ? { status: "pass", message: "no server's clock is known to differ" }
+    ? { status: "pass", message: "no clock skew was detected" }
     : { status: "warn", message: problems.join(" ") };
 }
 
 function leaderCheck({ core }: ReturnType<Context["replica"]["status"]>): Check {
   if (core.role === "removed") return { status: "fail", message: REMOVED_MESSAGE };
   return core.leader === undefined
-    ? { status: "fail", message: "no node leads" }
-    : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} leads` };
+    ? { status: "fail", message: "there is no leader" }
+    : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} is the leader` };
 }
 
 function* countInstances({ replica }: Context): Generator<undefined, object> {
@@ -115,7 +115,7 @@ async function health(context: ServerContext, { respond }: Call): Promise<Respon
   const node = context.replica.status();
   const { core, leaderCommit } = node;
   const lag = Math.max(0, leaderCommit - core.applied);
-  const away = [...core.membership.members]
+  const unreachable = [...core.membership.members]
     .filter(([key]) => isUnreachable(context, node, key))
     .map(([, { id }]) => id);
   const leaders = context.replica.recentLeaders();
@@ -136,13 +136,13 @@ async function health(context: ServerContext, { respond }: Call): Promise<Respon
         ? { status: "warn", message: `leaders in five minutes: ${leaders}` }
         : { status: "pass", message: `leaders in five minutes: ${leaders}` },
     peers_reachable:
-      away.length === 0
-        ? { status: "pass", message: "this node reaches all others" }
-        : { status: "warn", message: `this node does not reach ${away.join(", ")}` },
+      unreachable.length === 0
+        ? { status: "pass", message: "all peers are reachable" }
+        : { status: "warn", message: `this server cannot reach ${unreachable.join(", ")}` },
     clocks: clocksCheck(context),
     service_checks:
       unrun.count === 0
-        ? { status: "pass", message: "this node can run the checks that are registered" }
+        ? { status: "pass", message: "this server can run all registered checks" }
         : { status: "warn", message: `this node cannot run ${unrun.count} registered checks: ${unrun.reason}` },
   };
   const all = Object.values(checks);
@@ -153,7 +153,7 @@ async function health(context: ServerContext, { respond }: Call): Promise<Respon
       status: isFailing ? "unhealthy" : isWarning ? "degraded" : "healthy",
       version: context.version,
       commit: COMMIT,
-      // Two processes never have the same: it tells whether a node was started again.
+      // Unique for each process, so it reveals a restart.
       started_at: new Date(context.startedAtMs).toISOString(),
       uptime_seconds: Math.floor(process.uptime()),
       checks,

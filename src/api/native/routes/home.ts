@@ -9,28 +9,27 @@ const PUBLIC: RouteOptions = {
   takesOptions: true,
   summary: "",
   query: "any",
-  responses: {},
 };
 
-/** Sends browsers to the page for people, or to that of the API, and tells other clients where to ask. */
+/** Redirects browsers to the web UI or to Swagger; other clients get a JSON index. */
 export function homeRoutes(
   router: Router,
   { hasUi, hasSwagger }: { readonly hasUi: boolean; readonly hasSwagger: boolean },
 ): void {
   const page = hasUi ? "/ui/" : hasSwagger ? "/swagger" : undefined;
   const home: Handle = (context, { request, respond }) => {
-    // HAProxy's plain check asks here whether this node may get requests.
+    // HAProxy's default health check is `OPTIONS /`.
     if (request.method === "OPTIONS") return ready(context, { respond });
     return page !== undefined && isBrowser(request)
       ? redirect(page)
       : respond.json({ message: "This is a Konsul agent", health: "/health/ready", page });
   };
   router.get("/", home, PUBLIC);
-  if (hasUi) router.get("/ui", toPage, PUBLIC);
+  if (hasUi) router.get("/ui", redirectToUi, PUBLIC);
 }
 
-/** Another room serves all below `/ui/`. */
-function toPage(_: Context, { request, url }: Call): Response {
+/** Another module serves everything below `/ui/`. */
+function redirectToUi(_: Context, { request, url }: Call): Response {
   if (!isBrowser(request)) throw noRoute(url.pathname);
   return redirect("/ui/");
 }

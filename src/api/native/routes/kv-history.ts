@@ -33,8 +33,9 @@ type KeyCall = WriteCall & NamedKey & Pick<Call, "respond">;
 
 const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
   locked: "that version was a lock, and its holder no longer has it",
-  leased: "that version had a lease or TTL that has ended and is not known. Write the value with a TTL instead",
-  changed: "it was changed meanwhile",
+  leased:
+    "that version had a lease or TTL that has expired, and whose duration is not known. Write the value with a TTL instead",
+  changed: "it was changed concurrently",
   erased: "that version was erased",
 };
 
@@ -112,7 +113,7 @@ export async function revertPrefix(context: ServerContext, call: Call, query: Qu
   });
 }
 
-/** The point in time of a revert, as it was understood. What differs from it is judged by an up-to-date state. */
+/** The point in time of a revert, as it was understood. It waits for a consistent state to compare with. */
 async function targetOf(
   context: ServerContext,
   { request }: WriteCall,

@@ -52,47 +52,47 @@ import { anyOf } from "../schemas/schema.ts";
 import { eraseHistory, pastPage, revertKey, revertPrefix } from "./kv-history.ts";
 import { putLocked } from "./locks.ts";
 
-/** The most that the command format allows. */
+/** The maximum that the command format allows. */
 const KEYS_DELETED_MAX = 100_000;
 const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
-const VERSIONS = { usual: 20, max: 1000 };
+const VERSIONS = { default: 20, max: 1000 };
 
 type KeyOf = (call: Call) => NamedKey;
 type HandleKey = (context: ServerContext, call: KvCall, query: Query) => Response | Promise<Response>;
 
-/** The route of single keys. Its requests do not pass the router: the route table knows them by their path. */
+/** The route of single keys. Its requests bypass the router: the route table recognizes their path. */
 export const KEY_PATH = "/kv/:key";
 
-/** Single keys, and all that start alike. */
+/** Single keys and prefixes. */
 export function keyRoutes(router: Router): void {
   addKey(router, KEY_PATH, ({ rawName }) => parseKey(rawName));
   // `/kv/txn` is the path of transactions, and also of the key `txn`.
   addKey(router, "/kv/txn", () => parseKey("txn"));
   addKey(router, "/kv", keyOrAll, [
-    { ...parameter("key", "string", "any key at all, also one with dot segments"), required: true },
+    { ...parameter("key", "string", "the key; unlike a path, it may contain dot segments"), required: true },
   ]);
   router
     .get("/kv/", listKeys, {
       needs: toList,
       summary: "Lists keys in byte order",
       query: [
-        parameter("prefix", "string", "only keys that start with it"),
-        parameter("keys", "boolean", "without values"),
-        parameter("limit", "integer", "1 to 10000"),
-        parameter("after", "string", "the next of the page before"),
+        parameter("prefix", "string", "only keys with this prefix"),
+        parameter("keys", "boolean", "only the keys, without values"),
+        parameter("limit", "integer", "the page size, 1 to 10000"),
+        parameter("after", "string", "the `next` of the previous page"),
         parameter(
           "at",
           "string",
-          `as they were then: ${MOMENT}. 0: all pages show this moment; their at is the one that the first page gives`,
+          `lists the keys at a point in time: ${MOMENT}. For consistent paging, pass 0, then the \`at\` of the first page`,
         ),
-        parameter("folders", "boolean", "only the next level: folders with their number of keys, and names"),
-        parameter("rows", "boolean", "keys with the beginning of their values, from offset on, and how many there are"),
-        parameter("ending", "boolean", "as rows, those keys alone that have a TTL, the next one to end first"),
-        parameter("offset", "integer", "with rows: the place of the first one"),
+        parameter("folders", "boolean", "only the next level: longer prefixes with their key counts, and keys"),
+        parameter("rows", "boolean", "keys with an excerpt of their values, and the total count"),
+        parameter("ending", "boolean", "like `rows`, but only keys with a TTL or lease, sorted by expiry"),
+        parameter("offset", "integer", "with `rows`: the number of keys to skip"),
         parameter(
           "search",
           "string",
-          "keys whose name or value has this text; after a second it ends with the next to go on after",
+          "keys whose name or value contains this text, case-insensitive; stops after a second and returns `next`",
         ),
         READABLE,
         MAX_AGE,
@@ -107,12 +107,12 @@ export function keyRoutes(router: Router): void {
       needs: toRevert,
       summary: "Reverts all keys under a prefix to a point in time",
       query: [
-        parameter("prefix", "string", "only keys that start with it"),
+        parameter("prefix", "string", "only keys with this prefix"),
         { ...parameter("revert", "string", `the point in time to revert to: ${MOMENT}`), required: true },
         parameter("until", "string", `keys that changed after this point in time are skipped: ${MOMENT}`),
         DRY_RUN,
-        parameter("limit", "integer", "at most this many keys; the response then has the next one"),
-        parameter("from", "string", "the next of the previous response"),
+        parameter("limit", "integer", "at most this many keys; the response then has `next`"),
+        parameter("from", "string", "the `next` of the previous response"),
       ],
       responses: { 200: PREFIX_REVERTED, ...WRITE_FAILURES, ...HISTORY_FAILURES },
     })
@@ -134,23 +134,23 @@ async function deleteAll(context: ServerContext, call: Call, query: Query): Prom
   return deleteKey(context, { ...call, key: utf8(""), keyText: "" }, query);
 }
 
-const DRY_RUN = parameter("dry_run", "boolean", "with revert: only report what it would do");
+const DRY_RUN = parameter("dry_run", "boolean", "with `revert`: only report what it would do");
 
 const DELETED = [
   CAS,
-  parameter("recurse", "boolean", "all keys that start with it"),
-  parameter("limit", "integer", "with recurse: at most this many"),
-  parameter("history", "boolean", "erase the past values on all servers instead; needs cluster:admin, too"),
+  parameter("recurse", "boolean", "deletes all keys with this prefix"),
+  parameter("limit", "integer", "with `recurse`: at most this many keys"),
+  parameter("history", "boolean", "erases the past values on all servers instead; also needs `cluster:admin`"),
 ];
 
-/** The key of `?key=`. It is empty where all keys are to be deleted. */
+/** The key of `?key=`. It is empty if all keys are to be deleted. */
 function keyOrAll({ method, url }: Call): NamedKey {
   const raw = rawParameter(url, "key");
   const meansAll = raw === "" && method === "DELETE" && new Query(url).flag("recurse");
   return meansAll ? { key: utf8(""), keyText: "" } : parseKey(raw);
 }
 
-/** Access is decided on the very key that is read or written: both come from the same function. */
+/** The permission check and the handler get the key from the same function, so they cannot disagree. */
 function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryParameter[] = []): void {
   const exact =
     (capability: AclNeed["capability"]) =>
@@ -162,7 +162,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       const { key, keyText } = keyOf(call);
       return handle(context, { request, respond, caller, origin, key, keyText }, query);
     };
-  const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes may stand as they are";
+  const name = "1 to 1024 bytes of UTF-8, percent-encoded; slashes need no encoding";
   router
     .get(path, withKey(getKey), {
       needs: exact("read"),
@@ -171,11 +171,11 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       query: [
         ...own,
         ...READ,
-        parameter("raw", "boolean", "only the bytes"),
-        parameter("at", "string", `as it was then: ${MOMENT}`),
-        parameter("versions", "boolean", "who changed it, when, and what it was, newest first"),
-        parameter("brief", "boolean", "with versions: the first line that changed, without the values"),
-        parameter("limit", "integer", `with versions: 1 to ${VERSIONS.max}, ${VERSIONS.usual} by default`),
+        parameter("raw", "boolean", "returns only the value, as bytes"),
+        parameter("at", "string", `reads the key at a point in time: ${MOMENT}`),
+        parameter("versions", "boolean", "returns the key's history instead"),
+        parameter("brief", "boolean", "with `versions`: the first changed line instead of each value"),
+        parameter("limit", "integer", `with \`versions\`: 1 to ${VERSIONS.max}, ${VERSIONS.default} by default`),
       ],
       responses: { 200: KEY_READ, 404: "the key does not exist", ...HISTORY_FAILURES },
     })
@@ -186,9 +186,9 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       query: [
         ...own,
         CAS,
-        parameter("flags", "string", "0 to 2^64-1"),
-        parameter("ttl", "string", "the key is deleted after this time, such as 60s, unless it is written again"),
-        parameter("revert", "string", `instead of a value: back to what it was then; ${MOMENT}`),
+        parameter("flags", "string", "0 to 2^64-1, for the client's own use"),
+        parameter("ttl", "string", "the key expires after this duration, such as 60s, unless it is written again"),
+        parameter("revert", "string", `instead of a value, reverts the key to a point in time: ${MOMENT}`),
         DRY_RUN,
         ...LOCK,
       ],
@@ -220,13 +220,15 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
 }
 
 const LOCK = [
-  parameter("acquire", "string", "id of the session that takes the lock; the answer has the fencing token lock_index"),
-  parameter("release", "string", "id of the session that gives the lock back"),
+  parameter(
+    "acquire",
+    "string",
+    "the ID of the session that acquires the lock; the response has the fencing token `lock_index`",
+  ),
+  parameter("release", "string", "the ID of the session that releases the lock"),
 ];
 
-/**
- * One request to the key-value routes; the key is checked already, and empty only where keys are deleted by their
- * prefix.
+/** A request to the key-value routes. The key is validated, and is empty only in a recursive delete.
  */
 export interface KvCall extends WriteCall, NamedKey {
   readonly respond: Responder;
@@ -234,20 +236,20 @@ export interface KvCall extends WriteCall, NamedKey {
 
 async function putKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.has("revert")) return revertKey(context, call, query);
-  if (query.has("dry_run")) throw badRequest("dry_run", "goes with revert");
+  if (query.has("dry_run")) throw badRequest("dry_run", "requires revert");
   const key = checkWrittenKey(call.key, context.limits.keyBytesMax);
   const body = await readValue(call.request, context.limits.valueBytesMax);
   const written =
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;
   const { value, flags } = written;
-  const lock = lockTerms(query, cas);
+  const lock = lockOperation(query, cas);
   if (lock !== undefined) return putLocked(context, call, { ...lock, key, value, flags });
   const { respond, keyText, request } = call;
   const stores = { respond, keyText, hint: hintOf(request, value) };
   const ttlMs = query.durationMs("ttl");
   if (ttlMs !== undefined) {
-    if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be 1s to a year");
+    if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be from 1s to one year");
     const put = { ttlMs, key, value, flags };
     return stored(context, stores, await putWithTtl(context, call, cas === undefined ? put : { ...put, cas }));
   }
@@ -255,7 +257,7 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   return stored(context, stores, await write(context, call, cas === undefined ? command : { ...command, cas }));
 }
 
-/** The answer to a write of a value. @throws ApiError if it did not happen */
+/** The response to a write of a value. @throws ApiError if it was not applied */
 export function stored(
   context: ServerContext,
   { respond, keyText, hint }: Pick<KvCall, "respond" | "keyText"> & { readonly hint: string | undefined },
@@ -266,8 +268,8 @@ export function stored(
   return respond.json({ message: "Stored", key: keyText, modify_index: result.modifyIndex, hint });
 }
 
-/** `?acquire=` or `?release=`, with the session behind it. @throws ApiError */
-function lockTerms(
+/** Parses `?acquire=` or `?release=`. @throws ApiError */
+function lockOperation(
   query: Query,
   cas: LogIndex | undefined,
 ): { readonly kind: "lock-acquire" | "lock-release"; readonly session: string } | undefined {
@@ -275,36 +277,38 @@ function lockTerms(
   const given = acquire ?? release;
   if (given === undefined) return undefined;
   const name = acquire === undefined ? "release" : "acquire";
-  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has a TTL of its own`);
+  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has its own TTL`);
   if (acquire !== undefined && release !== undefined) throw badRequest("release", "does not go with acquire");
   if (cas !== undefined) throw badRequest("cas", `does not go with ${name}`);
   const session = fromUtf8(given);
-  if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be the id of a session, as POST /sessions gave it");
+  if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be a session ID from POST /sessions");
   return { kind: `lock-${name}`, session };
 }
 
 function getKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
-  const late = prepareRead(context, call, query, { key: call.key });
-  return late === undefined ? answerKey(context, call, query) : late.then(() => answerKey(context, call, query));
+  const pending = prepareRead(context, call, query, { key: call.key });
+  return pending === undefined
+    ? keyResponse(context, call, query)
+    : pending.then(() => keyResponse(context, call, query));
 }
 
-function answerKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
+function keyResponse(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
   context.kvCounters.get.increase();
-  if (query.has("versions") || query.has("at")) return answerPast(context, call, query);
-  return answerRow(context, call, context.replica.fsm.kv.get(call.key), query);
+  if (query.has("versions") || query.has("at")) return historyResponse(context, call, query);
+  return rowResponse(context, call, context.replica.fsm.kv.get(call.key), query);
 }
 
-async function answerPast(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
+async function historyResponse(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (!query.flag("versions")) {
     const at = (await momentOf(context, query, "at")) ?? 0;
-    return answerRow(context, call, rejectErased(await keyAt(context, call.key, at)), query);
+    return rowResponse(context, call, rejectErased(await keyAt(context, call.key, at)), query);
   }
-  const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.usual;
+  const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.default;
   const found = await versionsOf(context, call.key, { limit, isBrief: query.flag("brief"), gate: call.caller.gate });
   return call.respond.json({ key: call.keyText, ...found });
 }
 
-function answerRow({ replica }: Context, call: KvCall, row: KvRow | undefined, query: Query): Response {
+function rowResponse({ replica }: Context, call: KvCall, row: KvRow | undefined, query: Query): Response {
   const { keyText, respond } = call;
   if (row === undefined) throw new ApiError("not_found", "There is no such key", { fields: { key: keyText } });
   const { gate } = call.caller;
@@ -319,7 +323,7 @@ function answerRow({ replica }: Context, call: KvCall, row: KvRow | undefined, q
 export async function deleteKey(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.flag("history")) return eraseHistory(context, call, query);
   if (query.flag("recurse")) return deleteTree(context, call, query);
-  if (query.has("limit")) throw badRequest("limit", "goes with recurse");
+  if (query.has("limit")) throw badRequest("limit", "requires recurse");
   const key = checkKey(call.key);
   const cas = query.index("cas");
   const result = await write(context, call, { kind: "kv-delete", key, ...(cas === undefined ? {} : { cas }) });
@@ -331,18 +335,18 @@ export async function deleteKey(context: ServerContext, call: KvCall, query: Que
 async function deleteTree(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (query.has("cas")) throw badRequest("cas", "does not go with recurse");
   const prefix = checkPrefix(call.key);
-  const slice = query.integer("limit", { min: 1, max: KEYS_DELETED_MAX });
-  const limit = slice ?? Math.min(context.limits.recursiveDeleteMax, KEYS_DELETED_MAX);
+  const batch = query.integer("limit", { min: 1, max: KEYS_DELETED_MAX });
+  const limit = batch ?? Math.min(context.limits.recursiveDeleteMax, KEYS_DELETED_MAX);
   const result =
-    slice === undefined
+    batch === undefined
       ? await write(context, call, { kind: "kv-delete-prefix", prefix, limit, whenMore: "refuse" })
-      : await deleteSlice(context, call, { prefix, limit });
+      : await deleteBatch(context, call, { prefix, limit });
   context.kvCounters["delete-tree"].increase();
   if (result.kind === "too-many") {
     const count = context.replica.fsm.kv.count(prefix, Number.MAX_SAFE_INTEGER);
     throw new ApiError(
       "too_large",
-      `${count} keys start with this prefix, where at most ${limit} are deleted at once: delete them in slices with ?limit=`,
+      `${count} keys start with this prefix, where at most ${limit} are deleted at once: delete them in batches with ?limit=`,
       { fields: { count } },
     );
   }
@@ -351,16 +355,15 @@ async function deleteTree(context: ServerContext, call: KvCall, query: Query): P
   return call.respond.json({ message: "Deleted", deleted, more, modify_index: modifyIndex });
 }
 
-/**
- * Deletes the first keys in steps that hold up no node. A refusal behind the first step ends it early, with more to
- * delete.
+/** Deletes the first keys in steps that are too small to stall a server. If a step after the first is rejected, it stops
+ * early and reports `more`.
  */
-async function deleteSlice(
+async function deleteBatch(
   context: Context,
   call: KvCall,
   { prefix, limit }: { readonly prefix: Uint8Array; readonly limit: number },
 ): Promise<KvResult> {
-  // The key of a repetition stands for one entry.
+  // An idempotency key covers only one log entry.
   const step = call.request.headers.has("idempotency-key") ? limit : KEYS_DELETED_IN_STEP;
   let [deleted, last]: [number, KvResult | undefined] = [0, undefined];
   for (;;) {
@@ -379,7 +382,8 @@ async function deleteSlice(
 async function listKeys(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const at = await momentOf(context, query, "at");
   for (const name of ["folders", "rows", "ending", "search"])
-    if (at !== undefined && query.has(name)) throw badRequest(name, "shows the present: it does not go with at");
+    if (at !== undefined && query.has(name))
+      throw badRequest(name, "applies only to the current state: it does not go with at");
   const { caller } = call;
   const list = keyList(context, query, { at, caller });
   if (query.flag("readable"))

@@ -16,32 +16,35 @@ export interface LockCall extends WriteCall {
   readonly keyText: string;
 }
 
-/** Sets a key and takes or gives back its lock in one entry. */
+/** Sets a key and acquires or releases its lock in one log entry. */
 export async function putLocked(
   context: ServerContext,
   call: LockCall,
   command: SessionCommand<"lock-acquire" | "lock-release">,
 ): Promise<Response> {
   const isAcquire = command.kind === "lock-acquire";
-  const refused = isAcquire ? fullSession(context.replica.fsm.sessions, command) : undefined;
-  if (refused !== undefined) throw new ApiError("conflict", refused);
-  const terms = writeOptionsOf(context, call);
-  // No remembered answer for an acquisition: the lock may have changed hands since. Its holder simply gets it again.
-  const result = await write(context, call, command, isAcquire ? withoutIdempotency(context, call) : terms);
+  const rejection = isAcquire ? fullSession(context.replica.fsm.sessions, command) : undefined;
+  if (rejection !== undefined) throw new ApiError("conflict", rejection);
+  const options = writeOptionsOf(context, call);
+  // A retried acquisition must not replay its response: the holder may have changed. The holder can just acquire again.
+  const result = await write(context, call, command, isAcquire ? withoutIdempotency(context, call) : options);
   context.kvCounters[isAcquire ? "acquire" : "release"].increase();
-  if (result.kind !== "lock-acquired" && result.kind !== "lock-released") throw refusal(command, result);
+  if (result.kind !== "lock-acquired" && result.kind !== "lock-released") throw lockError(command, result);
   const message = isAcquire ? "Acquired" : "Released";
   const { modifyIndex, lockIndex } = result;
   return call.respond.json({ message, key: call.keyText, modify_index: modifyIndex, lock_index: lockIndex });
 }
 
-function refusal({ kind, session }: SessionCommand<"lock-acquire" | "lock-release">, result: SessionResult): ApiError {
+function lockError(
+  { kind, session }: SessionCommand<"lock-acquire" | "lock-release">,
+  result: SessionResult,
+): ApiError {
   if (result.kind === "session-not-found") return noSession(session);
   if (result.kind === "lock-delayed") {
     const retryAfter = Math.max(1, Math.ceil(result.remainingMs / 1000));
     return new ApiError(
       "lock_held",
-      `The last holder of this lock ended without giving it back: no session can acquire it for another ${result.remainingMs} ms`,
+      `The session of this lock's last holder ended without releasing it (lock delay): no session can acquire it for another ${result.remainingMs} ms`,
       { fields: { session: null, retry_after_ms: result.remainingMs }, headers: { "Retry-After": String(retryAfter) } },
     );
   }
@@ -57,7 +60,7 @@ function refusal({ kind, session }: SessionCommand<"lock-acquire" | "lock-releas
 export function noSession(id: string): ApiError {
   return new ApiError(
     "not_found",
-    `There is no session ${id}: it ended, or was never made. Make one by POST /sessions`,
+    `There is no session ${id}: it expired, was destroyed, or never existed. Create one with POST /sessions`,
     {
       fields: { id },
     },

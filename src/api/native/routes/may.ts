@@ -16,13 +16,13 @@ import type { Router } from "../router.ts";
 import { PERMISSIONS } from "../schemas/acl.ts";
 
 export function mayRoute(router: Router): void {
-  router.get("/acl/may", may, {
+  router.get("/acl/may", tokenPermissions, {
     needs: ANY_TOKEN,
     summary: "Reports a token's permissions for a name, and the rule that decides each",
     query: [
-      parameter("resource", "string", "kv, service, health, session, cluster or acl"),
+      parameter("resource", "string", "`kv` (the default), `service`, `health`, `session`, `cluster` or `acl`"),
       parameter("name", "string", "a key, or the name of a service"),
-      parameter("accessor", "string", "of another token than the request's own"),
+      parameter("accessor", "string", "the accessor ID of another token; needs `acl:admin`"),
     ],
     responses: { 200: PERMISSIONS, 404: "the token does not exist" },
   });
@@ -33,11 +33,11 @@ interface Reason {
   readonly rule: string | null;
 }
 
-async function may(context: Context, { caller, respond }: Call, query: Query): Promise<Response> {
+async function tokenPermissions(context: Context, { caller, respond }: Call, query: Query): Promise<Response> {
   const given = query.raw("resource") ?? "kv";
   const resource = Object.keys(ACL_CAPABILITIES).find((one): one is AclResource => one === given);
   if (resource === undefined)
-    throw badRequest("resource", `is "${given}"; there is ${Object.keys(ACL_CAPABILITIES).join(", ")}`);
+    throw badRequest("resource", `must be one of ${Object.keys(ACL_CAPABILITIES).join(", ")}: it is "${given}"`);
   if (caller.isOff) return respond.json({ enabled: false });
   const accessor = query.raw("accessor") ?? caller.actor;
   if (accessor !== caller.actor) await caller.demand(ACL_ADMIN());
@@ -46,23 +46,23 @@ async function may(context: Context, { caller, respond }: Call, query: Query): P
   if (token === undefined && accessor !== ANONYMOUS) throw new ApiError("not_found", "There is no such token");
   const names = token?.policies ?? [];
   const name = query.raw("name") ?? "";
-  const asked = { accessor, policies: names };
+  const identity = { accessor, policies: names };
   const isNamed = resource === "kv" || resource === "service";
-  const { beginnings } = isNamed ? caller.reachOf(asked, resource) : { beginnings: [] };
+  const { beginnings } = isNamed ? caller.reachOf(identity, resource) : { beginnings: [] };
   const longer = [...new Set(beginnings)].filter((one) => one.startsWith(name) && one !== name).toSorted();
-  const answers = ACL_CAPABILITIES[resource].flatMap((capability) => {
+  const decisions = ACL_CAPABILITIES[resource].flatMap((capability) => {
     if (capability === "deny") return [];
     const needOn = (exact: string): AclNeed => ({ resource, capability, scope: { exact } });
-    const mayDo = (exact: string): boolean => caller.allows(asked, needOn(exact));
-    const allowed = mayDo(name);
-    const below = allowed ? [] : longer.filter(mayDo);
+    const isPermitted = (exact: string): boolean => caller.allows(identity, needOn(exact));
+    const allowed = isPermitted(name);
+    const below = allowed ? [] : longer.filter(isPermitted);
     const reason = reasonOf(acl, names, needOn(name), allowed);
     return [[capability, { allowed, ...reason, ...(below.length === 0 ? {} : { below }) }] as const];
   });
   return respond.json({
     enabled: true,
     token: { accessor_id: accessor, description: token?.description ?? "" },
-    may: Object.fromEntries(answers),
+    may: Object.fromEntries(decisions),
   });
 }
 

@@ -22,7 +22,7 @@ const CHANGE_FAILURES = {
   404: "the server is not a member",
   409: "`would_lose_quorum`, or `conflict` with a `reason`",
 } as const;
-const NODE = "id of the node";
+const NODE = "the node ID";
 
 export function membershipRoutes(router: Router): void {
   router
@@ -67,7 +67,7 @@ async function leave(context: ServerContext, call: Call): Promise<Response> {
   return call.respond.json({ message: "Removed", node_id: id });
 }
 
-/** Makes a learner a voter; it must have caught up. */
+/** The learner must have caught up. */
 export async function promote(context: Context, call: Call): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
   const voting = { ...member, nonVoter: false };
@@ -80,7 +80,7 @@ export async function promote(context: Context, call: Call): Promise<Response> {
   return call.respond.json({ message: "Promoted", node_id: member.id, status: "voter" });
 }
 
-/** Makes a voter a learner that stays one until it is promoted again. */
+/** The server stays a learner until an operator promotes it. */
 export async function demote(context: Context, call: Call): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
   const changes = [
@@ -95,12 +95,12 @@ export async function demote(context: Context, call: Call): Promise<Response> {
 async function transfer(context: Context, call: Call): Promise<Response> {
   const to = await readTarget(call.request);
   const hasMoved = await moveLead(context, call, to);
-  return call.respond.json({ message: hasMoved ? "Leadership was handed over" : `${to} leads already` });
+  return call.respond.json({ message: hasMoved ? "Leadership was transferred" : `${to} is already the leader` });
 }
 
 /**
- * The node that is to lead; undefined: the one that fits best. The body is read whatever its content type is, because
- * an ignored name would make another node lead. @throws ApiError
+ * The target of a transfer; undefined: the most suitable voter. The body is parsed regardless of its content type,
+ * because ignoring the target could make another server the leader. @throws ApiError
  */
 async function readTarget(request: Request): Promise<string | undefined> {
   const bytes = await readBytes(request, 4096);
@@ -109,7 +109,7 @@ async function readTarget(request: Request): Promise<string | undefined> {
   if (!isObject(body)) throw badRequest("body", 'must be empty, or an object such as {"to": "node-2"}');
   refuseUnknown(body, TRANSFER_BODY);
   const { to } = body;
-  if (to !== undefined && typeof to !== "string") throw badRequest("to", "must be the id of a node");
+  if (to !== undefined && typeof to !== "string") throw badRequest("to", "must be a node ID");
   return to;
 }
 

@@ -13,9 +13,9 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { POLICY, POLICY_CHANGED, POLICY_LIST } from "../schemas/acl.ts";
 
-const NAME = "name of the policy";
+const NAME = "the name of the policy";
 
-/** Policies, which tokens have. */
+/** ACL policies. */
 export function policyRoutes(router: Router): void {
   router
     .get("/acl/policies", listPolicies, {
@@ -71,7 +71,7 @@ async function getPolicy(context: Context, call: Call, query: Query): Promise<Re
   return respond.json(policyFields(name, row));
 }
 
-/** The cluster version that knows the capability `backup`. */
+/** The cluster version that introduced the capability `backup`. */
 const BACKUP_SINCE = 2;
 
 async function putPolicy(context: Context, call: Call): Promise<Response> {

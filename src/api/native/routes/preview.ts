@@ -10,7 +10,7 @@ import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { POLICY_PREVIEW } from "../schemas/acl.ts";
 
-const FOLDERS_MAX = 20;
+const PREFIXES_MAX = 20;
 const SLASH = 0x2f;
 
 export function previewRoute(router: Router): void {
@@ -25,15 +25,15 @@ export function previewRoute(router: Router): void {
 async function preview({ replica }: Context, { request, respond }: Call): Promise<Response> {
   const { rules } = await readPolicy(request);
   const may = (need: AclNeed): boolean => isAllowed(rules, need);
-  const openIn = (resource: "kv" | "service"): ReadableNames =>
+  const readable = (resource: "kv" | "service"): ReadableNames =>
     new ReadableNames({ beginnings: [...beginningsIn(rules, resource)], may }, resource);
   const { text, stateIndex } = await replica.lists.get({
     key: `preview ${JSON.stringify(rules)}`,
     scopes: [{ prefix: EMPTY_BYTES }, registryScope.everything],
     *write() {
       yield JSON.stringify({
-        keys: yield* openKeys(replica, openIn("kv")),
-        services: openServices(replica, openIn("service")),
+        keys: yield* readableKeys(replica, readable("kv")),
+        services: readableServices(replica, readable("service")),
       });
       return {};
     },
@@ -46,25 +46,25 @@ async function preview({ replica }: Context, { request, respond }: Call): Promis
 
 type State = Pick<Context["replica"], "fsm">;
 
-function* openKeys({ fsm }: State, names: ReadableNames): Generator<undefined, object> {
-  const moment = fsm.kv.moment();
-  const seen = yield* seenKeys(moment, names);
+function* readableKeys({ fsm }: State, names: ReadableNames): Generator<undefined, object> {
+  const snapshot = fsm.kv.moment();
+  const visible = yield* seenKeys(snapshot, names);
   const folders: { readonly prefix: string; readonly keys: number }[] = [];
-  for (const beginning of names.beginnings) {
-    const [first, end] = seen.placesUnder(beginning);
-    for (let place = first; place < end && folders.length < FOLDERS_MAX;) {
+  for (const prefix of names.beginnings) {
+    const [first, end] = visible.placesUnder(prefix);
+    for (let position = first; position < end && folders.length < PREFIXES_MAX;) {
       yield undefined;
-      const key = seen.keyAt(place) ?? beginning;
-      const folder = key.subarray(0, key.indexOf(SLASH, beginning.length) + 1 || key.length);
-      const behind = Math.max(place + 1, seen.placesUnder(folder)[1]);
-      folders.push({ prefix: fromUtf8(folder), keys: behind - place });
-      place = behind;
+      const key = visible.keyAt(position) ?? prefix;
+      const child = key.subarray(0, key.indexOf(SLASH, prefix.length) + 1 || key.length);
+      const childEnd = Math.max(position + 1, visible.placesUnder(child)[1]);
+      folders.push({ prefix: fromUtf8(child), keys: childEnd - position });
+      position = childEnd;
     }
   }
-  return { open: seen.placesUnder(EMPTY_BYTES)[1], total: moment.placesUnder(EMPTY_BYTES)[1], folders };
+  return { open: visible.placesUnder(EMPTY_BYTES)[1], total: snapshot.placesUnder(EMPTY_BYTES)[1], folders };
 }
 
-function openServices({ fsm }: State, names: ReadableNames): object {
+function readableServices({ fsm }: State, names: ReadableNames): object {
   const all = fsm.registry.serviceNames().filter((name) => name !== SERVERS);
   return { open: all.filter((name) => names.allows(name)).length, total: all.length };
 }

@@ -9,7 +9,7 @@ test("a service without an address is never sent to a leader, which would regist
     services: { ttlMs: 0 },
     replica: {
       fsm: { registry: { node: () => ({ address: "10.0.0.1" }) } },
-      // The lead has moved on while the write was handed over.
+      // Leadership changed while the write was forwarded.
       write: async () => Promise.resolve({ kind: "refused", refusal: { kind: "not-leader", leader } }),
     },
   };

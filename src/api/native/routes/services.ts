@@ -32,18 +32,18 @@ import { instanceFields } from "../services/instance-fields.ts";
 import { answerInstances } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
 
-const NAME = "name of the service";
+const NAME = "the name of the service";
 const DETAIL = parameter(
   "detail",
   "boolean",
-  "also since when it has its status, why, and how it was in the last 24 hours",
+  "adds the start and the cause of the current status, and a timeline of the last 24 hours",
 );
 
-/** Instances of services. */
+/** Service instances. */
 export function serviceRoutes(router: Router): void {
   router
     .put("/register", register, {
-      needs: { askedByHandler: { resource: "service", capability: "register" } },
+      needs: { checkedByHandler: { resource: "service", capability: "register" } },
       atClient: "local",
       summary: "Registers or updates a service instance",
       body: jsonBody(REGISTRATION_BODY),
@@ -95,11 +95,11 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const given = cas === undefined ? {} : { cas };
   const isChecked = saysRemoval && context.replica.fsm.registry.isConverted;
   const kind = isChecked ? "service-register-checked" : "service-register";
-  const terms = writeOptionsOf(context, call);
+  const options = writeOptionsOf(context, call);
   const command = { kind, name, id, instance, ...given } as const;
   const result = isHere
-    ? await write(context, call, command, { ...terms, forwards: true }).catch(neverAtLeader)
-    : await write(context, call, command, terms);
+    ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
+    : await write(context, call, command, options);
   if (result.kind === "service-registered") {
     return respond.json({ message: "Registered", name, id, modify_index: result.modifyIndex });
   }
@@ -125,11 +125,11 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
   return call.respond.json({ message: "Deregistered", name, count: result.count, modify_index: result.modifyIndex });
 }
 
-/** A leader that gets the request itself would take its own address. @throws unknown */
-function neverAtLeader(cause: unknown): never {
+/** After a redirect, the leader would give the service its own address. @throws unknown */
+function rejectRedirect(cause: unknown): never {
   if (!(cause instanceof NotLeading)) throw cause;
-  const why = "The leader takes no write of this server now, so the service was not registered";
-  throw new ApiError("no_leader", `${why}: try again, or name its address`, { headers: { "Retry-After": "1" } });
+  const why = "The write could not be forwarded to the leader, so the service was not registered";
+  throw new ApiError("no_leader", `${why}: retry, or give its address`, { headers: { "Retry-After": "1" } });
 }
 
 async function heartbeat(context: Context, call: Call, query: Query): Promise<Response> {

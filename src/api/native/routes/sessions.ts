@@ -23,7 +23,7 @@ import type { Router } from "../router.ts";
 import { SESSION, SESSION_DESTROYED, SESSION_LIST } from "../schemas/sessions.ts";
 import { noSession } from "./locks.ts";
 
-const ID = "id of the session, as POST /sessions gave it";
+const ID = "the session ID";
 const NO_SESSION = "the session expired, was destroyed, or never existed";
 
 /** Sessions, which hold the locks of keys. */
@@ -74,7 +74,7 @@ export async function createSession(context: Context, call: Call): Promise<Respo
   const result = await write(context, call, { kind: "session-create", id, terms }, options);
   if (result.kind === "session-exists")
     throw new ApiError("conflict", "This Idempotency-Key created a session over an hour ago, which still exists");
-  if (result.kind !== "session-created") throw new ApiError("internal", `The session was not made: ${result.kind}`);
+  if (result.kind !== "session-created") throw new ApiError("internal", `The session was not created: ${result.kind}`);
   return respond.json(oneSession(context, call, { id, row: { ...terms, createIndex: result.createIndex } }));
 }
 
@@ -91,7 +91,7 @@ function newSessionId({ onceKey, secret }: ReturnType<typeof writeOptionsOf>): s
 async function listSessions(context: Context, call: Call, query: Query): Promise<Response> {
   await prepareRead(context, call, query);
   return answerList(context, call, {
-    // Keys that get a lock or lose it change the list, too.
+    // Acquiring or releasing a lock changes the list, too.
     scopes: [{ all: "sessions" }, { prefix: utf8("") }],
     reach: () => call.caller.reach("kv"),
     fields: (gate, reach) => [["sessions", rows(context.replica.fsm.sessions, { gate, reach })]],
@@ -114,7 +114,7 @@ export async function destroySession(context: Context, call: Call): Promise<Resp
   return respond.json({ message: "Ended", id, locks: result.locks });
 }
 
-/** Only the leader knows when each session was renewed, and it answers only once a quorum confirmed that it leads. */
+/** Only the leader tracks renewals, and it responds only after a quorum has confirmed its leadership. */
 export async function renewSession(context: ServerContext, call: Call): Promise<Response> {
   const { respond } = call;
   const id = idOf(call);
@@ -128,7 +128,7 @@ export async function renewSession(context: ServerContext, call: Call): Promise<
   return respond.json(oneSession(context, call, { id, row }));
 }
 
-/** Whose view of the keys. */
+/** The permissions that filter the keys of a session. */
 interface Viewer {
   readonly gate: OutputGate;
   readonly reach: Reach | undefined;
@@ -139,11 +139,11 @@ function oneSession({ replica }: Context, { caller }: Call, session: SessionEntr
 }
 
 function* rows(sessions: SessionQueries, viewer: Viewer): Generator<object> {
-  const moment = sessions.moment();
+  const snapshot = sessions.moment();
   try {
-    for (const session of moment.list()) yield fields(moment, session, viewer);
+    for (const session of snapshot.list()) yield fields(snapshot, session, viewer);
   } finally {
-    moment.release();
+    snapshot.release();
   }
 }
 
@@ -170,8 +170,8 @@ function fields(
   };
 }
 
-/** Ids are made here, so that anything else is an id that does not exist. */
+/** The server generates all IDs, so a malformed one cannot exist. */
 function idOf({ rawName: id }: Call): string {
   if (/^[\w-]{1,64}$/.test(id)) return id;
-  throw new ApiError("not_found", "There is no such session: an id is what POST /sessions gave");
+  throw new ApiError("not_found", "There is no such session: use an ID from POST /sessions");
 }

@@ -7,7 +7,7 @@ import { getToken, listTokens } from "./tokens.ts";
 
 const respond = { json: (body: unknown) => Response.json(body), bytes: (body) => new Response(body) };
 
-test("a consistent read of tokens waits for what the leader has: who changes a token by it would bring old rights back", async () => {
+test("a consistent read of tokens waits for the leader's state, so that an update based on it restores no old permissions", async () => {
   const fsm = createKonsulFsm();
   const token = { accessor: "a", secretHash: "0".repeat(64), description: "", policies: [], expiresAt: 0 };
   const prepareRead = async ({ isConsistent }: ReadOptions): Promise<undefined> => {

@@ -16,10 +16,10 @@ import type { Router } from "../router.ts";
 import { ANONYMOUS_TOKEN, BOOTSTRAP_TOKEN, TOKEN, TOKEN_CHANGED, TOKEN_CREATED, TOKEN_LIST } from "../schemas/acl.ts";
 import { anyOf } from "../schemas/schema.ts";
 
-const ACCESSOR = "accessor id of the token, not its secret";
+const ACCESSOR = "the accessor ID of the token, not its secret";
 const NO_TOKEN = "the token does not exist";
 
-/** Tokens of access control. */
+/** ACL tokens. */
 export function tokenRoutes(router: Router): void {
   router
     .post("/acl/bootstrap", bootstrapAcl, {
@@ -76,38 +76,37 @@ export function tokenRoutes(router: Router): void {
     });
 }
 
-/**
- * The first token. Any client may ask for it, once. Later the client must be able to write a file on the leader's
- * machine, with the number that the refusal gave.
+/** Any client may create the bootstrap token, once. To repeat that, it must be able to write the index from the error into
+ * a file on the leader's host.
  */
 async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
-  const { accessor, secret, secretHash } = mint(await readFirstSecret(request));
+  const { accessor, secret, secretHash } = newCredentials(await readFirstSecret(request));
   const resetIndex = readReset(context);
   const done = context.replica.leadingTerm() === undefined ? undefined : context.replica.fsm.acl.bootstrapIndex;
-  // Refused without a log entry, as any client may ask as often as it likes.
-  if (done !== undefined && done !== resetIndex) throw madeAlready(context, done);
+  // Rejected without a log entry, because this route needs no token.
+  if (done !== undefined && done !== resetIndex) throw alreadyBootstrapped(context, done);
   const command = { kind: "acl-bootstrap", accessor, secretHash, resetIndex } as const;
   const result = await write(context, call, command, { forwards: false });
-  if (result.kind === "acl-bootstrapped") throw madeAlready(context, result.index);
+  if (result.kind === "acl-bootstrapped") throw alreadyBootstrapped(context, result.index);
   if (result.kind !== "acl-changed") throw failureOf(result);
   clearReset(context);
-  context.logger.warn("The first token of access control was made", { accessor, request_id: respond.requestId });
+  context.logger.warn("The ACL bootstrap token was created", { accessor, request_id: respond.requestId });
   return respond.json({ accessor_id: accessor, secret, policies: [MANAGEMENT_POLICY] });
 }
 
-function madeAlready({ aclReset }: ServerContext, index: number): ApiError {
+function alreadyBootstrapped({ aclReset }: ServerContext, index: number): ApiError {
   return new ApiError(
     "conflict",
-    `The first token was made already. If it is lost, write ${index} into the file ${aclReset.file} on the ` +
-      "machine of the leader, and ask again",
+    `The bootstrap token was already created. If it is lost, write ${index} into the file ${aclReset.file} on the ` +
+      "leader's host, and retry",
     { fields: { reset_index: index } },
   );
 }
 
 /**
- * Reads the file that asks for a new first token. Root often creates it, and then the agent may not be allowed to read
+ * Reads the bootstrap reset file. Root often creates it, and then the agent may not be allowed to read
  * it.
  */
 function readReset({ aclReset }: ServerContext): number {
@@ -116,17 +115,17 @@ function readReset({ aclReset }: ServerContext): number {
   } catch (cause) {
     throw new ApiError(
       "conflict",
-      `The agent on the machine of the leader cannot read ${aclReset.file} (${messageOf(cause)}): let its user read the file, and ask again`,
+      `The leader cannot read ${aclReset.file} (${messageOf(cause)}): make the file readable for the agent's user, and retry`,
     );
   }
 }
 
-/** The token is made by now, and only this answer has its secret. The number in the file is worth nothing any more. */
+/** Must not fail the request: only this response has the new token's secret, and the index in the file is now obsolete. */
 function clearReset({ aclReset, logger }: ServerContext): void {
   try {
     aclReset.clear();
   } catch (cause) {
-    logger.warn("The file that asked for a new first token cannot be removed", { why: messageOf(cause) });
+    logger.warn("The ACL bootstrap reset file cannot be removed", { why: messageOf(cause) });
   }
 }
 
@@ -142,12 +141,12 @@ export async function listTokens(context: Context, call: Call, query: Query): Pr
   });
 }
 
-/** The secret is in this answer and nowhere else. */
+/** Only this response contains the secret. */
 async function createToken(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const { description, policies, ttlMs } = await readToken(request);
-  const { accessor, secret, secretHash } = mint();
+  const { accessor, secret, secretHash } = newCredentials();
   const expiresAt = ttlMs === undefined ? 0 : context.clock.wall() + ttlMs;
   const command = { accessor, secretHash, description, policies, expiresAt } as const;
   const modifyIndex = await changeAcl(context, call, { kind: "acl-token-create", ...command });
@@ -158,7 +157,7 @@ async function createToken(context: Context, call: Call): Promise<Response> {
 export async function getToken(context: Context, call: Call, query: Query): Promise<Response> {
   requireEnabled(context);
   await prepareRead(context, call, query);
-  return tokenAnswer(context, call.respond, nameOf(call));
+  return tokenResponse(context, call.respond, nameOf(call));
 }
 
 /** The caller's own token. */
@@ -167,7 +166,7 @@ async function ownToken(context: Context, call: Call, query: Query): Promise<Res
   requireEnabled(context);
   await prepareRead(context, call, query);
   if (caller.actor === ANONYMOUS) return respond.json({ accessor_id: ANONYMOUS, policies: [] });
-  return tokenAnswer(context, respond, caller.actor);
+  return tokenResponse(context, respond, caller.actor);
 }
 
 async function updateToken(context: Context, call: Call): Promise<Response> {
@@ -178,7 +177,7 @@ async function updateToken(context: Context, call: Call): Promise<Response> {
   const change = { kind: "acl-token-update", accessor, description } as const;
   const modifyIndex =
     policies === undefined
-      ? await changeFrom(context, call, (look) => [{ ...change, policies: look.token(accessor)?.policies ?? [] }])
+      ? await changeFrom(context, call, (state) => [{ ...change, policies: state.token(accessor)?.policies ?? [] }])
       : await changeAcl(context, call, { ...change, policies });
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }
@@ -192,12 +191,16 @@ async function deleteToken(context: Context, call: Call): Promise<Response> {
 }
 
 /** A new secret of 256 random bits. Nobody can guess it, so one round of SHA-256 is enough to store it safely. */
-function mint(given?: string): { readonly accessor: string; readonly secret: string; readonly secretHash: string } {
+function newCredentials(given?: string): {
+  readonly accessor: string;
+  readonly secret: string;
+  readonly secretHash: string;
+} {
   const secret = given ?? Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64url");
   return { accessor: crypto.randomUUID(), secret, secretHash: hashSecret(secret) };
 }
 
-function tokenAnswer({ replica }: Context, respond: Responder, accessor: string): Response {
+function tokenResponse({ replica }: Context, respond: Responder, accessor: string): Response {
   const row = replica.fsm.acl.token(accessor);
   if (row === undefined) throw new ApiError("not_found", "There is no such token");
   return respond.json(tokenFields(accessor, row));

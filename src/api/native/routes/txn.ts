@@ -32,15 +32,9 @@ const OPERATIONS_MAX = 128;
 
 export function transactionRoute(router: Router): void {
   router.post("/kv/txn", transact, {
-    needs: { askedByHandler: { resource: "kv", capability: "write" } },
+    needs: { checkedByHandler: { resource: "kv", capability: "write" } },
     summary: "Applies up to 128 operations atomically",
-    query: [
-      parameter(
-        "dry_run",
-        "boolean",
-        "writes nothing, and gives the effect of each set and delete: created, changed, unchanged or deleted",
-      ),
-    ],
+    query: [parameter("dry_run", "boolean", "writes nothing, and reports the effect of each `set` and `delete`")],
     body: jsonBody(TXN_BODY),
     idempotencyKey: "taken",
     responses: {
@@ -81,10 +75,10 @@ export async function transact(context: ServerContext, call: Call, query: Query)
     await untilReadable(context.replica, { isConsistent: true, signal: call.request.signal });
     return call.respond.json({ results: previewOf(context.replica.fsm, call.caller, operations) });
   }
-  refuseLargeRead(context, operations);
+  rejectLargeRead(context, operations);
   const command: KvCommand = { kind: "kv-txn", operations };
   const isReading = operations.every(({ op }) => op === "get" || op === "check-index");
-  // A transaction that only reads may be repeated, so its idempotency key is not remembered.
+  // A transaction that only reads may be repeated, so its idempotency key is not stored.
   const result = await write(
     context,
     call,
@@ -123,9 +117,9 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
     throw badRequest(`${field}.op`, `must be set, delete, get or check-index: it is ${JSON.stringify(op)}`);
   }
   const unknown = unknownField(one, OPERATION_BODIES[op]);
-  // Above all a condition that would be ignored: a key's own PUT takes cas, an operation does not.
+  // Most importantly, a condition must not be ignored: a PUT of a key takes `cas`, but an operation does not.
   if (unknown !== undefined) {
-    throw badRequest(`${field}.${unknown}`, `is no field of ${op}; it takes ${namesOf(OPERATION_BODIES[op])}`);
+    throw badRequest(`${field}.${unknown}`, `is not a field of ${op}; it takes ${namesOf(OPERATION_BODIES[op])}`);
   }
   if (typeof text !== "string") throw badRequest(`${field}.key`, "must be text");
   const key = checkKey(utf8(text));
@@ -139,8 +133,8 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
   throw badRequest(`${field}.index`, "must be a whole number from 0");
 }
 
-/** All that it reads goes into one answer. @throws ApiError too_large */
-function refuseLargeRead({ replica, limits }: Context, operations: readonly KvOperation[]): void {
+/** Everything that a transaction reads goes into one response. @throws ApiError too_large */
+function rejectLargeRead({ replica, limits }: Context, operations: readonly KvOperation[]): void {
   // A transaction reads its own earlier writes.
   const written = new Map<string, number>();
   let size = 0;

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX, VERSION } from "../../../base/index.ts";
 import { membersNow } from "./upgrade.ts";
 
-test("membersNow() has the release that each member runs, though its record names the one before", () => {
+test("membersNow() has the release that each member runs, even if its record has the previous one", () => {
   const old = { version: "0.1.0", commandVersion: 1 };
   const members = new Map(["a~0", "b~0", "c~0"].map((key) => [key, old]));
   const peers = [

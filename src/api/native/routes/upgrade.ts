@@ -25,17 +25,16 @@ export function upgradeRoutes(router: Router): void {
     });
 }
 
-interface Standing {
+interface VersionStatus {
   readonly current: number;
-  /** The highest version that all members understand. */
+  /** The highest version that all members support. */
   readonly reachable: number;
-  /** Members that understand a lower version than other members. */
+  /** Members that support a lower version than other members. */
   readonly behind: readonly string[];
 }
 
 /**
- * The members with the release that each runs now, as far as this node knows. After an upgrade, their records name the
- * old one for up to a second more.
+ * The members with the release that each runs now, as far as this node knows. After an upgrade, their member records show the old release for up to a second.
  */
 export function membersNow({ replica }: Context) {
   const { core, self } = replica.status();
@@ -47,19 +46,19 @@ export function membersNow({ replica }: Context) {
   });
 }
 
-function standing(context: Context): Standing {
+function versionStatus(context: Context): VersionStatus {
   const { membership } = context.replica.status().core;
   const members = membersNow(context).map(({ member }) => member);
   const known = members.map(({ commandVersion }) => commandVersion);
   const best = Math.max(...known);
   const behind = members
     .filter(({ commandVersion }) => commandVersion < best)
-    .map(({ id, version, commandVersion }) => `${id} (release ${version}) understands ${commandVersion} at most`);
+    .map(({ id, version, commandVersion }) => `${id} (release ${version}) supports at most ${commandVersion}`);
   return { current: membership.clusterVersion, reachable: Math.min(...known), behind };
 }
 
 function upgradeStatus(context: Context, { respond }: Call): Response {
-  const { current, reachable, behind } = standing(context);
+  const { current, reachable, behind } = versionStatus(context);
   const { membership } = context.replica.status().core;
   return respond.json({
     cluster_version: current,
@@ -75,13 +74,13 @@ function upgradeStatus(context: Context, { respond }: Call): Response {
   });
 }
 
-/** Raises the cluster version to the highest one that all members understand. Older releases can never join again. */
+/** Raises the cluster version to the highest one that all members support. Older releases can never join again. */
 async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Response> {
   if (context.replica.status().core.role !== "leader") throw notLeading(context);
-  const { current, reachable, behind } = standing(context);
+  const { current, reachable, behind } = versionStatus(context);
   if (reachable <= current) {
     if (behind.length === 0) return respond.json({ message: "Nothing to raise", cluster_version: current });
-    const why = `Nothing was raised: ${behind.join(", ")}. Upgrade it first, or let it leave`;
+    const why = `Nothing was raised: ${behind.join(", ")}. Upgrade or remove it first`;
     throw new ApiError("conflict", why, { fields: { reason: "unsupported-version" } });
   }
   const outcome = await context.replica.change([
@@ -89,7 +88,7 @@ async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Res
     { kind: "raise-version", version: reachable },
   ]);
   finish(outcome, "The cluster version was not raised");
-  context.logger.warn("The cluster version was raised: older releases cannot be part of it any more", {
+  context.logger.warn("The cluster version was raised: older releases can no longer join", {
     cluster_version: reachable,
     request_id: respond.requestId,
   });

@@ -15,13 +15,13 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   readonly deny: () => void;
   /** A token or policy changes, whoever it belongs to. */
   readonly changeRights: () => void;
-  /** Ends of the waits that something else than a change ended. */
+  /** The waits that ended without a change. */
   readonly woken: () => number;
-  /** How often it was asked whether the watch is still allowed. */
+  /** The number of permission checks. */
   readonly asked: () => number;
-  /** From now on this node hears no leader. */
+  /** From now on this node has no contact with a leader. */
   readonly cutOff: () => void;
-  /** Begins to put a snapshot in the place of the state; the answer ends it. */
+  /** Starts to install a snapshot; the returned function completes that. */
   readonly restore: () => () => void;
   readonly read: () => Promise<string>;
 }> {
@@ -90,7 +90,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   };
 }
 
-test("an event of another cluster is answered with a reset, and one without a cluster is trusted", async () => {
+test("an event ID of another cluster causes a reset, and one without a cluster is trusted", async () => {
   for (const [lastId, first] of [
     ["1.0@c1.1", ": watching\nid: 1.0@c1.1\n\n"],
     ["1.0", ": watching\nid: 1.0@c1.1\n\n"],
@@ -104,7 +104,7 @@ test("an event of another cluster is answered with a reset, and one without a cl
   }
 });
 
-test("a watch that ends as rights were taken away names the place up to which it sent, not what it held back", async () => {
+test("a watch that ends on revocation reports the position of the last event sent, not of those withheld", async () => {
   const { put, deny, read } = await watching();
   expect(await read()).toBe(": watching\nid: 1\n\n");
   put("a/1");
@@ -114,7 +114,7 @@ test("a watch that ends as rights were taken away names the place up to which it
   expect(await read()).toStartWith("event: end\nid: 2\n");
 });
 
-test("a watch that waits is woken by a change of rights only when its own are gone", async () => {
+test("an ACL change wakes a waiting watch only if it lost its permission", async () => {
   const { deny, changeRights, woken, asked, read } = await watching();
   await read();
   const next = read();
@@ -130,7 +130,7 @@ test("a watch that waits is woken by a change of rights only when its own are go
   expect(await next).toStartWith("event: end\n");
 });
 
-test("a watch whose rights went right before it began to wait ends at once, too", async () => {
+test("a watch whose permission was revoked right before it began to wait ends at once, too", async () => {
   const { deny, changeRights, read } = await watching();
   await read();
   const next = read();
@@ -139,7 +139,7 @@ test("a watch whose rights went right before it began to wait ends at once, too"
   expect(await next).toStartWith("event: end\n");
 });
 
-test("a watch on a node that hears no leader for long ends, so that its reader goes to another one", async () => {
+test("a watch on a node without leader contact ends, so that its client switches to another node", async () => {
   const { cutOff, read } = await watching();
   await read();
   const next = read();
@@ -148,7 +148,7 @@ test("a watch on a node that hears no leader for long ends, so that its reader g
   expect(await next).toMatch(/^event: end\nid: 1\ndata: {"error":"stale"/);
 });
 
-test("a watch that is behind when a snapshot takes the place of the state is told so once, and nothing twice", async () => {
+test("a watch that is behind when a snapshot is installed gets one reset, and no event twice", async () => {
   const { put, restore, read } = await watching();
   await read();
   put("a/1");

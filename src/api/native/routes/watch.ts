@@ -24,9 +24,9 @@ export function watchRoute(router: Router): void {
     waits: true,
     summary: "Streams every change of a key or prefix as server-sent events",
     query: [
-      parameter("prefix", "string", "only keys that start with it"),
+      parameter("prefix", "string", "only keys with this prefix"),
       parameter("key", "string", "only this key"),
-      parameter("last_event_id", "string", "goes on behind this event, as the header Last-Event-ID does"),
+      parameter("last_event_id", "string", "resumes after this event, like the header `Last-Event-ID`"),
     ],
     responses: {
       200: { description: "an endless stream of events", content: { "text/event-stream": { schema: WATCH_EVENT } } },
@@ -34,21 +34,20 @@ export function watchRoute(router: Router): void {
   });
 }
 
-/** The place of a client whose last event belongs to another cluster: ahead of this one, so it gets a `reset`. */
-const ELSEWHERE: Position = { index: Infinity };
+/** The position of a client whose last event is from another cluster: ahead of this one, so it gets a `reset`. */
+const OTHER_CLUSTER: Position = { index: Infinity };
 
 type RowChange = Extract<ChangesSince, { kind: "changes" }>["changes"][number];
 
-/**
- * A comment keeps proxies from closing a stream on which nothing happens. A node that has not heard a leader for as
- * long has nothing to tell: its streams end, so that their readers go to another node.
+/** A comment after this time keeps proxies from closing an idle stream. A node without leader contact for as long ends its
+ * streams, so that their clients switch to another node.
  */
-const SILENCE_MS_MAX = 15_000;
+const KEEPALIVE_MS = 15_000;
 const CHANGES_AT_ONCE = 500;
 
 /**
- * Every change under a prefix (or of one key), in order, as server-sent events. Pulled by the reader: one that is slow
- * holds no memory here, and gets one `reset` when the changes it has not seen are gone. Never a silent gap.
+ * Every change under a prefix (or of one key), in order, as server-sent events. The client pulls them: a slow one uses no
+ * memory here, and gets one `reset` if the changes that it missed are no longer retained. There is never a silent gap.
  */
 export async function watch(context: Context, call: WatchCall, query: Query): Promise<Response> {
   const { request, respond, caller } = call;
@@ -57,16 +56,16 @@ export async function watch(context: Context, call: WatchCall, query: Query): Pr
   const scope = key === undefined ? { prefix: checkPrefix(query.text("prefix") ?? utf8("")) } : { key: checkKey(key) };
   const last = request.headers.get("last-event-id") ?? query.raw("last_event_id");
   const { lineage } = context.replica.freshness();
-  const resumed = last === undefined ? undefined : (positionOf("last_event_id", last, lineage) ?? ELSEWHERE);
-  const cut = cutOff(context);
-  if (cut !== undefined) throw cut;
-  const failure = await reach(
+  const resumed = last === undefined ? undefined : (positionOf("last_event_id", last, lineage) ?? OTHER_CLUSTER);
+  const stale = staleError(context);
+  if (stale !== undefined) throw stale;
+  const failure = await catchUp(
     context,
-    resumed === undefined || resumed === ELSEWHERE ? 0 : resumed.index,
+    resumed === undefined || resumed === OTHER_CLUSTER ? 0 : resumed.index,
     request.signal,
   );
   if (failure !== undefined) throw readFailure(failure);
-  // The server reads an answer to its end before it sends the head alone, and a watch has none.
+  // For HEAD, the server reads the body to its end before it sends the headers, and a watch never ends.
   if (request.method === "HEAD") return respond.bytes(new Uint8Array(0), { type: EVENTS, headers: EVENT_HEADERS });
   if (context.replica.watcherCount >= context.limits.watchersMax) throw readFailure({ kind: "too-many-watchers" });
   const stream = new WatchStream(context, scope, {
@@ -76,10 +75,10 @@ export async function watch(context: Context, call: WatchCall, query: Query): Pr
   return respond.bytes(stream.open(request.signal), { type: EVENTS, headers: EVENT_HEADERS });
 }
 
-function cutOff({ replica }: Context): ApiError | undefined {
+function staleError({ replica }: Context): ApiError | undefined {
   const { hasLeader, lastContactMs } = replica.freshness();
-  if (hasLeader || lastContactMs <= SILENCE_MS_MAX) return undefined;
-  const message = "This node has not heard a leader for long, so it cannot know of changes: use another one";
+  if (hasLeader || lastContactMs <= KEEPALIVE_MS) return undefined;
+  const message = "This node has lost contact with the leader, so it cannot report changes: use another one";
   return new ApiError("stale", message, { headers: { "Retry-After": "1" } });
 }
 
@@ -87,7 +86,7 @@ function cutOff({ replica }: Context): ApiError | undefined {
  * Catches up if the stream began on a node that is ahead of this one. If the client's position is still ahead after
  * that, it belongs to data that were lost.
  */
-async function reach({ replica }: Context, index: LogIndex, signal: AbortSignal): Promise<ReadFailure | undefined> {
+async function catchUp({ replica }: Context, index: LogIndex, signal: AbortSignal): Promise<ReadFailure | undefined> {
   const failure = await replica.prepareRead({ isConsistent: index > replica.fsm.stateIndex, signal });
   return failure?.kind === "no-leader"
     ? replica.prepareRead({ isConsistent: false, minIndex: index, signal })
@@ -101,7 +100,7 @@ class WatchStream {
   readonly #scope: KeyScope;
   readonly #covered: CoveredKeys;
   readonly #caller: WatchCall["caller"];
-  readonly #left = new AbortController();
+  readonly #closed = new AbortController();
   #position: Position;
 
   constructor(
@@ -118,34 +117,34 @@ class WatchStream {
   }
 
   open(signal: AbortSignal): ReadableStream<Uint8Array> {
-    signal.addEventListener("abort", () => this.#left.abort());
+    signal.addEventListener("abort", () => this.#closed.abort());
     return new ReadableStream<Uint8Array>(
       {
         start: (controller) => controller.enqueue(utf8(this.#opening())),
         pull: async (controller) => {
-          // A reader that is far behind asks for more at once. Without this, no other request would have a turn until
-          // it has everything.
+          // A client that is far behind pulls again at once. Without yielding, it would starve all other requests
+          // until it has caught up.
           await new Promise<void>((resolve) => this.#context.clock.defer(resolve));
           const from = this.#position;
           let text = this.#take() ?? (await this.#wait());
-          if (this.#left.signal.aborted) return;
-          // Last of all, as rights may have been taken away while it waited.
+          if (this.#closed.signal.aborted) return;
+          // Checked last, because permissions may have been revoked during the wait.
           const denial = this.#caller.denial();
           if (denial !== undefined) {
-            // The events are not sent: a client that comes back with rights again has not seen them.
+            // The events are not sent: a client that regains permission must resume before them.
             this.#position = from;
             text = this.#end(denial);
           }
           controller.enqueue(utf8(text.events));
           if (text.isLast) controller.close();
         },
-        cancel: () => this.#left.abort(),
+        cancel: () => this.#closed.abort(),
       },
       { highWaterMark: 0 },
     );
   }
 
-  /** Data are lost with the process of an agent with `--dev`, for example. */
+  /** The client can be ahead after data loss, such as a restart with `--dev`. */
   #opening(): string {
     return this.#position.index > this.#context.replica.fsm.stateIndex ? this.#reset() : this.#comment("watching");
   }
@@ -153,8 +152,7 @@ class WatchStream {
   /** The events to send now; undefined: there are none. */
   #take(): { readonly events: string; readonly isLast: boolean } | undefined {
     const { fsm } = this.#context.replica;
-    // A snapshot is taking the place of the state: to go on from here would send all changes again and again until it
-    // has.
+    // A snapshot is being installed. Continuing now would resend all changes repeatedly until it is done.
     if (fsm.stateIndex === 0) return undefined;
     const found = fsm.changes.changesSince(this.#position, CHANGES_AT_ONCE, this.#covered);
     if (found.kind === "compacted") return { events: this.#reset(), isLast: false };
@@ -166,7 +164,7 @@ class WatchStream {
     return { events: found.changes.map((change) => eventOf(change, this.#lineage(), gate)).join(""), isLast: false };
   }
 
-  /** The event `reset`: the client must read its keys again. Later events follow from this moment. */
+  /** The event `reset`: the client must read its keys again. Later events follow from this index. */
   #reset(): string {
     const { stateIndex: index } = this.#context.replica.fsm;
     this.#position = { index };
@@ -176,39 +174,39 @@ class WatchStream {
   async #wait(): Promise<{ readonly events: string; readonly isLast: boolean }> {
     const { index } = this.#position;
     const { replica, clock } = this.#context;
-    const rights = new AbortController();
-    let isAsked = false;
-    // Thousands of streams may wait. So only those that lost their rights are woken, and changes of rights that come
-    // together are looked at once.
-    const forget = replica.fsm.acl.onChange(() => {
-      if (isAsked) return;
-      isAsked = true;
+    const revoked = new AbortController();
+    let isScheduled = false;
+    // Thousands of streams may wait. So only those that lost their permission are woken, and a burst of ACL changes
+    // causes one check.
+    const unsubscribe = replica.fsm.acl.onChange(() => {
+      if (isScheduled) return;
+      isScheduled = true;
       clock.defer(() => {
-        isAsked = false;
-        if (this.#caller.denial() !== undefined) rights.abort();
+        isScheduled = false;
+        if (this.#caller.denial() !== undefined) revoked.abort();
       });
     });
-    // The rights may have gone since the last answer, before this listened.
-    if (this.#caller.denial() !== undefined) rights.abort();
+    // The permission may have been revoked between the last event and the subscription.
+    if (this.#caller.denial() !== undefined) revoked.abort();
     const failure = await replica.prepareRead({
       isConsistent: false,
       blocking: {
         scope: this.#scope,
         index,
-        waitMs: SILENCE_MS_MAX,
+        waitMs: KEEPALIVE_MS,
         // Without this, the position of a quiet scope would fall behind, and its client would get a `reset` once the
-        // changes since then are forgotten.
+        // changes since then are compacted.
         onUnchanged: (upTo) => (this.#position = { index: upTo }),
       },
-      signal: AbortSignal.any([this.#left.signal, rights.signal]),
+      signal: AbortSignal.any([this.#closed.signal, revoked.signal]),
     });
-    forget();
-    const end = failure === undefined ? cutOff(this.#context) : readFailure(failure);
+    unsubscribe();
+    const end = failure === undefined ? staleError(this.#context) : readFailure(failure);
     if (end !== undefined) return this.#end(end);
     return this.#take() ?? { events: this.#comment("nothing new"), isLast: false };
   }
 
-  /** A comment with the present position, so that a client without events can also resume here. */
+  /** A comment with the current position, so that a client without events can also resume here. */
   #comment(text: string): string {
     return `: ${text}\nid: ${this.#id()}\n\n`;
   }
@@ -221,7 +219,7 @@ class WatchStream {
     return eventId(this.#position, this.#lineage());
   }
 
-  /** Empty while nodes of release 0.1.0 may be members: they refuse ids that name a lineage. */
+  /** Empty while nodes of release 0.1.0 may be members: they reject IDs that name a lineage. */
   #lineage(): string {
     const { replica } = this.#context;
     return replica.clusterVersion() === CLUSTER_VERSION_MIN ? "" : replica.freshness().lineage;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { splitCheckId, toCheckId } from "./check-id.ts";
 
-test("an id of a check means one instance, whatever stands in the names", () => {
+test("a check ID is unambiguous, whatever the names contain", () => {
   const names = ["web", "pay:eu", "pay", "eu", "~", "~~", "a~b", "~.", "~:", ":~", "::", "~~.:", "a%3Ab"];
   const ids = new Set<string>();
   for (const name of names) {
@@ -14,6 +14,6 @@ test("an id of a check means one instance, whatever stands in the names", () => 
   expect(ids.size).toBe(names.length ** 2);
 });
 
-test("ids of names without a colon are as they always were", () => {
+test("the IDs of names without a colon are as in earlier releases", () => {
   expect(toCheckId("web", "a~b", "http")).toBe("service:web:a~b:http");
 });

@@ -1,6 +1,6 @@
 /**
- * The id of a check: `service:NAME:INSTANCE`, followed by the name of the check if the cluster runs it. A colon within
- * a name is written `~.`, so that each id means one check. A tilde is doubled only where `~.` could be meant.
+ * The ID of a check: `service:NAME:INSTANCE`, followed by the name of the check if the cluster runs it. A colon within
+ * a name is written `~.`, so that IDs are unambiguous. A tilde is doubled only where `~.` could be meant.
  */
 export function toCheckId(...names: readonly string[]): string {
   return ["service", ...names.map((name) => name.replace(/~(?=[.~:])/g, "~~").replaceAll(":", "~."))].join(":");

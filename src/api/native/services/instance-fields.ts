@@ -2,7 +2,7 @@ import { formatDuration } from "../../../app/index.ts";
 import { overallStatus, type ServiceEntry } from "../../../fsm/index.ts";
 import { toCheckId } from "./check-id.ts";
 
-/** An instance of a service, as answers show it. */
+/** The fields of a service instance in responses. */
 export function instanceFields(entry: ServiceEntry): Readonly<Record<string, unknown>> {
   const { id, row } = entry;
   return {
@@ -30,13 +30,13 @@ function runFields(check: ServiceEntry["row"]["checks"][number]): Readonly<Recor
   };
 }
 
-/** The checks of an instance: its TTL or the reports of its owner, and the checks that the cluster runs. */
+/** The checks of an instance: its TTL or the application's reports, and the checks that the cluster runs. */
 export function checksOf({ name, id, row }: ServiceEntry): readonly Readonly<Record<string, unknown>>[] {
   const { status, output, ttlMs, checks, checkStates } = row;
   const kind = ttlMs === 0 ? "reported" : "ttl";
   const own = { id: toCheckId(name, id), name: kind, service: name, instance: id, status, output };
-  // The owner has never reported anything: only the checks of the cluster count.
-  const isSilent = ttlMs === 0 && checks.length > 0 && status === "passing" && output === "";
+  // The application has never reported a status, so only the active checks count.
+  const hasNoReport = ttlMs === 0 && checks.length > 0 && status === "passing" && output === "";
   const active = checks.map((check, at) => ({
     id: toCheckId(name, id, check.name),
     name: check.name,
@@ -47,5 +47,5 @@ export function checksOf({ name, id, row }: ServiceEntry): readonly Readonly<Rec
     // Other checks are not run, such as that of a maintenance.
     ...(check.intervalMs === 0 ? {} : runFields(check)),
   }));
-  return isSilent ? active : [own, ...active];
+  return hasNoReport ? active : [own, ...active];
 }

@@ -6,21 +6,21 @@ import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import { readableServices, shownServices } from "./readable-services.ts";
 
-/** One after the other. Undefined: a step whose instance does not match. */
+/** One instance per step. Undefined: a step whose instance does not match. */
 type Instances = Generator<ServiceEntry | undefined>;
 
 interface InstanceList extends Pick<List, "isOfNow"> {
   /** The service; missing: all. */
   readonly name?: string;
-  /** Runs after the wait, and before the list is made. */
+  /** Runs after the wait, and before the list is built. */
   readonly prepare?: () => Promise<void>;
   /** The instances are sorted by service. */
   readonly fields: (instances: Instances) => FieldsInSteps;
 }
 
 /**
- * Waits as the parameters say, then answers with the instances that match them. @throws ApiError not_found if the
- * service has none at all
+ * Waits as the read parameters require, then responds with the instances that match the filters.
+ * @throws ApiError not_found if the service has no instances at all
  */
 export async function answerInstances(
   context: Context,
@@ -34,8 +34,8 @@ export async function answerInstances(
   await prepare?.();
   const readable = await readableServices(call, query);
   const found: List["fields"] = (gate, reach) => {
-    const isSeen = shownServices(reach);
-    const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isSeen(entry.name);
+    const isVisible = shownServices(reach);
+    const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isVisible(entry.name);
     return fields(matching(context.replica.fsm.services.list(name), isShown, name, gate));
   };
   return answerList(context, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
@@ -47,14 +47,14 @@ function* matching(
   name: string | undefined,
   gate: OutputGate,
 ): Instances {
-  let isThere = name === undefined;
+  let exists = name === undefined;
   for (const entry of instances) {
-    isThere = true;
+    exists = true;
     const isShown = isWanted(entry);
     if (isShown) gate.service(entry.name);
     yield isShown ? entry : undefined;
   }
-  if (!isThere) throw new ApiError("not_found", `No instance of ${name ?? ""} is registered`, { fields: { name } });
+  if (!exists) throw new ApiError("not_found", `No instance of ${name ?? ""} is registered`, { fields: { name } });
 }
 
 /** @throws ApiError */

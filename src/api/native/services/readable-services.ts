@@ -5,14 +5,14 @@ import { demandSome, ReadableNames } from "../readable.ts";
 import { onEveryService } from "../rights.ts";
 import type { Call } from "../route.ts";
 
-/** Whether a list shows all services, or those alone that the client may read. @throws ApiError (or rejects with one) */
+/** With `?readable`, limits a list to the services that the client can read. @throws ApiError (or rejects with one) */
 export async function readableServices({ caller }: Pick<Call, "caller">, query: Query): Promise<Pick<List, "reach">> {
   if (!query.flag("readable")) return {};
   await demandSome(caller, "service", { prefix: "", needs: onEveryService("service")() });
   return { reach: () => caller.reach("service") };
 }
 
-/** Tells for each name whether the list shows it. */
+/** A predicate for the service names that a list may include. */
 export function shownServices(reach: Reach | undefined): (name: string) => boolean {
   const names = reach && new ReadableNames(reach, "service");
   return (name) => names?.allows(name) ?? true;

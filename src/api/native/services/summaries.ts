@@ -24,7 +24,7 @@ class Summary {
   }
 }
 
-/** The services of instances that are sorted by service. */
+/** Groups instances, which must be sorted by service, into a summary for each service. */
 export function* summaries(
   instances: Iterable<ServiceEntry | undefined>,
   details: ServiceDetails | undefined,
