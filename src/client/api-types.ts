@@ -491,6 +491,14 @@ export interface HistoryErased {
   readonly current: boolean;
 }
 
+/** The index was raised, or was already as high. */
+export interface IndexAdvanced {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The Raft index of this write. */
+  readonly modify_index: number;
+}
+
 /** The matches. */
 export interface InstanceSearch {
   /** The first 50, exact matches first. */

@@ -4,6 +4,7 @@ import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { INDEX_ADVANCED } from "../schemas/cluster.ts";
 
 /** Far below 2^53, up to which indexes are exact. */
 const INDEX_MAX = 2 ** 47;
@@ -13,10 +14,10 @@ export function advanceIndexRoute(router: Router): void {
     needs: CLUSTER_ADMIN,
     summary: "Raises the index, which is etcd's revision, and compacts the revisions below it; it cannot be lowered",
     query: [parameter("to", "integer", "the lowest index from now on, at most 2^47 (required)")],
-    answers: {
-      200: "raised, or already as high",
-      409: "a restore is running, or the cluster version is below 4",
+    responses: {
+      200: INDEX_ADVANCED,
       ...WRITE_FAILURES,
+      409: "a restore is running, or the cluster version is below 4",
     },
   });
 }

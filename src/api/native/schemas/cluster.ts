@@ -175,6 +175,11 @@ export const LEADERSHIP_TRANSFERRED = model(
   },
 );
 
+export const INDEX_ADVANCED = model("IndexAdvanced", "the index was raised, or was already as high", {
+  message: MESSAGE,
+  modify_index: WRITE_INDEX,
+});
+
 export const UPGRADE_STATUS = model("UpgradeStatus", "the versions", {
   cluster_version: CLUSTER_VERSION,
   next_version: nullable(integer("the version that finalizing would set; null: no higher one is supported by all")),
