@@ -55,7 +55,7 @@ export function hintOf({ headers }: Request, value: Uint8Array): string | undefi
 export function valueOf(body: Readonly<Record<string, unknown>>): Uint8Array {
   const { value, value_base64: base64 } = body;
   if ((value === undefined) === (base64 === undefined))
-    throw badRequest("value", "or value_base64 is required, but not both");
+    throw badRequest("value", "or value_base64 must be given, but not both");
   if (value !== undefined) {
     if (typeof value !== "string")
       throw badRequest("value", "must be a string: send binary data as value_base64, and serialize other JSON values");
