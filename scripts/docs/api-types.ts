@@ -2,7 +2,7 @@ import type { Schema } from "../../src/api/native/schemas/schema.ts";
 import { namedSchemas } from "../../src/api/native/testing/declared-routes.ts";
 
 const HEAD = `// The responses of Konsul's HTTP API. Generated from src/api/native/schemas by \`bun scripts/docs.ts\`: do not edit.
-// oxlint-disable max-lines, typescript/array-type, modules/layering`;
+// oxlint-disable max-lines, typescript/array-type`;
 
 /** The response schemas as TypeScript types without imports. */
 export function apiTypes(): string {

@@ -1,5 +1,5 @@
 // The responses of Konsul's HTTP API. Generated from src/api/native/schemas by `bun scripts/docs.ts`: do not edit.
-// oxlint-disable max-lines, typescript/array-type, modules/layering
+// oxlint-disable max-lines, typescript/array-type
 
 /** The request had no token. */
 export interface AnonymousToken {
