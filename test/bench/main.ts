@@ -11,6 +11,7 @@ import { failover } from "./failover.ts";
 import { floor } from "./floor.ts";
 import { footprint } from "./footprint.ts";
 import { growth } from "./growth.ts";
+import { etcdCalls } from "./etcd-calls.ts";
 import { grpc } from "./grpc.ts";
 import { heartbeats } from "./heartbeats.ts";
 import { handedWrites } from "./handed-writes.ts";
@@ -35,6 +36,7 @@ const ALL: readonly Bench[] = [
   againstReleases,
   grpc,
   etcdApi,
+  etcdCalls,
   prototype,
   floor,
   handedWrites,

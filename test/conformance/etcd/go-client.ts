@@ -38,6 +38,7 @@ export async function startGoCase(name: string, flags: GoFlags) {
   })();
   return {
     log: () => log,
+    cpuMicros: () => Number(child.resourceUsage()?.cpuTime.total),
     finish: async () => {
       await child.stdin.end();
       const [result, code] = await Promise.all([child.stdout.text(), child.exited, logged]);
