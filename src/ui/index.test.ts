@@ -1,46 +1,46 @@
 import { expect, test } from "bun:test";
 import { pageAnswer } from "./index.ts";
 
-function ask(path: string, more: RequestInit = {}): Response {
+function get(path: string, more: RequestInit = {}): Response {
   return pageAnswer(new Request(`http://localhost${path}`, more), path);
 }
 
 test("every path below /ui/ gives the page, whose files are there", async () => {
-  const page = await ask("/ui/services").text();
-  expect(page).toBe(await ask("/ui/").text());
+  const page = await get("/ui/services").text();
+  expect(page).toBe(await get("/ui/").text());
   const files = [...page.matchAll(/(?:src|href)="(\/ui\/[^"]+)"/g)].map(([, path = ""]) => path);
   expect(files).toHaveLength(2);
   for (const file of files) {
-    const answer = ask(file);
-    expect([file, answer.status, answer.headers.get("cache-control")]).toEqual([
+    const response = get(file);
+    expect([file, response.status, response.headers.get("cache-control")]).toEqual([
       file,
       200,
       expect.stringContaining("immutable"),
     ]);
-    expect((await answer.text()).length).toBeGreaterThan(1000);
+    expect((await response.text()).length).toBeGreaterThan(1000);
   }
 });
 
 test("nothing inline is in the page, and its policy allows nothing inline", async () => {
-  const answer = ask("/ui/");
-  const policy = answer.headers.get("content-security-policy") ?? "";
+  const response = get("/ui/");
+  const policy = response.headers.get("content-security-policy") ?? "";
   expect(policy).toContain("script-src 'self';");
   expect(policy).not.toContain("unsafe");
-  expect(await answer.text()).not.toMatch(/<style|<script(?![^>]* src=)|style=|\son\w+=/);
+  expect(await response.text()).not.toMatch(/<style|<script(?![^>]* src=)|style=|\son\w+=/);
 });
 
 test("the first view takes less than 50 KB", async () => {
-  const page = await ask("/ui/").text();
+  const page = await get("/ui/").text();
   let size = page.length;
   for (const [, path = ""] of page.matchAll(/(?:src|href)="(\/ui\/[^"]+)"/g)) {
-    const answer = ask(path, { headers: { "Accept-Encoding": "gzip, br" } });
-    expect(answer.headers.get("content-encoding")).toBe("gzip");
-    size += (await answer.arrayBuffer()).byteLength;
+    const response = get(path, { headers: { "Accept-Encoding": "gzip, br" } });
+    expect(response.headers.get("content-encoding")).toBe("gzip");
+    size += (await response.arrayBuffer()).byteLength;
   }
   expect(size).toBeLessThan(50_000);
 });
 
 test("the page takes GET alone, and a file of another release is not found", () => {
-  expect(ask("/ui/", { method: "POST" }).status).toBe(405);
-  expect(ask("/ui/page-0000.js").status).toBe(404);
+  expect(get("/ui/", { method: "POST" }).status).toBe(405);
+  expect(get("/ui/page-0000.js").status).toBe(404);
 });

@@ -1,7 +1,7 @@
-import { buildPage } from "./build-page.ts" with { type: "macro" };
+import { bundleUi } from "./bundle.ts" with { type: "macro" };
 
 const FILES: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map(
-  Object.entries(buildPage()).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, "base64"))]),
+  Object.entries(bundleUi()).map(([name, text]) => [name, Uint8Array.from(Buffer.from(text, "base64"))]),
 );
 const PAGE = "page.html";
 

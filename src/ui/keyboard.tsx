@@ -1,16 +1,16 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { Question } from "./components/question.tsx";
-import { actions, forgetAction } from "./state/actions.ts";
+import { ConfirmDialog } from "./components/confirm-dialog.tsx";
+import { actions, removeAction } from "./state/undo.ts";
 import { clock } from "./text/times.tsx";
-import { isFinding, typeEarly } from "./state/finding.ts";
+import { isPaletteOpen, bufferKey } from "./state/command-palette.ts";
 import { go, page, query, to } from "./router.ts";
 
-const PLACE = "konsul-letters";
+const STORAGE_KEY = "konsul-letters";
 const isHelpShown = signal(false);
 const isUndoAsked = signal(false);
 /** Screen readers and voice control use letters themselves: they can be turned off. */
-const hasLetters = signal(localStorage.getItem(PLACE) !== "off");
+const hasLetterShortcuts = signal(localStorage.getItem(STORAGE_KEY) !== "off");
 
 const PAGES: Readonly<Record<string, string>> = {
   o: "",
@@ -51,8 +51,8 @@ export function startKeyboard(): void {
   document.addEventListener("keydown", (event) => {
     if ((event.ctrlKey || event.metaKey) && event.key === "s") save(event);
     else if ((event.ctrlKey || event.metaKey) && event.key === "k")
-      press(event, () => (isFinding.value = !isFinding.value));
-    else if (isFinding.value) typeEarly(isField(event.target) ? "" : event.key);
+      press(event, () => (isPaletteOpen.value = !isPaletteOpen.value));
+    else if (isPaletteOpen.value) bufferKey(isField(event.target) ? "" : event.key);
     else if (event.key === "Escape") leave();
     else if (!event.ctrlKey && !event.metaKey && !event.altKey && !isField(event.target)) letter(event);
   });
@@ -80,7 +80,7 @@ function leave(): void {
 function letter(event: KeyboardEvent): void {
   const { key } = event;
   if (key === "?") isHelpShown.value = !isHelpShown.value;
-  if (!hasLetters.value) return;
+  if (!hasLetterShortcuts.value) return;
   const target = before === "g" ? PAGES[key] : undefined;
   before = key;
   if (target !== undefined) {
@@ -122,23 +122,23 @@ function moveTo(step: 1 | -1): void {
 }
 
 /** Opens with the letter for it, and asks: the reader may look at something else by now. */
-export function UndoQuestion(): JSX.Element | null {
+export function UndoDialog(): JSX.Element | null {
   const [last] = actions.value;
   if (!isUndoAsked.value || last === undefined) return null;
   return (
-    <aside class="keys-help" aria-label="Undo">
-      <Question
-        yes="Undo"
-        onYes={async () => {
+    <aside class="bottom-panel" aria-label="Undo">
+      <ConfirmDialog
+        confirmLabel="Undo"
+        onConfirm={async () => {
           await last.undo();
           // First, or the question would go on to the action before.
           isUndoAsked.value = false;
-          forgetAction(last);
+          removeAction(last);
         }}
         onClose={() => (isUndoAsked.value = false)}
       >
         {last.text} {last.name} at {clock(last.at, true)}
-      </Question>
+      </ConfirmDialog>
     </aside>
   );
 }
@@ -146,11 +146,11 @@ export function UndoQuestion(): JSX.Element | null {
 export function KeyboardHelp(): JSX.Element | null {
   if (!isHelpShown.value) return null;
   const change = (): void => {
-    hasLetters.value = !hasLetters.value;
-    localStorage.setItem(PLACE, hasLetters.value ? "on" : "off");
+    hasLetterShortcuts.value = !hasLetterShortcuts.value;
+    localStorage.setItem(STORAGE_KEY, hasLetterShortcuts.value ? "on" : "off");
   };
   return (
-    <aside class="keys-help" aria-label="Keyboard">
+    <aside class="bottom-panel" aria-label="Keyboard">
       {KEYS.map(([keys, does]) => (
         <span key={keys}>
           {keys.split(" ").map((key) => (
@@ -159,8 +159,8 @@ export function KeyboardHelp(): JSX.Element | null {
           {does}
         </span>
       ))}
-      <button type="button" class="plain" onClick={change}>
-        Turn letters {hasLetters.value ? "off" : "on"}
+      <button type="button" class="text-button" onClick={change}>
+        Turn letters {hasLetterShortcuts.value ? "off" : "on"}
       </button>
     </aside>
   );

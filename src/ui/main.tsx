@@ -1,15 +1,15 @@
 // oxlint-disable-next-line import/no-unassigned-import -- the first request leaves while the rest of the page starts
-import "./state/first-beat.ts";
+import "./state/first-poll.ts";
 import { render } from "preact";
-import { Page, pageTitle, startWhereOpen } from "./page.tsx";
+import { App, pageTitle, redirectToPermittedPage } from "./app.tsx";
 import { startKeyboard } from "./keyboard.tsx";
 import { startRouter } from "./router.ts";
-import { showInTab } from "./state/verdict.ts";
-import { markOddCharacters } from "./text/odd-characters.ts";
+import { showStatusInBrowserTab } from "./state/cluster-status.ts";
+import { escapeInvisibleCharacters } from "./text/invisible-characters.ts";
 
-markOddCharacters();
+escapeInvisibleCharacters();
 startRouter();
-startWhereOpen();
+redirectToPermittedPage();
 startKeyboard();
-showInTab(pageTitle);
-render(<Page />, document.body);
+showStatusInBrowserTab(pageTitle);
+render(<App />, document.body);

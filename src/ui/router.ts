@@ -45,13 +45,13 @@ export function go(address: string): void {
 }
 
 /** As `go`, and going back does not lead to the address of now. */
-export function goInstead(address: string): void {
+export function redirect(address: string): void {
   history.replaceState(history.state, "", address);
   place.value = new URL(location.href);
 }
 
 /** Changes parameters where the reader is, such as a filter: going back does not pass each letter. */
-export function refine(parameters: Readonly<Record<string, string>>): void {
+export function updateQuery(parameters: Readonly<Record<string, string>>): void {
   const url = new URL(location.href);
   for (const [key, value] of Object.entries(parameters)) {
     if (value === "") url.searchParams.delete(key);

@@ -48,7 +48,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.getByLabel("Name", { exact: true }).fill("night shift");
     await page.getByLabel("Policy", { exact: true }).selectOption("global-management");
     await page.getByRole("button", { name: "Make the token" }).click();
-    const secret = (await page.locator(".sure code").textContent()) ?? "";
+    const secret = (await page.locator(".dialog code").textContent()) ?? "";
     const own = await node.call("GET /acl/tokens/self", undefined, { "x-konsul-token": secret });
     expect(own.body).toMatchObject({ description: "night shift" });
     await page.getByRole("button", { name: "Close" }).click();

@@ -63,8 +63,8 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await sees(page, "Changed at");
     const stopped = /\d\d:\d\d/.exec((await page.locator(".clock").textContent()) ?? "")?.[0];
     expect([undefined, early, clock()]).toContain(stopped);
-    for (const place of [".clock", ".say"]) await page.locator(place, { hasText: /\d\d:\d\d/ }).waitFor();
-    const shown = [await page.locator(".clock").textContent(), await page.locator(".say").textContent()];
+    for (const place of [".clock", ".description"]) await page.locator(place, { hasText: /\d\d:\d\d/ }).waitFor();
+    const shown = [await page.locator(".clock").textContent(), await page.locator(".description").textContent()];
     const times = shown.map((text) => /\d\d:\d\d/.exec(text ?? "")?.[0] ?? "");
     const late = clock();
     expect(times.filter((time) => time !== early && time !== late)).toEqual([]);

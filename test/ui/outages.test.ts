@@ -34,6 +34,6 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
     await page.getByRole("button", { name: "Last hour" }).click();
     await outage.waitFor();
     // It is one, or this fails.
-    await page.locator(".span-line .down").waitFor({ state: "attached" });
+    await page.locator(".range-chart .down").waitFor({ state: "attached" });
   });
 });

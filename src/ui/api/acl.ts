@@ -1,5 +1,5 @@
 import { list, nullable, number, object, or, text } from "./decode.ts";
-import { ask, send } from "./request.ts";
+import { requestJson, send } from "./request.ts";
 
 const TOKEN = object({
   accessor_id: text,
@@ -12,12 +12,12 @@ const MADE = object({ accessor_id: text, secret: text });
 export type Token = ReturnType<typeof TOKEN>;
 
 export async function readTokens(signal: AbortSignal): Promise<readonly Token[]> {
-  return (await ask("/acl/tokens", TOKENS, { signal })).tokens;
+  return (await requestJson("/acl/tokens", TOKENS, { signal })).tokens;
 }
 
 /** The token of this tab. @throws Problem `conflict` where access control is off */
 export async function readOwnToken(signal: AbortSignal): Promise<Token> {
-  return ask("/acl/tokens/self", TOKEN, { signal });
+  return requestJson("/acl/tokens/self", TOKEN, { signal });
 }
 
 export interface NewToken {
@@ -30,7 +30,7 @@ export interface NewToken {
 /** The secret of the new token. It is told this once. */
 export async function createToken({ description, policies, ttl }: NewToken): Promise<string> {
   const json = { description, policies, ...(ttl === "" ? {} : { ttl }) };
-  return (await ask("/acl/tokens", MADE, { method: "POST", json })).secret;
+  return (await requestJson("/acl/tokens", MADE, { method: "POST", json })).secret;
 }
 
 export async function deleteToken(accessor: string): Promise<void> {
@@ -68,9 +68,9 @@ type Preview = ReturnType<typeof PREVIEW>;
 
 /** What rules would open now, which are given as JSON. Nothing is changed. */
 export async function previewRules(rules: string, signal: AbortSignal): Promise<Preview> {
-  return ask("/acl/preview", PREVIEW, { method: "POST", json: { rules: JSON.parse(rules) as unknown }, signal });
+  return requestJson("/acl/preview", PREVIEW, { method: "POST", json: { rules: JSON.parse(rules) as unknown }, signal });
 }
 
 export async function readPolicies(signal: AbortSignal): Promise<readonly Policy[]> {
-  return (await ask("/acl/policies", POLICIES, { signal })).policies;
+  return (await requestJson("/acl/policies", POLICIES, { signal })).policies;
 }

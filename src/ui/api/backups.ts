@@ -1,5 +1,5 @@
 import { flag, list, map, number, object, or, text } from "./decode.ts";
-import { ask, send } from "./request.ts";
+import { requestJson, send } from "./request.ts";
 
 const BACKUPS = object({
   backups: list(object({ time: text, index: number, size_bytes: number, token: or(text, "") })),
@@ -7,14 +7,14 @@ const BACKUPS = object({
 export type Backup = ReturnType<typeof BACKUPS>["backups"][number];
 
 export async function readBackups(signal: AbortSignal): Promise<readonly Backup[]> {
-  return (await ask("/cluster/backups", BACKUPS, { signal })).backups;
+  return (await requestJson("/cluster/backups", BACKUPS, { signal })).backups;
 }
 
 /** A backup may be large, and a cluster that is asked for one busy. */
-const PATIENCE_MS = 3_600_000;
+const TIMEOUT_MS = 3_600_000;
 
 export async function takeBackup(): Promise<Blob> {
-  return (await send("/snapshot", { timeoutMs: PATIENCE_MS })).blob();
+  return (await send("/snapshot", { timeoutMs: TIMEOUT_MS })).blob();
 }
 
 const COUNTS = object({ keys: number, services: number, tokens: number, policies: number, sessions: number });
@@ -34,9 +34,9 @@ export type CheckedBackup = ReturnType<typeof CHECKED>;
 
 /** Reads the whole backup on the server and changes nothing. @throws Problem with the damage */
 export async function checkBackup(file: File): Promise<CheckedBackup> {
-  return ask("/snapshot?check", CHECKED, { method: "PUT", body: file, timeoutMs: PATIENCE_MS });
+  return requestJson("/snapshot?check", CHECKED, { method: "PUT", body: file, timeoutMs: TIMEOUT_MS });
 }
 
 export async function restoreBackup(file: File): Promise<void> {
-  await send("/snapshot", { method: "PUT", body: file, timeoutMs: PATIENCE_MS });
+  await send("/snapshot", { method: "PUT", body: file, timeoutMs: TIMEOUT_MS });
 }

@@ -1,6 +1,6 @@
 import { CHANGE_TIME, flag, list, map, nullable, number, object, or, text, type Decoder } from "./decode.ts";
-import { shared } from "../state/own-changes.ts";
-import { ask, withQuery } from "./request.ts";
+import { maxAge } from "../state/own-changes.ts";
+import { requestJson, withQuery } from "./request.ts";
 
 /** The level, a sentence, and an explanation in which `{since}` stands for the time. */
 const SAYING = { level: text, title: text, text, since: nullable(text) };
@@ -80,17 +80,17 @@ const ATTENTION = object({
 export type Attention = ReturnType<typeof ATTENTION>;
 
 export async function readAttention(): Promise<Attention> {
-  return ask("/cluster/attention", ATTENTION, { timeoutMs: 3000 });
+  return requestJson("/cluster/attention", ATTENTION, { timeoutMs: 3000 });
 }
 
 /** `[kind, from, to]` in milliseconds since 1970; without an end it goes on. */
-export type Stretch = readonly [kind: string, from: number, to: number | null];
+export type Interval = readonly [kind: string, from: number, to: number | null];
 
-const stretch: Decoder<Stretch> = (value, at) => {
+const interval: Decoder<Interval> = (value, at) => {
   const parts = Array.isArray(value) ? value : [];
   return [text(parts[0], at), number(parts[1], at), nullable(number)(parts[2], at)];
 };
-export const DAY: Decoder<readonly Stretch[]> = or(list(stretch), []);
+export const DAY: Decoder<readonly Interval[]> = or(list(interval), []);
 
 const SERVERS = object({
   servers: list(
@@ -121,7 +121,7 @@ export type Servers = ReturnType<typeof SERVERS>;
 export type Server = Servers["servers"][number];
 
 export async function readServers(signal: AbortSignal): Promise<Servers> {
-  return ask(withQuery("/cluster/servers", shared()), SERVERS, { signal });
+  return requestJson(withQuery("/cluster/servers", maxAge()), SERVERS, { signal });
 }
 
 const pair: Decoder<readonly [index: number, ms: number]> = (value, at) => {
@@ -132,5 +132,5 @@ const TIMES = object({ times: list(pair) });
 
 /** When the log was at which index, ascending. */
 export async function readTimes(after: number): Promise<readonly (readonly [index: number, ms: number])[]> {
-  return (await ask(withQuery("/cluster/times", { after }), TIMES)).times;
+  return (await requestJson(withQuery("/cluster/times", { after }), TIMES)).times;
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { list, map, nullable, number, object, or, text, WrongShape } from "./decode.ts";
+import { list, map, nullable, number, object, or, text, DecodeError } from "./decode.ts";
 
 const ROWS = object({
   rows: list(object({ name: text, size: nullable(number), tag: or(text, "none"), by: map(number) })),
@@ -20,5 +20,5 @@ test("another answer is refused with the name of the part that is wrong", () => 
     [{ rows: [{ ...right, size: "1" }] }, "size is not a number"],
     [{ rows: [{ ...right, by: { b: "1" } }] }, "b is not a number"],
   ] as const;
-  for (const [answer, message] of cases) expect(() => ROWS(answer, "it")).toThrow(new WrongShape(message));
+  for (const [answer, message] of cases) expect(() => ROWS(answer, "it")).toThrow(new DecodeError(message));
 });

@@ -1,19 +1,19 @@
 /**
- * Turns a part of an answer into a value of a known type, or throws `WrongShape` with its name `at`. An answer may have
+ * Turns a part of an answer into a value of a known type, or throws `DecodeError` with its name `at`. An answer may have
  * 100,000 parts, so that each costs as little as possible: no text is made for a part that is right, and nothing is
  * copied twice.
  */
 export type Decoder<T> = (value: unknown, at: string) => T;
 
 /** The server answered something else than this page expects: it runs another release. */
-export class WrongShape extends Error {
+export class DecodeError extends Error {
   override readonly name = "WrongShape";
 }
 
 function scalar<T>(name: string, isOne: (value: unknown) => value is T): Decoder<T> {
   return (value, at) => {
     if (isOne(value)) return value;
-    throw new WrongShape(`${at} is not ${name}`);
+    throw new DecodeError(`${at} is not ${name}`);
   };
 }
 
@@ -23,7 +23,7 @@ export const flag = scalar("true or false", (value) => typeof value === "boolean
 
 export function list<T>(item: Decoder<T>): Decoder<readonly T[]> {
   return (value, at) => {
-    if (!Array.isArray(value)) throw new WrongShape(`${at} is not a list`);
+    if (!Array.isArray(value)) throw new DecodeError(`${at} is not a list`);
     return value.map((one: unknown) => item(one, at));
   };
 }
@@ -57,7 +57,7 @@ export function object<S extends Shape>(shape: S): Decoder<Decoded<S>> {
 }
 
 function record(value: unknown, at: string): Readonly<Record<string, unknown>> {
-  if (!isRecord(value)) throw new WrongShape(`${at} is not an object`);
+  if (!isRecord(value)) throw new DecodeError(`${at} is not an object`);
   return value;
 }
 

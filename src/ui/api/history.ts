@@ -1,8 +1,8 @@
 import { KEY_CHANGE } from "./cluster.ts";
 import { CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decoder } from "./decode.ts";
-import { ask, withQuery } from "./request.ts";
+import { requestJson, withQuery } from "./request.ts";
 
-export interface Span {
+export interface TimeRange {
   /** As in the address: a date, or a time ago such as `24h`. */
   readonly since: string;
   /** Undefined: now. */
@@ -14,11 +14,11 @@ export type Differences = ReturnType<typeof DIFFERENCES>;
 
 /** Keys that differ between two moments, from a key on. @throws Problem `forgotten` */
 export async function readDifferences(
-  { since, until, prefix, from }: Span & { readonly prefix: string; readonly from: string | undefined },
+  { since, until, prefix, from }: TimeRange & { readonly prefix: string; readonly from: string | undefined },
   signal: AbortSignal,
 ): Promise<Differences> {
   const query = { since, until, prefix, from, differences: true, brief: true, limit: 500 } as const;
-  return ask(withQuery("/changes", query), DIFFERENCES, { signal });
+  return requestJson(withQuery("/changes", query), DIFFERENCES, { signal });
 }
 
 const OTHERS = object({ differences: list(object({ of: text, name: text, was: text, now: text })) });
@@ -26,11 +26,11 @@ export type OtherDifference = ReturnType<typeof OTHERS>["differences"][number];
 
 /** Services and machines that differ. */
 export async function readOtherDifferences(
-  { since, until }: Span,
+  { since, until }: TimeRange,
   signal: AbortSignal,
 ): Promise<readonly OtherDifference[]> {
   const query = { since, until, differences: true, kind: "services" } as const;
-  return (await ask(withQuery("/changes", query), OTHERS, { signal })).differences;
+  return (await requestJson(withQuery("/changes", query), OTHERS, { signal })).differences;
 }
 
 const EVERY = object({
@@ -53,21 +53,21 @@ const EVERY = object({
   ),
   next: or(nullable(number), null),
 });
-export type EveryChange = ReturnType<typeof EVERY>["changes"][number];
+export type LoggedChange = ReturnType<typeof EVERY>["changes"][number];
 
-export interface EveryQuery extends Span {
+export interface ChangeLogQuery extends TimeRange {
   readonly kind: string;
   /** A part of a name, of a text, or of who did it. */
   readonly filter: string;
 }
 
 /** Changes of all kinds, newest first. `next`: older ones are up to this index. */
-export async function readEvery(
-  { since, until, kind, filter }: EveryQuery,
+export async function readChangeLog(
+  { since, until, kind, filter }: ChangeLogQuery,
   signal: AbortSignal,
 ): Promise<ReturnType<typeof EVERY>> {
   const query = { since, until, kind, filter: filter === "" ? undefined : filter, limit: 200 };
-  return ask(withQuery("/changes", query), EVERY, { signal });
+  return requestJson(withQuery("/changes", query), EVERY, { signal });
 }
 
 const count: Decoder<readonly [at: number, kind: string, count: number]> = (value, at) => {
@@ -79,7 +79,7 @@ export type Counts = ReturnType<typeof COUNTS>;
 
 /** How many changes there were in ten minutes each. */
 export async function readCounts(since: string, signal: AbortSignal): Promise<Counts> {
-  return ask(withQuery("/changes", { counts: true, since }), COUNTS, { signal });
+  return requestJson(withQuery("/changes", { counts: true, since }), COUNTS, { signal });
 }
 
 const REVERTED = object({
@@ -100,7 +100,7 @@ export async function revertPrefix(
 ): Promise<Reverted> {
   const read = async (from: string | undefined): Promise<Reverted> => {
     const query = { prefix, revert: to, until, limit: 2000, from, dry_run: isDryRun || undefined };
-    return ask(withQuery("/kv/", query), REVERTED, { method: "PUT", timeoutMs: 120_000 });
+    return requestJson(withQuery("/kv/", query), REVERTED, { method: "PUT", timeoutMs: 120_000 });
   };
   let all = await read(undefined);
   while (all.next !== undefined) {

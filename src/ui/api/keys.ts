@@ -1,6 +1,6 @@
 import { CHANGE_TIME, flag, list, nullable, number, object, or, text } from "./decode.ts";
-import { shared } from "../state/own-changes.ts";
-import { ask, send, withQuery } from "./request.ts";
+import { maxAge } from "../state/own-changes.ts";
+import { requestJson, send, withQuery } from "./request.ts";
 
 const ROW = object({
   key: text,
@@ -19,7 +19,7 @@ const FOLDERS = object({ keys: number, folders: list(object({ prefix: text, keys
 export type Folders = ReturnType<typeof FOLDERS>;
 
 export async function readFolders(prefix: string, signal: AbortSignal): Promise<Folders> {
-  return ask(withQuery("/kv/", { prefix, folders: true, readable: true, ...shared() }), FOLDERS, { signal });
+  return requestJson(withQuery("/kv/", { prefix, folders: true, readable: true, ...maxAge() }), FOLDERS, { signal });
 }
 
 const ROWS = object({ total: number, rows: list(ROW) });
@@ -30,12 +30,12 @@ export async function readRows(
   { prefix, offset, limit }: { readonly prefix: string; readonly offset: number; readonly limit: number },
   signal: AbortSignal,
 ): Promise<KeyRows> {
-  return ask(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...shared() }), ROWS, { signal });
+  return requestJson(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...maxAge() }), ROWS, { signal });
 }
 
 /** Keys that end by themselves, the next one first. */
-export async function readEnding(prefix: string, signal: AbortSignal): Promise<KeyRows> {
-  return ask(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...shared() }), ROWS, { signal });
+export async function readExpiring(prefix: string, signal: AbortSignal): Promise<KeyRows> {
+  return requestJson(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...maxAge() }), ROWS, { signal });
 }
 
 const FOUND = object({
@@ -51,8 +51,8 @@ const FOUND = object({
 export type Found = ReturnType<typeof FOUND>;
 
 /** Keys whose name or value holds the text, names first. The search ends after a second. */
-export async function searchKeys(prefix: string, wanted: string, signal: AbortSignal, after?: string): Promise<Found> {
-  return ask(withQuery("/kv/", { prefix, search: wanted, limit: 500, after, readable: true, ...shared() }), FOUND, {
+export async function searchKeys(prefix: string, searchText: string, signal: AbortSignal, after?: string): Promise<Found> {
+  return requestJson(withQuery("/kv/", { prefix, search: searchText, limit: 500, after, readable: true, ...maxAge() }), FOUND, {
     signal,
   });
 }
@@ -60,14 +60,14 @@ export async function searchKeys(prefix: string, wanted: string, signal: AbortSi
 /** As `searchKeys`, however long it takes. `onPart` gets what is found so far. */
 export async function searchAllKeys(
   prefix: string,
-  wanted: string,
+  searchText: string,
   signal: AbortSignal,
   onPart?: (found: Found) => void,
 ): Promise<Found> {
-  let all = await searchKeys(prefix, wanted, signal);
+  let all = await searchKeys(prefix, searchText, signal);
   while (all.next !== "") {
     onPart?.(all);
-    const more = await searchKeys(prefix, wanted, signal, all.next);
+    const more = await searchKeys(prefix, searchText, signal, all.next);
     const rows = [...all.rows, ...more.rows];
     const [byName, others] = [
       rows.filter((row) => row.found_in === "name"),
@@ -104,8 +104,8 @@ export interface Key {
 
 /** `at`: as it was at this index; missing: now. @throws Problem `not_found`, or `forgotten` */
 export async function readKey(name: string, signal?: AbortSignal, at?: number): Promise<Key> {
-  const answer = await send(withQuery("/kv", { key: name, at }), signal === undefined ? {} : { signal });
-  const body = await answer.text();
+  const response = await send(withQuery("/kv", { key: name, at }), signal === undefined ? {} : { signal });
+  const body = await response.text();
   const { key, value, value_base64: encoded, modify_index, session, expires } = KEY(JSON.parse(body), "the key");
   const size = value === null ? atob(encoded).length : new TextEncoder().encode(value).length;
   // Within a value each quotation mark has a backslash before it, so that this finds the field alone.
@@ -130,7 +130,7 @@ export type Versions = ReturnType<typeof VERSIONS>;
 
 /** Who changed a key, when, and the first line that changed; newest first. */
 export async function readVersions(name: string, signal: AbortSignal): Promise<Versions> {
-  const { versions, ...rest } = await ask(
+  const { versions, ...rest } = await requestJson(
     withQuery("/kv", { key: name, versions: true, brief: true, limit: 50 }),
     VERSIONS,
     {
@@ -157,23 +157,23 @@ export interface Write {
 export async function writeKey({ name, value, flags, cas, ttl }: Write): Promise<number> {
   const path = withQuery("/kv", { key: name, flags, cas, ttl });
   const body = new Blob([value], { type: "application/octet-stream" });
-  return (await ask(path, STORED, { method: "PUT", body })).modify_index;
+  return (await requestJson(path, STORED, { method: "PUT", body })).modify_index;
 }
 
 /** The index of this change. @throws Problem `cas_conflict` where the key changed since */
 export async function deleteKey(name: string, cas: number): Promise<number> {
-  return (await ask(withQuery("/kv", { key: name, cas }), STORED, { method: "DELETE" })).modify_index;
+  return (await requestJson(withQuery("/kv", { key: name, cas }), STORED, { method: "DELETE" })).modify_index;
 }
 
 /**
  * Gives a key back what it had at the index `to`, if it still has the index `cas`; 0: it does not exist. The index of
  * this change. @throws Problem `cas_conflict`, or `forgotten`
  */
-export async function putBack(
+export async function revertKey(
   name: string,
   { to, cas }: { readonly to: number; readonly cas: number },
 ): Promise<number> {
-  return (await ask(withQuery("/kv", { key: name, revert: to, cas }), STORED, { method: "PUT" })).modify_index;
+  return (await requestJson(withQuery("/kv", { key: name, revert: to, cas }), STORED, { method: "PUT" })).modify_index;
 }
 
 /** The value as it is, for a file. */

@@ -1,5 +1,5 @@
 import { flag, list, nullable, number, object, or, text } from "./decode.ts";
-import { ask, send } from "./request.ts";
+import { requestJson, send } from "./request.ts";
 import { EVENTS, INSTANCE } from "./services.ts";
 
 const FIELDS = {
@@ -21,7 +21,7 @@ export type Machine = ReturnType<typeof MACHINES>["machines"][number];
 
 /** Machines with an agent that is no server. */
 export async function readMachines(signal: AbortSignal): Promise<readonly Machine[]> {
-  return (await ask("/machines", MACHINES, { signal })).machines;
+  return (await requestJson("/machines", MACHINES, { signal })).machines;
 }
 
 const MACHINE = object({
@@ -32,17 +32,17 @@ const MACHINE = object({
   instances: list((value, at) => ({ ...INSTANCE(value, at), ...object({ service: text })(value, at) })),
   events: EVENTS,
 });
-export type OneMachine = ReturnType<typeof MACHINE>;
+export type MachineDetail = ReturnType<typeof MACHINE>;
 
 /** A machine by its name or its address, also one without an agent. @throws Problem `not_found` */
-export async function readMachine(name: string, signal: AbortSignal): Promise<OneMachine> {
-  return ask(`/machines/${encodeURIComponent(name)}`, MACHINE, { signal });
+export async function readMachine(name: string, signal: AbortSignal): Promise<MachineDetail> {
+  return requestJson(`/machines/${encodeURIComponent(name)}`, MACHINE, { signal });
 }
 
 const MAINTENANCE = "_node_maintenance";
 
 /** Takes all that runs on a machine out with a reason, or back in without one. */
-export async function maintainMachine(machine: string, reason: string | undefined): Promise<void> {
+export async function setMachineMaintenance(machine: string, reason: string | undefined): Promise<void> {
   const check = {
     CheckID: MAINTENANCE,
     Name: "Node Maintenance Mode",

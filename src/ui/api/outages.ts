@@ -1,6 +1,6 @@
 import { flag, list, nullable, object, text } from "./decode.ts";
-import type { Span } from "./history.ts";
-import { ask, withQuery } from "./request.ts";
+import type { TimeRange } from "./history.ts";
+import { requestJson, withQuery } from "./request.ts";
 
 const OUTAGE = object({
   service: text,
@@ -18,8 +18,8 @@ const OUTAGES = object({ outages: list(OUTAGE), is_complete: flag });
 export type Outage = ReturnType<typeof OUTAGE>;
 
 /** Times in which services were down or hurt, newest first. @throws Problem `forgotten` */
-export async function readOutages({ since, until }: Span, signal: AbortSignal): Promise<ReturnType<typeof OUTAGES>> {
-  return ask(withQuery("/changes", { outages: true, since, until, limit: 1000 }), OUTAGES, { signal });
+export async function readOutages({ since, until }: TimeRange, signal: AbortSignal): Promise<ReturnType<typeof OUTAGES>> {
+  return requestJson(withQuery("/changes", { outages: true, since, until, limit: 1000 }), OUTAGES, { signal });
 }
 
 /** Services that failed for one reason at one time. */

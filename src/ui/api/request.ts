@@ -1,10 +1,9 @@
-import { noteOwnChange } from "../state/own-changes.ts";
-import { seenAs } from "../state/seen-as.ts";
-import { token } from "../state/token.ts";
-import { object, or, text, WrongShape, type Decoder } from "./decode.ts";
+import { recordOwnChange } from "../state/own-changes.ts";
+import { impersonation, token } from "../state/token.ts";
+import { object, or, text, DecodeError, type Decoder } from "./decode.ts";
 
 /** The answer to a request that did not succeed, or `unreachable`: no answer came. */
-export class Problem extends Error {
+export class RequestError extends Error {
   override readonly name = "Problem";
   readonly status: number;
   readonly code: string;
@@ -22,7 +21,7 @@ export class Problem extends Error {
   }
 }
 
-export interface Question {
+export interface RequestOptions {
   readonly method?: "GET" | "PUT" | "POST" | "DELETE";
   readonly body?: BodyInit;
   readonly json?: unknown;
@@ -41,55 +40,55 @@ export function stateIndexOf(signal: AbortSignal): number {
 }
 
 /** Sends a request of this tab's token to the server of this page. @throws Problem */
-export async function send(path: string, question: Question = {}): Promise<Response> {
-  const { method = "GET", json, signal, timeoutMs = TIMEOUT_MS } = question;
-  const body = json === undefined ? question.body : JSON.stringify(json);
+export async function send(path: string, options: RequestOptions = {}): Promise<Response> {
+  const { method = "GET", json, signal, timeoutMs = TIMEOUT_MS } = options;
+  const body = json === undefined ? options.body : JSON.stringify(json);
   const timeout = AbortSignal.timeout(timeoutMs);
-  const asked = fetch(path, {
+  const pending = fetch(path, {
     method,
     headers: {
       ...(token.value === "" ? {} : { Authorization: `Bearer ${token.value}` }),
-      ...(seenAs.value === undefined ? {} : { "X-Konsul-As": seenAs.value.accessor }),
+      ...(impersonation.value === undefined ? {} : { "X-Konsul-As": impersonation.value.accessor }),
       ...(json === undefined ? {} : { "Content-Type": "application/json" }),
     },
     ...(body === undefined ? {} : { body }),
     signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
     cache: "no-store",
   });
-  if (method !== "GET") asked.finally(noteOwnChange).catch(() => undefined);
-  const answer = await asked.catch((cause: unknown) => {
+  if (method !== "GET") pending.finally(recordOwnChange).catch(() => undefined);
+  const response = await pending.catch((cause: unknown) => {
     signal?.throwIfAborted();
     const message =
       method === "GET" ? "The server does not answer" : "No answer came: the change may or may not have happened";
-    throw new Problem(
+    throw new RequestError(
       "unreachable",
       `${message}${cause instanceof Error && cause.name === "TimeoutError" ? ` within ${timeoutMs / 1000} s` : ""}`,
     );
   });
-  if (signal !== undefined) stateIndexes.set(signal, Number(answer.headers.get("X-Konsul-Index")));
-  if (answer.ok) return answer;
-  throw await problemOf(answer);
+  if (signal !== undefined) stateIndexes.set(signal, Number(response.headers.get("X-Konsul-Index")));
+  if (response.ok) return response;
+  throw await errorOf(response);
 }
 
 /** @throws Problem, WrongShape */
-export async function ask<T>(path: string, decode: Decoder<T>, question: Question = {}): Promise<T> {
-  const answer = await send(path, question);
-  const body: unknown = await answer.json().catch(() => {
-    question.signal?.throwIfAborted();
-    throw new Problem("unreachable", "The answer broke off");
+export async function requestJson<T>(path: string, decode: Decoder<T>, options: RequestOptions = {}): Promise<T> {
+  const response = await send(path, options);
+  const body: unknown = await response.json().catch(() => {
+    options.signal?.throwIfAborted();
+    throw new RequestError("unreachable", "The answer broke off");
   });
   try {
     return decode(body, "the answer");
   } catch (cause) {
-    throw cause instanceof WrongShape ? new WrongShape(`${path}: ${cause.message}`) : cause;
+    throw cause instanceof DecodeError ? new DecodeError(`${path}: ${cause.message}`) : cause;
   }
 }
 
-async function problemOf(answer: Response): Promise<Problem> {
-  const body: unknown = await answer.json().catch(() => ({}));
+async function errorOf(response: Response): Promise<RequestError> {
+  const body: unknown = await response.json().catch(() => ({}));
   const { error, message } = FAILURE(body, "the answer");
   const fields = typeof body === "object" && body !== null ? Object.fromEntries(Object.entries(body)) : {};
-  return new Problem(error, message, { status: answer.status, fields });
+  return new RequestError(error, message, { status: response.status, fields });
 }
 
 type Parameter = string | number | true | undefined | readonly string[];
@@ -104,4 +103,11 @@ export function withQuery(path: string, parameters: Readonly<Record<string, Para
     return [value].flat().map((one) => `${name}=${encodeURIComponent(one)}`);
   });
   return parts.length === 0 ? path : `${path}?${parts.join("&")}`;
+}
+
+/** Why something failed, for the reader. */
+export function errorMessage(cause: unknown): string {
+  if (cause instanceof RequestError && cause.code === "cas_conflict")
+    return "Somebody has changed it since, so nothing was done";
+  return cause instanceof Error ? cause.message : String(cause);
 }

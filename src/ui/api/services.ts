@@ -1,7 +1,7 @@
 import { DAY } from "./cluster.ts";
 import { list, map, nullable, number, object, or, text } from "./decode.ts";
-import { shared } from "../state/own-changes.ts";
-import { ask, send, withQuery } from "./request.ts";
+import { maxAge } from "../state/own-changes.ts";
+import { requestJson, send, withQuery } from "./request.ts";
 
 const SERVICES = object({
   services: list(
@@ -22,12 +22,12 @@ export type Service = ReturnType<typeof SERVICES>["services"][number];
 
 /** All services, with those of their instances that have each `NAME:VALUE` of `meta`. */
 export async function readServices(meta: readonly string[], signal: AbortSignal): Promise<readonly Service[]> {
-  return (await ask(withQuery("/services/", { detail: true, meta, readable: true, ...shared() }), SERVICES, { signal }))
+  return (await requestJson(withQuery("/services/", { detail: true, meta, readable: true, ...maxAge() }), SERVICES, { signal }))
     .services;
 }
 
 /** Takes an instance out with a reason, or back in without one. */
-export async function maintain(
+export async function setInstanceMaintenance(
   { service, instance }: { readonly service: string; readonly instance: string },
   reason: string | undefined,
 ): Promise<void> {
@@ -69,5 +69,16 @@ export type ServiceDetail = ReturnType<typeof INSTANCES>;
 export type Instance = ServiceDetail["instances"][number];
 
 export async function readService(name: string, signal: AbortSignal): Promise<ServiceDetail> {
-  return ask(withQuery(`/services/${encodeURIComponent(name)}`, { detail: true, ...shared() }), INSTANCES, { signal });
+  return requestJson(withQuery(`/services/${encodeURIComponent(name)}`, { detail: true, ...maxAge() }), INSTANCES, { signal });
+}
+
+const FOUND = object({
+  instances: list(object({ service: text, id: text, address: text, status: text })),
+  count: number,
+});
+export type FoundInstances = ReturnType<typeof FOUND>;
+
+/** Instances of services by a part of their id or address. */
+export async function findInstances(searchText: string, signal: AbortSignal): Promise<FoundInstances> {
+  return requestJson(withQuery("/find", { text: searchText, readable: true }), FOUND, { signal });
 }

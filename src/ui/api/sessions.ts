@@ -1,5 +1,5 @@
 import { list, nullable, number, object, text } from "./decode.ts";
-import { ask, send } from "./request.ts";
+import { requestJson, send } from "./request.ts";
 
 const SESSIONS = object({
   sessions: list(
@@ -17,9 +17,9 @@ const SESSIONS = object({
 export type Session = ReturnType<typeof SESSIONS>["sessions"][number];
 
 export async function readSessions(signal: AbortSignal): Promise<readonly Session[]> {
-  return (await ask("/sessions", SESSIONS, { signal })).sessions;
+  return (await requestJson("/sessions", SESSIONS, { signal })).sessions;
 }
 
-export async function endSession(id: string): Promise<void> {
+export async function destroySession(id: string): Promise<void> {
   await send(`/sessions/${encodeURIComponent(id)}`, { method: "DELETE" });
 }

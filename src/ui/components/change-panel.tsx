@@ -3,13 +3,13 @@ import { useState } from "preact/hooks";
 import type { Key } from "../api/keys.ts";
 import { timeOf } from "../state/index-times.ts";
 import type { Draft } from "../state/drafts.ts";
-import type { Fault } from "../text/check-syntax.ts";
-import { bothChanges, difference, type Hunk } from "../text/difference.ts";
-import { Digits, many } from "../text/numbers.tsx";
+import type { SyntaxProblem } from "../text/check-syntax.ts";
+import { mergeChanges, difference, type Hunk } from "../text/diff.ts";
+import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { at, clock } from "../text/times.tsx";
 import { Hunks, linesOf } from "./hunks.tsx";
-import { Mark } from "./mark.tsx";
-import { Question } from "./question.tsx";
+import { StatusIcon } from "./status-icon.tsx";
+import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 /** The result of the last attempt to save. */
 export type Outcome =
@@ -31,14 +31,14 @@ interface Actions {
 export interface ChangePanelOptions extends Actions {
   readonly draft: Draft;
   readonly mine: readonly Hunk[];
-  readonly fault: { readonly found: Fault; readonly syntax: string } | undefined;
+  readonly syntaxError: { readonly found: SyntaxProblem; readonly syntax: string } | undefined;
   readonly outcome: Outcome;
   readonly isNew: boolean;
 }
 
 /** Stands beside the text. The difference is always visible, so that saving needs no second step. */
 export function ChangePanel(options: ChangePanelOptions): JSX.Element {
-  const { draft, mine, fault, outcome, isNew, onSave, onClose } = options;
+  const { draft, mine, syntaxError, outcome, isNew, onSave, onClose } = options;
   const lines = linesOf(mine);
   const isBusy = outcome.kind === "busy";
   const saved = outcome.kind === "saved" && lines === 0 ? outcome.change : undefined;
@@ -49,14 +49,14 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
           <>
             <h2>Saved at {clock(outcome.ms, true)}</h2>
             <p>
-              Index <Digits of={outcome.index} />. Go on editing, or close.
+              Index <GroupedNumber of={outcome.index} />. Go on editing, or close.
             </p>
           </>
         ) : outcome.kind === "undone" && lines === 0 ? (
           <h2>Undone at {clock(outcome.ms, true)}</h2>
         ) : (
           <h2>
-            {isNew ? "Not saved yet" : lines === 0 ? "Nothing changed yet" : `Your change: ${many(lines, "line")}`}
+            {isNew ? "Not saved yet" : lines === 0 ? "Nothing changed yet" : `Your change: ${plural(lines, "line")}`}
           </h2>
         )}
       </div>
@@ -64,11 +64,11 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
       {lines === 0 && !["saved", "undone"].includes(outcome.kind) && (
         <p>{isNew ? "The value may be empty." : "What you change shows here before you save it."}</p>
       )}
-      {fault !== undefined && (
-        <p class="hung">
-          <Mark of="warning" />
-          This is no valid {fault.syntax}
-          {fault.found.line === undefined ? "" : `, line ${fault.found.line}`}: {fault.found.message}.
+      {syntaxError !== undefined && (
+        <p class="with-icon">
+          <StatusIcon of="warning" />
+          This is no valid {syntaxError.syntax}
+          {syntaxError.found.line === undefined ? "" : `, line ${syntaxError.found.line}`}: {syntaxError.found.message}.
         </p>
       )}
       {lines > 0 && !isNew && <Hunks of={mine} whose="mine" />}
@@ -77,15 +77,15 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
           {outcome.message}.
         </p>
       )}
-      <div class="acts">
+      <div class="actions">
         <button
           type="button"
-          class="go"
+          class="primary"
           data-save
           disabled={isBusy || (lines === 0 && !isNew)}
           onClick={() => onSave(draft.text)}
         >
-          {fault === undefined ? "Save" : "Save anyway"}
+          {syntaxError === undefined ? "Save" : "Save anyway"}
         </button>
         <button type="button" onClick={onClose}>
           {lines > 0 ? "Discard" : "Close"}
@@ -120,23 +120,23 @@ export interface ConflictOptions extends Actions {
  * the other change asks first. Give it a key of that change, so that no answer counts for the next one.
  */
 export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptions): JSX.Element {
-  const [isAsked, setAsked] = useState(false);
+  const [isDialogOpen, setDialog] = useState(false);
   const { base, text } = draft;
   const theirs = latest?.value ?? undefined;
-  const both = theirs === undefined ? undefined : bothChanges(base.value, text, theirs);
+  const both = theirs === undefined ? undefined : mergeChanges(base.value, text, theirs);
   const time = latest === undefined ? undefined : timeOf(latest.modify_index);
   return (
     <Panel>
       <div role="alert">
-        <h2 class="hung">
-          <Mark of="warning" />
+        <h2 class="with-icon">
+          <StatusIcon of="warning" />
           This key {latest === undefined ? "was deleted" : "changed"} while you were editing
         </h2>
         <p>
           {latest !== undefined && (
             <>
               {time === undefined ? "At" : `${at(time).replace(/^a/, "A").replace(/^o/, "O")},`} index{" "}
-              <Digits of={latest.modify_index} />.{" "}
+              <GroupedNumber of={latest.modify_index} />.{" "}
             </>
           )}
           Nothing is lost: your text is still here.
@@ -149,16 +149,16 @@ export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptio
       {theirs !== undefined && (
         <p>{both === undefined ? "They touch the same lines." : "They touch different lines."}</p>
       )}
-      <div class="acts" data-choices>
+      <div class="actions" data-choices>
         {both !== undefined && (
-          <button type="button" class="go" onClick={() => onSave(both)}>
+          <button type="button" class="primary" onClick={() => onSave(both)}>
             Save both changes
           </button>
         )}
         <button
           type="button"
 
-          onClick={() => (latest === undefined ? onSave(text) : setAsked(true))}
+          onClick={() => (latest === undefined ? onSave(text) : setDialog(true))}
         >
           {latest === undefined ? "Create it again" : "Save only mine…"}
         </button>
@@ -166,10 +166,10 @@ export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptio
           Discard mine
         </button>
       </div>
-      {isAsked && (
-        <Question yes="Overwrite it" onYes={async () => Promise.resolve(onSave(text))} onClose={() => setAsked(false)}>
+      {isDialogOpen && (
+        <ConfirmDialog confirmLabel="Overwrite it" onConfirm={async () => Promise.resolve(onSave(text))} onClose={() => setDialog(false)}>
           The other change is lost then. It stays in Versions.
-        </Question>
+        </ConfirmDialog>
       )}
     </Panel>
   );

@@ -7,7 +7,7 @@ const SHOWN_MS = 1500;
 function copyByHand(text: string): boolean {
   const field = document.createElement("textarea");
   field.value = text;
-  field.className = "heard";
+  field.className = "sr-only";
   document.body.append(field);
   const focused = document.activeElement;
   field.select();
@@ -34,7 +34,7 @@ export function Copy({ text, isPlain = false }: { readonly text: string; readonl
     }
   };
   return (
-    <button type="button" class={isPlain ? "plain" : ""} title={text.slice(0, 40)} onClick={() => void copy()}>
+    <button type="button" class={isPlain ? "text-button" : ""} title={text.slice(0, 40)} onClick={() => void copy()}>
       <span role="status">{label}</span>
     </button>
   );

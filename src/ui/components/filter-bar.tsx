@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { query, refine } from "../router.ts";
+import { query, updateQuery } from "../router.ts";
 
 export interface FilterBarOptions {
   readonly label: string;
@@ -7,12 +7,12 @@ export interface FilterBarOptions {
   /** Counts that filter by the parameter `status`. */
   readonly options?: readonly { readonly value: string; readonly label: string }[];
   /** The number of results, for screen readers. */
-  readonly told?: string;
+  readonly summary?: string;
   readonly children?: ComponentChildren;
 }
 
 /** A search field and counts that filter. Both are part of the address, so that a link shows the same. */
-export function FilterBar({ label, placeholder, options = [], told = "", children }: FilterBarOptions): JSX.Element {
+export function FilterBar({ label, placeholder, options = [], summary = "", children }: FilterBarOptions): JSX.Element {
   const status = query.value.get("status") ?? "";
   return (
     <form class="bar" role="search" onSubmit={(event) => event.preventDefault()}>
@@ -23,7 +23,7 @@ export function FilterBar({ label, placeholder, options = [], told = "", childre
         value={query.value.get("q") ?? ""}
         autocomplete="off"
         spellcheck={false}
-        onInput={(event) => refine({ q: event.currentTarget.value })}
+        onInput={(event) => updateQuery({ q: event.currentTarget.value })}
       />
       {options.length > 0 && (
         <div class="counts" role="group" aria-label="Status">
@@ -31,10 +31,10 @@ export function FilterBar({ label, placeholder, options = [], told = "", childre
             <button
               key={value}
               type="button"
-              class="steady"
+              class="fixed-width"
               data-label={text}
               aria-pressed={status === value}
-              onClick={() => refine({ status: value })}
+              onClick={() => updateQuery({ status: value })}
             >
               {text}
             </button>
@@ -42,8 +42,8 @@ export function FilterBar({ label, placeholder, options = [], told = "", childre
         </div>
       )}
       {children}
-      <span class="heard" role="status">
-        {told}
+      <span class="sr-only" role="status">
+        {summary}
       </span>
     </form>
   );

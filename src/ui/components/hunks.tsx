@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { changedPart, type Hunk } from "../text/difference.ts";
+import { changedPart, type Hunk } from "../text/diff.ts";
 
 /** More lines would not be read, and would hold up each key that is pressed. */
 const LINES_MAX = 200;
@@ -27,7 +27,7 @@ export function Hunks({
           {text.slice(indent)}
         </div>
       ))}
-      {lines.length > LINES_MAX && <p class="soft">{lines.length - LINES_MAX} more lines</p>}
+      {lines.length > LINES_MAX && <p class="muted">{lines.length - LINES_MAX} more lines</p>}
     </div>
   );
 }

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { timeOf } from "../state/index-times.ts";
-import { Digits } from "../text/numbers.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 
 /** When the log was at this index. Without a known time the index itself, which still tells older from newer. */
@@ -9,7 +9,7 @@ export function IndexTime({ of: index, before = "" }: { readonly of: number; rea
   if (ms !== undefined) return <Time of={ms} before={before} />;
   return (
     <span class="tabular" title="Log index">
-      {before}#<Digits of={index} />
+      {before}#<GroupedNumber of={index} />
     </span>
   );
 }

@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { mayDo, type Rights } from "../api/rights.ts";
+import { mayDo, type Permissions } from "../api/permissions.ts";
 import type { Check, Instance } from "../api/services.ts";
 import { to } from "../router.ts";
 import { Time, when } from "../text/times.tsx";
-import { Day, DayHead } from "./day.tsx";
-import { isTakenOut, Maintenance } from "./maintenance.tsx";
-import { Mark } from "./mark.tsx";
+import { Timeline, TimelineHeader } from "./timeline.tsx";
+import { hasOwnMaintenance, Maintenance } from "./maintenance.tsx";
+import { StatusIcon } from "./status-icon.tsx";
 import { ReadOnly } from "./read-only.tsx";
-import { Rows } from "./rows.tsx";
-import { width } from "./window.ts";
+import { VirtualRows } from "./virtual-rows.tsx";
+import { width } from "./virtual-list.ts";
 
 const RANKS = ["critical", "warning", "maintenance", "passing"];
 
@@ -27,21 +27,21 @@ interface InstanceTableOptions {
   /** The machine on which all of them run. Missing: they are those of one service. */
   readonly machine?: string;
   /** Undefined: not known yet. */
-  readonly rights: Rights | undefined;
+  readonly permissions: Permissions | undefined;
   readonly reload: () => void;
 }
 
 /** The instances of a service, or on a machine, with what their checks said. */
-export function InstanceTable({ title, instances, machine, rights, reload }: InstanceTableOptions): JSX.Element {
-  const isMaintainable = mayDo(rights, "register");
+export function InstanceTable({ title, instances, machine, permissions, reload }: InstanceTableOptions): JSX.Element {
+  const isMaintainable = mayDo(permissions, "register");
   const isPlaced = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
   const columns = { wide: isPlaced ? 7 : 6, medium: 5, narrow: 2 }[width.value];
   return (
     <section>
       <header>
         <h2>{title}</h2>
-        {rights !== undefined && !isMaintainable && (
-          <ReadOnly rights={rights} of={{ resource: "service", name: instances[0]?.service ?? "" }} />
+        {permissions !== undefined && !isMaintainable && (
+          <ReadOnly permissions={permissions} of={{ resource: "service", name: instances[0]?.service ?? "" }} />
         )}
       </header>
       <table aria-rowcount={instances.length + 1}>
@@ -50,16 +50,16 @@ export function InstanceTable({ title, instances, machine, rights, reload }: Ins
             <th class="w-12">Instance</th>
             <th class="w-10 medium">Address</th>
             {isPlaced && <th class="w-6 wide">Machine</th>}
-            <DayHead class="wide" isSeen={instances.some(({ day }) => day.length > 0)} />
+            <TimelineHeader class="wide" isSeen={instances.some(({ day }) => day.length > 0)} />
             <th class="w-8 medium">Status</th>
             <th class="w-5 right medium">Since</th>
             <th class="w-8">
-              <span class="heard">Actions</span>
+              <span class="sr-only">Actions</span>
             </th>
           </tr>
         </thead>
         {[0, TOLD_MAX].map((from) => (
-          <Rows key={from} of={from === 0 ? instances.slice(0, TOLD_MAX) : instances.slice(from)} nameOf={nameOf}>
+          <VirtualRows key={from} of={from === 0 ? instances.slice(0, TOLD_MAX) : instances.slice(from)} nameOf={nameOf}>
             {(instance, { row, isOneLine }) => (
               <InstanceRows
                 {...{ instance, reload, isMaintainable, isOneLine, isPlaced, columns }}
@@ -68,7 +68,7 @@ export function InstanceTable({ title, instances, machine, rights, reload }: Ins
                 row={from + row}
               />
             )}
-          </Rows>
+          </VirtualRows>
         ))}
       </table>
     </section>
@@ -101,53 +101,53 @@ interface InstanceRowsOptions {
 function InstanceRows(options: InstanceRowsOptions): JSX.Element {
   const { instance, row, isAlone, isOneLine, isMaintainable, isOnMachine, isPlaced, columns, reload } = options;
   /** The instance that the question is about. */
-  const [asked, setAsked] = useState("");
+  const [asked, setDialog] = useState("");
   const { service, id, address, port, machine, status, day, checks } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
-  const isOut = status === "maintenance";
+  const isInMaintenance = status === "maintenance";
   const place = port === 0 ? address : `${address}:${port}`;
-  const isAsked = asked === nameOf(instance);
+  const isDialogOpen = asked === nameOf(instance);
   const failing = isOneLine ? [] : checks.filter((check) => check.status !== "passing" && check.output !== "");
   return (
     <>
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
-        <th class="hung">
-          <Mark of={status} />
+        <th class="with-icon">
+          <StatusIcon of={status} />
           {isOnMachine ? <ServiceLink instance={instance} /> : id}
-          <span class="below">
+          <span class="narrow-detail">
             {status}
             {since !== undefined && ` since ${when(since)}`}, <span class="code">{place}</span>
           </span>
         </th>
         <td class="code medium">{place}</td>
         {isPlaced && <td class="wide">{<a href={to("machine", { name: machine })}>{machine}</a>}</td>}
-        <Day stretches={day} told={since === undefined ? status : `${status} since ${when(since)}`} class="wide" />
+        <Timeline intervals={day} summary={since === undefined ? status : `${status} since ${when(since)}`} class="wide" />
         <td class="medium">{status}</td>
         <td class="right medium">
           <Time of={since} />
         </td>
         <td class="right">
-          {isMaintainable && isOut === isTakenOut(instance) && (
+          {isMaintainable && isInMaintenance === hasOwnMaintenance(instance) && (
             <button
               type="button"
-              class="plain"
-              hidden={isAsked}
-              aria-label={`${isOut ? "End maintenance" : "Maintenance"} of ${id}`}
-              onClick={() => setAsked(nameOf(instance))}
+              class="text-button"
+              hidden={isDialogOpen}
+              aria-label={`${isInMaintenance ? "End maintenance" : "Maintenance"} of ${id}`}
+              onClick={() => setDialog(nameOf(instance))}
             >
-              {isOut ? "End…" : "Maintenance…"}
+              {isInMaintenance ? "End…" : "Maintenance…"}
             </button>
           )}
         </td>
       </tr>
-      {isAsked && (
+      {isDialogOpen && (
         <tr class="attached">
           <td colSpan={columns}>
             <Maintenance
-              {...{ service, isOut, reload }}
+              {...{ service, isInMaintenance, reload }}
               instances={[id]}
               isWhole={isAlone}
-              onClose={() => setAsked("")}
+              onClose={() => setDialog("")}
             />
           </td>
         </tr>
@@ -183,7 +183,7 @@ export function Output({ check: { name, output } }: { readonly check: Pick<Check
         {isLong && !isWhole ? lines.slice(0, LINES_SHOWN).join("\n") : output}
       </pre>
       {isLong && (
-        <button type="button" class="plain" onClick={() => setWhole(!isWhole)}>
+        <button type="button" class="text-button" onClick={() => setWhole(!isWhole)}>
           {isWhole ? "Show less" : `Show all ${lines.length} lines`}
         </button>
       )}

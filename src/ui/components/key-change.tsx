@@ -1,13 +1,12 @@
-import type { JSX } from "preact";
+import { type JSX, Fragment } from "preact";
 import { useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
-import { putBack } from "../api/keys.ts";
-import { mayDo } from "../api/rights.ts";
+import { revertKey } from "../api/keys.ts";
+import { mayDo } from "../api/permissions.ts";
 import { to } from "../router.ts";
-import { noteKeyAction } from "../state/actions.ts";
-import { useRights } from "../state/rights.ts";
-import { Path } from "../text/path.tsx";
-import { Question } from "./question.tsx";
+import { recordKeyAction } from "../state/undo.ts";
+import { usePermissions } from "../state/permissions.ts";
+import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased">;
 
@@ -16,7 +15,7 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
   const cut = name.lastIndexOf("/", name.length - 2) + 1;
   return (
     <a class="code" href={to("key", { name })} data-row>
-      <span class="soft">
+      <span class="muted">
         <Path of={name.slice(0, cut)} />
       </span>
       {name.slice(cut)}
@@ -25,14 +24,14 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
 }
 
 /** What a value was, and what it is. */
-export function Delta({ of: { was, now, lines, binary, erased } }: { readonly of: Sides }): JSX.Element {
+export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { readonly of: Sides }): JSX.Element {
   // An erased value comes as an empty one.
   const empty = erased ? "erased" : "empty";
   if (now === null) {
     return (
       <>
-        <span class="soft code">{was === "" ? empty : was}</span>
-        <span class="soft"> → </span>gone
+        <span class="muted code">{was === "" ? empty : was}</span>
+        <span class="muted"> → </span>gone
       </>
     );
   }
@@ -40,8 +39,8 @@ export function Delta({ of: { was, now, lines, binary, erased } }: { readonly of
   if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines`}</>;
   return (
     <>
-      {was === null ? <span class="soft">new:</span> : <span class="soft code">{was === "" ? empty : was}</span>}
-      {was !== null && <span class="soft"> → </span>}
+      {was === null ? <span class="muted">new:</span> : <span class="muted code">{was === "" ? empty : was}</span>}
+      {was !== null && <span class="muted"> → </span>}
       {was === null && " "}
       <span class="code">{now === "" ? empty : now}</span>
     </>
@@ -50,7 +49,7 @@ export function Delta({ of: { was, now, lines, binary, erased } }: { readonly of
 
 const SHORT_MAX = 16;
 
-interface PutBackOptions {
+interface RevertOptions {
   /** The button is the first choice. */
   readonly isMain?: boolean;
   /** The log index to go back to. Missing: the one before the change. */
@@ -58,13 +57,13 @@ interface PutBackOptions {
 }
 
 /** The button that gives a key back what it had before a change, and the question below it. */
-export function usePutBack(
+export function useRevert(
   change: KeyChange,
-  { isMain = false, to: moment = change.index - 1 }: PutBackOptions = {},
+  { isMain = false, to: moment = change.index - 1 }: RevertOptions = {},
 ): { readonly button: JSX.Element | null; readonly question: JSX.Element | null } {
-  const [isAsked, setAsked] = useState(false);
+  const [isDialogOpen, setDialog] = useState(false);
   const { key: name, was, now, lines, index } = change;
-  const mayWrite = mayDo(useRights({ resource: "kv", name }), "write");
+  const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX;
   const label = isShort ? `Put ${was} back…` : "Put back…";
   const what = isShort ? <span class="code">{was}</span> : "its old value";
@@ -74,22 +73,22 @@ export function usePutBack(
       mayWrite && !(change.erased && was === "") ? (
         <button
           type="button"
-          class={isMain ? "" : "plain"}
-          hidden={isAsked}
+          class={isMain ? "" : "text-button"}
+          hidden={isDialogOpen}
           aria-label={`${label} ${name}`}
-          onClick={() => setAsked(true)}
+          onClick={() => setDialog(true)}
         >
           {label}
         </button>
       ) : null,
-    question: isAsked ? (
-      <Question
-        yes="Put it back"
-        onYes={async () => {
-          const done = await putBack(name, { to: moment, cas: now === null ? 0 : index });
-          return noteKeyAction("Put back", { name, index: done, isDeleted: was === null });
+    question: isDialogOpen ? (
+      <ConfirmDialog
+        confirmLabel="Put it back"
+        onConfirm={async () => {
+          const done = await revertKey(name, { to: moment, cas: now === null ? 0 : index });
+          return recordKeyAction("Put back", { name, index: done, isDeleted: was === null });
         }}
-        onClose={() => setAsked(false)}
+        onClose={() => setDialog(false)}
       >
         {was === null ? (
           <>Delete {key}, which did not exist then?</>
@@ -99,7 +98,21 @@ export function usePutBack(
           </>
         )}{" "}
         If somebody has changed it since, nothing happens.
-      </Question>
+      </ConfirmDialog>
     ) : null,
   };
+}
+
+/** The name of a key. It wraps behind a slash rather than within a word. */
+export function Path({ of: name }: { readonly of: string }): JSX.Element {
+  return (
+    <>
+      {name.split(/(?<=\/)/).map((part, place) => (
+        <Fragment key={place}>
+          {place > 0 && <wbr />}
+          {part}
+        </Fragment>
+      ))}
+    </>
+  );
 }

@@ -1,14 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { putBack, writeKey, type Key } from "../api/keys.ts";
-import { Problem } from "../api/request.ts";
-import { forgetAction, noteKeyAction, type Action } from "../state/actions.ts";
-import { dropDraft, keepDraft, type Draft } from "../state/drafts.ts";
-import { timeNow } from "../state/time-now.ts";
-import { faultOf, type Fault } from "../text/check-syntax.ts";
-import { syntaxOf, type Syntax } from "../text/colours.tsx";
-import { difference } from "../text/difference.ts";
-import { messageOf } from "../text/message.ts";
+import { revertKey, writeKey, type Key } from "../api/keys.ts";
+import { RequestError, errorMessage } from "../api/request.ts";
+import { removeAction, recordKeyAction, type Action } from "../state/undo.ts";
+import { discardDraft, saveDraft, type Draft } from "../state/drafts.ts";
+import { serverTime } from "../state/server-time.ts";
+import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
+import { syntaxOf, type Syntax } from "../text/highlight.tsx";
+import { difference } from "../text/diff.ts";
 import { ChangePanel, Conflict, type Outcome } from "./change-panel.tsx";
 import { TextEditor } from "./text-editor.tsx";
 
@@ -28,14 +27,14 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
   const [outcome, setOutcome] = useState<Outcome>({ kind: "none" });
   const mine = useMemo(() => difference(base.value, text), [base.value, text]);
   const syntax = syntaxOf(name, base.value);
-  const fault = useFault(text, syntax);
+  const syntaxError = useSyntaxCheck(text, syntax);
   const isChanged = isChangedByOthers(draft, latest);
   // Another client wrote the same value, or the answer to a save was lost. Neither needs a decision.
   const isSame = latest !== undefined && latest.modify_index > base.index && latest.value === text;
   useEffect(() => {
     if (!isSame) return;
-    keepDraft(name, { text, base: { value: text, index: latest.modify_index, flags: latest.flags } });
-    setOutcome({ kind: "saved", ms: timeNow(), index: latest.modify_index });
+    saveDraft(name, { text, base: { value: text, index: latest.modify_index, flags: latest.flags } });
+    setOutcome({ kind: "saved", ms: serverTime(), index: latest.modify_index });
   }, [isSame]);
 
   const save = async (value: string): Promise<void> => {
@@ -44,34 +43,34 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
     const flags = latest?.flags ?? base.flags;
     try {
       const index = await writeKey({ name, value, flags, cas });
-      keepDraft(name, { text: value, base: { value, index, flags } });
-      const action = noteKeyAction("Saved", { name, index, isDeleted: false });
+      saveDraft(name, { text: value, base: { value, index, flags } });
+      const action = recordKeyAction("Saved", { name, index, isDeleted: false });
       // After a quick second save the key as it is now may not have been read again.
       const before = latest !== undefined && latest.modify_index > base.index ? latest.value : base.value;
       const undo = (): void => void takeBack(action, { value: before ?? "", index, flags });
       const hasWayBack = latest !== undefined && before !== null;
       const change = hasWayBack ? { change: { lines: difference(before, value), undo } } : {};
-      setOutcome({ kind: "saved", ms: timeNow(), index, ...change });
+      setOutcome({ kind: "saved", ms: serverTime(), index, ...change });
     } catch (cause) {
       // The answer to a conflict is the key as it is now, which the reload brings.
-      const isConflict = cause instanceof Problem && cause.code === "cas_conflict";
-      setOutcome(isConflict ? { kind: "none" } : { kind: "failed", message: messageOf(cause) });
+      const isConflict = cause instanceof RequestError && cause.code === "cas_conflict";
+      setOutcome(isConflict ? { kind: "none" } : { kind: "failed", message: errorMessage(cause) });
     }
     reload();
   };
   /** `before`: the value before the change with this index. */
   const takeBack = async (action: Action, before: Draft["base"]): Promise<void> => {
     try {
-      const index = await putBack(name, { to: before.index - 1, cas: before.index });
-      forgetAction(action);
-      keepDraft(name, { text: before.value, base: { ...before, index } });
-      setOutcome({ kind: "undone", ms: timeNow() });
+      const index = await revertKey(name, { to: before.index - 1, cas: before.index });
+      removeAction(action);
+      saveDraft(name, { text: before.value, base: { ...before, index } });
+      setOutcome({ kind: "undone", ms: serverTime() });
     } catch (cause) {
-      setOutcome({ kind: "failed", message: messageOf(cause) });
+      setOutcome({ kind: "failed", message: errorMessage(cause) });
     }
     reload();
   };
-  const actions = { onSave: (value: string) => void save(value), onClose: () => dropDraft(name) };
+  const actions = { onSave: (value: string) => void save(value), onClose: () => discardDraft(name) };
   return (
     <div class="editing">
       <TextEditor
@@ -79,8 +78,8 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
         text={text}
         syntax={syntax}
         changed={new Set(mine.flatMap(({ to, now }) => now.map((_, line) => to + line + 1)))}
-        faulty={fault?.line}
-        onInput={(next) => keepDraft(name, { text: next, base })}
+        errorLine={syntaxError?.line}
+        onInput={(next) => saveDraft(name, { text: next, base })}
       />
       {isChanged ? (
         <Conflict key={latest?.modify_index} draft={draft} mine={mine} latest={latest} {...actions} />
@@ -88,7 +87,7 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
         <ChangePanel
           draft={draft}
           mine={mine}
-          fault={fault === undefined ? undefined : { found: fault, syntax }}
+          syntaxError={syntaxError === undefined ? undefined : { found: syntaxError, syntax }}
           outcome={outcome}
           isNew={false}
           {...actions}
@@ -107,23 +106,23 @@ function isChangedByOthers({ text, base }: Draft, latest: Key | undefined): bool
   return latest.modify_index > base.index && latest.value !== base.value && latest.value !== text;
 }
 
-const SETTLED_MS = 250;
+const DEBOUNCE_MS = 250;
 
 /** The syntax error of the text, once typing has paused. */
-export function useFault(text: string, syntax: Syntax): Fault | undefined {
-  const [fault, setFault] = useState<Fault | undefined>(undefined);
+export function useSyntaxCheck(text: string, syntax: Syntax): SyntaxProblem | undefined {
+  const [syntaxError, setFault] = useState<SyntaxProblem | undefined>(undefined);
   useEffect(() => {
     let isOver = false;
     const check = async (): Promise<void> => {
       // Where the reader of YAML cannot be loaded there is no check.
-      const found = await faultOf(text, syntax).catch(() => undefined);
+      const found = await checkSyntax(text, syntax).catch(() => undefined);
       if (!isOver) setFault(found);
     };
-    const timer = setTimeout(() => void check(), SETTLED_MS);
+    const timer = setTimeout(() => void check(), DEBOUNCE_MS);
     return () => {
       isOver = true;
       clearTimeout(timer);
     };
   }, [text, syntax]);
-  return fault;
+  return syntaxError;
 }

@@ -3,14 +3,23 @@ import type { JSX, RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
 import { known, useLive, type Live, type LiveSource } from "../state/live.ts";
-import { picked } from "../state/picked-keys.ts";
-import { KeyLine } from "./key-row.tsx";
-import { useRowKeys, useSteadyRows, useVisible, width } from "./window.ts";
+import { selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
+import { useRowKeys, useScrollAnchor, useVisibleRange, width } from "./virtual-list.ts";
+import { to } from "../router.ts";
+import { bytes } from "../text/numbers.tsx";
+import { Time } from "../text/times.tsx";
+import { IndexTime } from "./index-time.tsx";
 
 /** Rows that are asked for together. */
 const CHUNK = 100;
 
-export function KeyHead({ last = "Changed" }: { readonly last?: string }): JSX.Element {
+export interface KeyFilterOptions {
+  readonly prefix: string;
+  /** The search text. */
+  readonly searchText: string;
+}
+
+export function KeyListHeader({ last = "Changed" }: { readonly last?: string }): JSX.Element {
   return (
     <div class="keys-head" aria-hidden="true">
       <div class="key-columns">
@@ -31,21 +40,21 @@ function rowHeight(): number {
 export function FoundKeys({
   rows,
   prefix,
-  wanted,
+  searchText,
 }: {
   readonly rows: readonly KeyRow[];
   readonly prefix: string;
-  readonly wanted: string;
+  readonly searchText: string;
 }): JSX.Element {
   const list = useRef<HTMLUListElement>(null);
-  const { first, end, height } = useVisible(list, rows.length, rowHeight());
+  const { first, end, height } = useVisibleRange(list, rows.length, rowHeight());
   return (
     <ul
       ref={list}
       class={listClass()}
       style={{ height: `${rows.length * height}px`, paddingTop: `${first * height}px` }}
     >
-      <Lines list={list} rows={rows.slice(first, end)} prefix={prefix} wanted={wanted} />
+      <Lines list={list} rows={rows.slice(first, end)} prefix={prefix} searchText={searchText} />
     </ul>
   );
 }
@@ -55,10 +64,10 @@ interface LinesOptions {
   /** Undefined: the row is not read yet. */
   readonly rows: readonly (KeyRow | undefined)[];
   readonly prefix: string;
-  readonly wanted: string;
+  readonly searchText: string;
 }
 
-function Lines({ list, rows, prefix, wanted }: LinesOptions): JSX.Element {
+function Lines({ list, rows, prefix, searchText }: LinesOptions): JSX.Element {
   const keys = useRowKeys(
     list,
     rows.map((row, place) => row?.key ?? `\0${place}`),
@@ -66,14 +75,14 @@ function Lines({ list, rows, prefix, wanted }: LinesOptions): JSX.Element {
   return (
     <>
       {rows.map((row, place) => (
-        <KeyLine key={keys[place]} row={row} prefix={prefix} wanted={wanted} />
+        <KeyLine key={keys[place]} row={row} prefix={prefix} searchText={searchText} />
       ))}
     </>
   );
 }
 
 function listClass(): string {
-  return `keys ${picked.value.size > 0 ? "picking" : ""}`;
+  return `keys ${selectedKeys.value.size > 0 ? "picking" : ""}`;
 }
 
 /** How many keys each prefix has, as the last answer said. */
@@ -86,14 +95,14 @@ export function totalOf(prefix: string): number | undefined {
 /** All keys below a prefix at any depth. Only rows that are seen are drawn, and asked for. */
 export function AllKeys({ prefix, total }: { readonly prefix: string; readonly total: number }): JSX.Element {
   const list = useRef<HTMLUListElement>(null);
-  const { first, end, height } = useVisible(list, total, rowHeight());
+  const { first, end, height } = useVisibleRange(list, total, rowHeight());
   const [from, until] = [Math.floor(first / CHUNK), Math.ceil(end / CHUNK)];
   const chunks = Array.from({ length: Math.max(0, until - from) }, (_, place) => from + place);
   const rows = chunks.flatMap((chunk) => {
     const read = known(rowsOf(prefix, chunk))?.rows ?? [];
     return Array.from({ length: CHUNK }, (_, place) => read[place]);
   });
-  useSteadyRows(
+  useScrollAnchor(
     list,
     rows.map((row) => row?.key),
     { first: from * CHUNK, height },
@@ -104,7 +113,7 @@ export function AllKeys({ prefix, total }: { readonly prefix: string; readonly t
         <Chunk key={chunk} prefix={prefix} chunk={chunk} />
       ))}
       <ul ref={list} class={listClass()} style={{ height: `${total * height}px`, paddingTop: `${first * height}px` }}>
-        <Lines list={list} rows={rows.slice(first - from * CHUNK, end - from * CHUNK)} prefix={prefix} wanted="" />
+        <Lines list={list} rows={rows.slice(first - from * CHUNK, end - from * CHUNK)} prefix={prefix} searchText="" />
       </ul>
     </>
   );
@@ -133,4 +142,67 @@ export function useRows(prefix: string, chunk: number): Live<KeyRows> {
       totals.value = new Map(totals.peek()).set(prefix, total);
   }, [prefix, total]);
   return found;
+}
+
+/** The text, with the searched words marked. */
+function Marked({ text, searchText }: { readonly text: string; readonly searchText: string }): JSX.Element {
+  const at = searchText === "" ? -1 : text.toLowerCase().indexOf(searchText.toLowerCase());
+  if (at === -1) return <>{text}</>;
+  const end = at + searchText.length;
+  return (
+    <>
+      {text.slice(0, at)}
+      <mark>{text.slice(at, end)}</mark>
+      {text.slice(end)}
+    </>
+  );
+}
+
+export interface KeyRowOptions {
+  /** Undefined: it is not read yet. */
+  readonly row: KeyRow | undefined;
+  /** Its folder is known from the heading and not repeated. */
+  readonly prefix: string;
+  readonly searchText: string;
+}
+
+export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.Element {
+  const last = useRef(read);
+  last.current = read ?? last.current;
+  const row = last.current;
+  if (row === undefined) return <li />;
+  const { key, size, text, modify_index: index, session, expires } = row;
+  const rest = key.slice(prefix.length) || key;
+  // A key may end in a slash: its last part is then the part before it.
+  const cut = rest.lastIndexOf("/", rest.length - 2) + 1;
+  return (
+    // After a jump the elements wait, out of sight, for the rows that they will show.
+    <li class={read === undefined ? "unread" : isSelected(key) ? "picked" : ""}>
+      <input
+        type="checkbox"
+        class="medium"
+        aria-label={`Select ${key}`}
+        checked={isSelected(key)}
+        onChange={(event) => setSelected(key, event.currentTarget.checked)}
+      />
+      <a class="key-columns" href={to("key", { name: key })} title={key} data-row>
+        <span class="name code">
+          <span class="truncate muted">
+            <Marked text={rest.slice(0, cut)} searchText={searchText} />
+          </span>
+          <span class="truncate">
+            <Marked text={rest.slice(cut)} searchText={searchText} />
+          </span>
+        </span>
+        <span class="preview truncate code muted">
+          {session !== "" && <b>locked </b>}
+          {text === null ? "binary" : size === 0 ? "empty" : <Marked text={text} searchText={searchText} />}
+        </span>
+        <span class="right muted wide">{bytes(size)}</span>
+        <span class="right muted">
+          {expires === undefined ? <IndexTime of={index} /> : <Time of={Date.parse(expires ?? "")} />}
+        </span>
+      </a>
+    </li>
+  );
 }

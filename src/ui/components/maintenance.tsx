@@ -1,12 +1,12 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { maintain, type Instance } from "../api/services.ts";
-import { many } from "../text/numbers.tsx";
-import { Question } from "./question.tsx";
+import { setInstanceMaintenance, type Instance } from "../api/services.ts";
+import { plural } from "../text/numbers.tsx";
+import { ConfirmDialog } from "./confirm-dialog.tsx";
 
-interface MaintenanceQuestionOptions {
+interface MaintenanceDialogOptions {
   /** It is in maintenance now, and the question is about its end. */
-  readonly isOut: boolean;
+  readonly isInMaintenance: boolean;
   /** What will follow. */
   readonly children: ComponentChildren;
   /** Starts the maintenance for a reason, or ends it without one. */
@@ -15,13 +15,13 @@ interface MaintenanceQuestionOptions {
 }
 
 /** Asks for a reason, and starts or ends a maintenance. */
-export function MaintenanceQuestion({ isOut, children, write, onClose }: MaintenanceQuestionOptions): JSX.Element {
+export function MaintenanceDialog({ isInMaintenance, children, write, onClose }: MaintenanceDialogOptions): JSX.Element {
   const [reason, setReason] = useState("");
   return (
-    <Question
-      yes={isOut ? "End maintenance" : "Start maintenance"}
+    <ConfirmDialog
+      confirmLabel={isInMaintenance ? "End maintenance" : "Start maintenance"}
       fields={
-        !isOut && (
+        !isInMaintenance && (
           <input
             aria-label="Reason"
             placeholder="Reason, for others"
@@ -30,16 +30,16 @@ export function MaintenanceQuestion({ isOut, children, write, onClose }: Mainten
           />
         )
       }
-      onYes={async () => write(isOut ? undefined : reason)}
+      onConfirm={async () => write(isInMaintenance ? undefined : reason)}
       onClose={onClose}
     >
       {children}
-    </Question>
+    </ConfirmDialog>
   );
 }
 
 /** Whether the instance itself was taken out, and not only the machine on which it runs. */
-export function isTakenOut({ checks }: Pick<Instance, "checks">): boolean {
+export function hasOwnMaintenance({ checks }: Pick<Instance, "checks">): boolean {
   return checks.some(({ name }) => name.startsWith("_service_maintenance:"));
 }
 
@@ -49,26 +49,26 @@ export interface MaintenanceOptions {
   readonly instances: readonly string[];
   /** The service has no others. */
   readonly isWhole: boolean;
-  readonly isOut: boolean;
+  readonly isInMaintenance: boolean;
   readonly reload: () => void;
   readonly onClose: () => void;
 }
 
 /** The maintenance of instances of one service. */
-export function Maintenance({ service, instances, isWhole, isOut, reload, onClose }: MaintenanceOptions): JSX.Element {
+export function Maintenance({ service, instances, isWhole, isInMaintenance, reload, onClose }: MaintenanceOptions): JSX.Element {
   const write = async (reason: string | undefined): Promise<void> => {
     try {
-      for (const instance of instances) await maintain({ service, instance }, reason);
+      for (const instance of instances) await setInstanceMaintenance({ service, instance }, reason);
     } finally {
       reload();
     }
   };
   const [first = ""] = instances;
   const isOne = instances.length === 1;
-  const whom = isOne ? <b>{first}</b> : many(instances.length, "instance");
+  const whom = isOne ? <b>{first}</b> : plural(instances.length, "instance");
   return (
-    <MaintenanceQuestion {...{ isOut, write, onClose }}>
-      {isOut ? (
+    <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>
+      {isInMaintenance ? (
         <>
           End the maintenance of {whom}? Clients get {isOne ? "it" : "them"} again as soon as {isOne ? "its" : "their"}{" "}
           checks pass.
@@ -79,6 +79,6 @@ export function Maintenance({ service, instances, isWhole, isOut, reload, onClos
           it.
         </>
       )}
-    </MaintenanceQuestion>
+    </MaintenanceDialog>
   );
 }

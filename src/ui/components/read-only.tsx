@@ -1,21 +1,21 @@
 import type { JSX } from "preact";
-import type { Rights, RightsOf } from "../api/rights.ts";
+import type { Permissions, PermissionQuery } from "../api/permissions.ts";
 import { to } from "../router.ts";
-import { seenAs } from "../state/seen-as.ts";
+import { impersonation } from "../state/token.ts";
 
 /** Stands where the buttons would be, and leads to the reason. */
 export function ReadOnly({
-  rights,
+  permissions,
   of: { resource, name },
 }: {
-  readonly rights: Rights;
-  readonly of: RightsOf;
+  readonly permissions: Permissions;
+  readonly of: PermissionQuery;
 }): JSX.Element | null {
   // What another token may do is not what the reader may.
-  if (seenAs.value !== undefined) return null;
-  const token = rights.token?.description ?? "";
+  if (impersonation.value !== undefined) return null;
+  const token = permissions.token?.description ?? "";
   return (
-    <span class="soft">
+    <span class="muted">
       {token === "" ? (
         "Your token"
       ) : (

@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
 import type { ServiceDetail } from "../api/services.ts";
 import { Time } from "../text/times.tsx";
-import { Mark } from "./mark.tsx";
+import { StatusIcon } from "./status-icon.tsx";
 
 /** What became of instances, with the first line of the check that said so. */
 export function StatusChanges({ events }: Pick<ServiceDetail, "events">): JSX.Element {
   return (
-    <ul class="todo">
+    <ul class="items">
       {events.map(({ time, instance, to: status, output }) => (
-        <li key={`${time} ${instance}`} class="hung">
-          <Mark of={status} />
+        <li key={`${time} ${instance}`} class="with-icon">
+          <StatusIcon of={status} />
           <span>
             <b>{instance}</b> {status}
           </span>

@@ -1,6 +1,6 @@
 import { Fragment, type JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { Coloured, COLOURED_MAX, type Syntax } from "../text/colours.tsx";
+import { Highlighted, HIGHLIGHTED_MAX, type Syntax } from "../text/highlight.tsx";
 import { withLineEnds } from "../text/line-ends.ts";
 
 export interface TextEditorOptions {
@@ -9,7 +9,7 @@ export interface TextEditorOptions {
   readonly syntax: Syntax;
   /** Numbers of lines that differ from the stored value, and of the one with a fault; from 1. */
   readonly changed: ReadonlySet<number>;
-  readonly faulty: number | undefined;
+  readonly errorLine: number | undefined;
   readonly onInput: (text: string) => void;
 }
 
@@ -18,22 +18,22 @@ const IS_GROWING = CSS.supports("field-sizing", "content");
 
 /** A field over the same text in colours. */
 export function TextEditor(options: TextEditorOptions): JSX.Element {
-  const { label, text, syntax, changed, faulty, onInput } = options;
+  const { label, text, syntax, changed, errorLine, onInput } = options;
   const field = useRef<HTMLTextAreaElement>(null);
   // At once: the next key that is pressed belongs to the text.
   useLayoutEffect(() => {
     field.current?.focus({ preventScroll: true });
     field.current?.setSelectionRange(0, 0);
   }, []);
-  const isRaw = text.length > COLOURED_MAX;
+  const isRaw = text.length > HIGHLIGHTED_MAX;
   return (
     <div class="value">
-      <LineNumbers text={text} changed={changed} faulty={faulty} />
+      <LineNumbers text={text} changed={changed} errorLine={errorLine} />
       <div class="text">
         <div class={`layers ${isRaw ? "raw" : ""}`}>
           {!(isRaw && IS_GROWING) && (
             <pre aria-hidden="true" class={isRaw ? "unseen" : ""}>
-              <Coloured value={text} syntax={syntax} />
+              <Highlighted value={text} syntax={syntax} />
             </pre>
           )}
           <textarea
@@ -56,11 +56,11 @@ export function TextEditor(options: TextEditorOptions): JSX.Element {
 export function TextReader({ text, syntax }: { readonly text: string; readonly syntax: Syntax }): JSX.Element {
   return (
     <div class="value">
-      <LineNumbers text={text} changed={new Set()} faulty={undefined} />
+      <LineNumbers text={text} changed={new Set()} errorLine={undefined} />
       <div class="text" tabIndex={0} role="region" aria-label="Value">
         <div class="layers">
           <pre>
-            <Coloured value={text} syntax={syntax} />
+            <Highlighted value={text} syntax={syntax} />
           </pre>
         </div>
       </div>
@@ -68,16 +68,16 @@ export function TextReader({ text, syntax }: { readonly text: string; readonly s
   );
 }
 
-function LineNumbers({ text, changed, faulty }: Pick<TextEditorOptions, "text" | "changed" | "faulty">): JSX.Element {
+function LineNumbers({ text, changed, errorLine }: Pick<TextEditorOptions, "text" | "changed" | "faulty">): JSX.Element {
   const count = text.split("\n").length;
-  const marked = [...new Set([...changed, ...(faulty === undefined ? [] : [faulty])])].toSorted((a, b) => a - b);
+  const marked = [...new Set([...changed, ...(errorLine === undefined ? [] : [errorLine])])].toSorted((a, b) => a - b);
   // One text for all numbers between two marks: a part for each of 50,000 lines would hold up each key that is pressed.
   return (
     <div class="lines" aria-hidden="true">
       {marked.map((line, place) => (
         <Fragment key={line}>
           {numbers((marked[place - 1] ?? 0) + 1, line)}
-          {line === faulty ? <i>{line}</i> : <b>{line}</b>}
+          {line === errorLine ? <i>{line}</i> : <b>{line}</b>}
           {"\n"}
         </Fragment>
       ))}

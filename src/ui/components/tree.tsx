@@ -2,8 +2,8 @@ import type { JSX } from "preact";
 import { readFolders } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { Digits } from "../text/numbers.tsx";
-import { width } from "./window.ts";
+import { GroupedNumber } from "../text/numbers.tsx";
+import { width } from "./virtual-list.ts";
 
 export interface TreeOptions {
   /** The open folder. Its parents and its content are shown. */
@@ -51,8 +51,8 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
         <li key={at}>
           <a href={to("kv", { prefix: at })} {...(at === here ? HERE : {})}>
             <span>{at.slice(prefix.length)}</span>
-            <span class="soft">
-              <Digits of={keys} />
+            <span class="muted">
+              <GroupedNumber of={keys} />
             </span>
           </a>
           {open.startsWith(at) && <Level prefix={at} open={open} here={here} />}
@@ -70,7 +70,7 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
 }
 
 /** Each folder on the way to a key as a link. */
-export function Crumbs({ name }: { readonly name: string }): JSX.Element {
+export function Breadcrumbs({ name }: { readonly name: string }): JSX.Element {
   const parts = name.split("/");
   const isFolder = parts.at(-1) === "";
   const last = isFolder ? parts.length - 2 : parts.length - 1;

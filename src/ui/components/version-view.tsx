@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { putBack, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
+import { revertKey, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
 import { go, to } from "../router.ts";
-import { noteKeyAction, type Action } from "../state/actions.ts";
+import { recordKeyAction, type Action } from "../state/undo.ts";
 import { useLive } from "../state/live.ts";
-import { syntaxOf } from "../text/colours.tsx";
-import { bothChanges, difference } from "../text/difference.ts";
-import { messageOf } from "../text/message.ts";
-import { many } from "../text/numbers.tsx";
+import { syntaxOf } from "../text/highlight.tsx";
+import { mergeChanges, difference } from "../text/diff.ts";
+import { errorMessage } from "../api/request.ts";
+import { plural } from "../text/numbers.tsx";
 import { changeTime } from "../text/times.tsx";
-import { Folded } from "./folded.tsx";
+import { UnifiedDiff } from "./unified-diff.tsx";
 import { Hunks, linesOf } from "./hunks.tsx";
-import { None, Waiting } from "./none.tsx";
+import { EmptyState, Placeholder } from "./empty-state.tsx";
 import { TextReader } from "./text-editor.tsx";
 
 export interface VersionViewOptions {
@@ -26,7 +26,7 @@ export interface VersionViewOptions {
 
 /** What it would change to put an old version back, and the button that does it. */
 export function VersionView({ name, version, index, latest, mayWrite, onDone }: VersionViewOptions): JSX.Element {
-  const { data: old, problem } = useLive({
+  const { data: old, error } = useLive({
     name: `key ${index} ${name}`,
     kind: "past",
     load: async (left) => readKey(name, left, index),
@@ -34,31 +34,31 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   /** The key as it was when the reader opened this version. */
   const [seen] = useState(latest);
   const [failure, setFailure] = useState("");
-  if (problem !== undefined && version?.erased === true && version.now === "")
-    return <None title="This version was erased" />;
-  if (old === undefined) return <Waiting problem={problem} />;
+  if (error !== undefined && version?.erased === true && version.now === "")
+    return <EmptyState title="This version was erased" />;
+  if (old === undefined) return <Placeholder error={error} />;
   const [then, now, before] = [old.value, latest?.value ?? "", seen?.value ?? ""];
   const finish = (write: () => Promise<number>): void => {
     setFailure("");
     const attempt = async (): Promise<void> => {
       const done = await write();
-      onDone(noteKeyAction("Put back", { name, index: done, isDeleted: false }));
+      onDone(recordKeyAction("Put back", { name, index: done, isDeleted: false }));
       go(to("key", { name }));
     };
-    attempt().catch((cause: unknown) => setFailure(messageOf(cause)));
+    attempt().catch((cause: unknown) => setFailure(errorMessage(cause)));
   };
-  const all = (): void => finish(async () => putBack(name, { to: index, cas: latest?.modify_index ?? 0 }));
+  const all = (): void => finish(async () => revertKey(name, { to: index, cas: latest?.modify_index ?? 0 }));
   const isChanged = seen !== undefined && latest?.modify_index !== seen.modify_index && latest?.value !== seen.value;
-  const both = then === null || !isChanged ? undefined : bothChanges(before, then, now);
+  const both = then === null || !isChanged ? undefined : mergeChanges(before, then, now);
   const lines = then === null ? 1 : linesOf(difference(now, then));
   return (
     <>
-      <p class="say">
+      <p class="description">
         As it was from {version === undefined ? "then" : changeTime(version)} on
         {version !== undefined && version.by_name !== "" && `, saved by ${version.by_name}`}.
       </p>
       {isChanged && <Changed before={before} now={now} />}
-      <div class="acts">
+      <div class="actions">
         {mayWrite && both !== undefined && (
           <button
             type="button"
@@ -70,8 +70,8 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
           </button>
         )}
         {mayWrite && (lines > 0 || latest === undefined) && (
-          <button type="button" class={isChanged ? "" : "go"} onClick={all}>
-            {isChanged ? `Put all ${many(lines, "line")} back` : latest === undefined ? "Put it back" : "Put this back"}
+          <button type="button" class={isChanged ? "" : "primary"} onClick={all}>
+            {isChanged ? `Put all ${plural(lines, "line")} back` : latest === undefined ? "Put it back" : "Put this back"}
           </button>
         )}
         {latest !== undefined && (
@@ -110,15 +110,15 @@ interface ThenOptions {
 }
 
 function Then({ name, then, now }: ThenOptions): JSX.Element {
-  if (then === null) return <None title="This version is not text" />;
+  if (then === null) return <EmptyState title="This version is not text" />;
   if (now === undefined) return <TextReader text={then} syntax={syntaxOf(name, then)} />;
   const lines = linesOf(difference(now, then));
   return (
     <>
       <h2 class="changes-what">
-        {lines === 0 ? "It is the same as now" : `Putting it back changes ${many(lines, "line")}`}
+        {lines === 0 ? "It is the same as now" : `Putting it back changes ${plural(lines, "line")}`}
       </h2>
-      <Folded was={now} now={then} />
+      <UnifiedDiff was={now} now={then} />
     </>
   );
 }

@@ -3,8 +3,8 @@ import { readVersions, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { changeTime } from "../text/times.tsx";
-import { Delta } from "./key-change.tsx";
-import { width } from "./window.ts";
+import { ChangeSummary } from "./key-change.tsx";
+import { width } from "./virtual-list.ts";
 
 export function useVersions(name: string): Live<Versions> {
   return useLive({ name: `versions ${name}`, kind: "kv", load: async (left) => readVersions(name, left) });
@@ -31,7 +31,7 @@ export function VersionList({
     <details class="versions" open={isWide} key={String(isWide)}>
       <summary>
         <h2>Versions</h2>
-        <span class="soft">
+        <span class="muted">
           {isWide
             ? `${versions.length}${hasMore ? "+" : ""}`
             : `since ${changeTime(last)}${last.by_name === "" ? "" : `, ${last.by_name}`}`}
@@ -49,18 +49,18 @@ export function VersionList({
                 {...(isShown ? { "aria-current": "true" } : {})}
               >
                 <span>{place === 0 && version.now !== null ? `Now, since ${at}` : at}</span>
-                <span class="soft">{by}</span>
-                <small class="cut">
+                <span class="muted">{by}</span>
+                <small class="truncate">
                   {/* What preceded a version from before the history is not known: it was not "new". */}
-                  {version.time === null && version.was === null ? version.now : <Delta of={version} />}
+                  {version.time === null && version.was === null ? version.now : <ChangeSummary of={version} />}
                 </small>
               </a>
             </li>
           );
         })}
       </ol>
-      {hasMore && <p class="soft">Older ones are in History.</p>}
-      {!hasMore && !isComplete && <p class="soft">Older versions are not known.</p>}
+      {hasMore && <p class="muted">Older ones are in History.</p>}
+      {!hasMore && !isComplete && <p class="muted">Older versions are not known.</p>}
     </details>
   );
 }

@@ -1,37 +1,36 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { deleteToken, readOwnToken, readPolicies, readTokens, type Policy, type Token } from "../api/acl.ts";
-import { Problem } from "../api/request.ts";
-import { None, Waiting } from "../components/none.tsx";
-import { Question } from "../components/question.tsx";
-import { width } from "../components/window.ts";
+import { RequestError } from "../api/request.ts";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { width } from "../components/virtual-list.ts";
 import { go, query, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { seenAs } from "../state/seen-as.ts";
-import { keepToken, token } from "../state/token.ts";
-import { sentenceOf } from "../text/rules.ts";
+import { impersonation, storeToken, token } from "../state/token.ts";
+import { describeRules } from "../text/rules.ts";
 import { Time } from "../text/times.tsx";
-import { Let } from "./let.tsx";
-import { MayQuestion } from "./may-question.tsx";
-import { NewToken } from "./new-token.tsx";
+import { CreateToken } from "./create-token.tsx";
+import { PermissionCheck } from "./permission-check.tsx";
+import { PolicyTokenDialog } from "./policy-token-dialog.tsx";
 import { Policies } from "./policies.tsx";
 
 export function Access(): JSX.Element {
   const own = useLive({ name: "own token", kind: "acl", load: readOwnToken });
-  const isOff = own.problem instanceof Problem && own.problem.status === 409;
+  const isOff = own.error instanceof RequestError && own.error.status === 409;
   return (
     <>
       <h1>Access</h1>
       {isOff ? (
-        <None title="Access control is off">
+        <EmptyState title="Access control is off">
           <p>
             Every client may do everything. The setting <code>acl.enabled</code> turns it on, on all servers.
           </p>
-        </None>
+        </EmptyState>
       ) : own.data === undefined ? (
-        <Waiting problem={own.problem} />
+        <Placeholder error={own.error} />
       ) : (
-        <Rights own={own.data} />
+        <TokensAndPolicies own={own.data} />
       )}
     </>
   );
@@ -41,22 +40,22 @@ function nameOf({ accessor_id: id, description }: Token): string {
   return description === "" ? id.slice(0, 8) : description;
 }
 
-function Rights({ own }: { readonly own: Token }): JSX.Element {
+function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
   const tokens = useLive({ name: "tokens", kind: "acl", load: readTokens });
   const policies = useLive({ name: "policies", kind: "acl", load: readPolicies });
-  const isRefused = tokens.problem instanceof Problem && tokens.problem.status === 403;
+  const isRefused = tokens.error instanceof RequestError && tokens.error.status === 403;
   // Whoever asks why a button is not there comes for the answer.
   const [isWhy] = useState(() => query.value.get("resource") !== null);
-  const question = <MayQuestion tokens={isRefused ? [] : (tokens.data ?? [])} />;
+  const question = <PermissionCheck tokens={isRefused ? [] : (tokens.data ?? [])} />;
   return (
     <>
-      <p class="say">
+      <p class="description">
         {token.value === "" ? (
           "This tab uses no token."
         ) : (
           <>
             This tab uses the token <b>{nameOf(own)}</b>.{" "}
-            <button type="button" class="plain" onClick={() => keepToken("")}>
+            <button type="button" class="text-button" onClick={() => storeToken("")}>
               Forget it
             </button>
           </>
@@ -64,18 +63,18 @@ function Rights({ own }: { readonly own: Token }): JSX.Element {
       </p>
       {(isRefused || isWhy) && question}
       {isRefused ? (
-        <None title="Your token may not see the others">
+        <EmptyState title="Your token may not see the others">
           <p>To list tokens and policies takes the right to administer access control.</p>
-        </None>
+        </EmptyState>
       ) : tokens.data === undefined || policies.data === undefined ? (
-        <Waiting problem={tokens.problem ?? policies.problem} />
+        <Placeholder error={tokens.error ?? policies.error} />
       ) : (
         <>
           <section>
             <header>
               <h2>Let somebody do something</h2>
             </header>
-            <Let
+            <CreateToken
               reload={() => {
                 tokens.reload();
                 policies.reload();
@@ -106,11 +105,11 @@ function Tokens({ tokens, policies, own, reload }: TokensOptions): JSX.Element {
     <section>
       <header>
         <h2>Tokens</h2>
-        <button type="button" class="plain" hidden={isMaking} onClick={() => setMaking(true)}>
+        <button type="button" class="text-button" hidden={isMaking} onClick={() => setMaking(true)}>
           New token…
         </button>
       </header>
-      {isMaking && <NewToken policies={names} reload={reload} onClose={() => setMaking(false)} />}
+      {isMaking && <PolicyTokenDialog policies={names} reload={reload} onClose={() => setMaking(false)} />}
       <table>
         <thead>
           <tr>
@@ -119,7 +118,7 @@ function Tokens({ tokens, policies, own, reload }: TokensOptions): JSX.Element {
             <th>May</th>
             <th class="w-6 right medium">Ends</th>
             <th class="w-9">
-              <span class="heard">Actions</span>
+              <span class="sr-only">Actions</span>
             </th>
           </tr>
         </thead>
@@ -138,14 +137,14 @@ function mayText({ policies: names }: Token, policies: readonly Policy[]): strin
   const texts = names.map((name) => {
     if (name === "global-management") return "everything";
     const policy = policies.find((one) => one.name === name);
-    return policy === undefined ? name : sentenceOf(policy.rules);
+    return policy === undefined ? name : describeRules(policy.rules);
   });
   return texts.length === 0 ? "nothing" : texts.join("; ");
 }
 
 /** Shows the page with the eyes of another token. */
-function seeAs(row: Token, own: Token): void {
-  seenAs.value = { accessor: row.accessor_id, name: nameOf(row), own: nameOf(own) };
+function impersonate(row: Token, own: Token): void {
+  impersonation.value = { accessor: row.accessor_id, name: nameOf(row), own: nameOf(own) };
   go(to("kv"));
 }
 
@@ -159,14 +158,14 @@ interface TokenRowOptions {
 
 function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element {
   const { accessor_id: id, expires_at: ends } = row;
-  const [isAsked, setAsked] = useState(false);
+  const [isDialogOpen, setDialog] = useState(false);
   return (
     <>
       <tr>
         <th>
           {nameOf(row)}
           {ends !== null && (
-            <span class="below">
+            <span class="narrow-detail">
               <Time of={Date.parse(ends)} before="until " />
             </span>
           )}
@@ -179,15 +178,15 @@ function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element 
         <td class="right">
           {id !== own.accessor_id && (
             <>
-              <button type="button" class="plain" aria-label={`See as ${nameOf(row)}`} onClick={() => seeAs(row, own)}>
+              <button type="button" class="text-button" aria-label={`See as ${nameOf(row)}`} onClick={() => impersonate(row, own)}>
                 See as
               </button>{" "}
               <button
                 type="button"
-                class="plain"
-                hidden={isAsked}
+                class="text-button"
+                hidden={isDialogOpen}
                 aria-label={`Delete token ${nameOf(row)}`}
-                onClick={() => setAsked(true)}
+                onClick={() => setDialog(true)}
               >
                 Delete…
               </button>
@@ -195,19 +194,19 @@ function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element 
           )}
         </td>
       </tr>
-      {isAsked && (
+      {isDialogOpen && (
         <tr class="attached">
           <td colSpan={width.value === "narrow" ? 3 : 5}>
-            <Question
-              yes="Delete"
-              onYes={async () => {
+            <ConfirmDialog
+              confirmLabel="Delete"
+              onConfirm={async () => {
                 await deleteToken(id);
                 reload();
               }}
-              onClose={() => setAsked(false)}
+              onClose={() => setDialog(false)}
             >
               Delete token <b>{nameOf(row)}</b>? Its bearers are refused from then on.
-            </Question>
+            </ConfirmDialog>
           </td>
         </tr>
       )}

@@ -1,14 +1,14 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { checkBackup, readBackups, takeBackup, type Backup, type CheckedBackup } from "../api/backups.ts";
-import { mayDo } from "../api/rights.ts";
-import { Waiting } from "../components/none.tsx";
+import { mayDo } from "../api/permissions.ts";
+import { Placeholder } from "../components/empty-state.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { useLive } from "../state/live.ts";
-import { attention } from "../state/pulse.ts";
-import { useRights } from "../state/rights.ts";
-import { bytes, Digits } from "../text/numbers.tsx";
-import { saveFile } from "../text/save-file.ts";
+import { attention } from "../state/poll.ts";
+import { usePermissions } from "../state/permissions.ts";
+import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { download } from "../text/download.ts";
 import { at, Time } from "../text/times.tsx";
 import { Restore } from "./restore.tsx";
 
@@ -20,7 +20,7 @@ interface Chosen {
 }
 
 export function Backups(): JSX.Element {
-  const { data, problem, reload } = useLive({ name: "backups", kind: "cluster", load: readBackups });
+  const { data, error, reload } = useLive({ name: "backups", kind: "cluster", load: readBackups });
   const [busy, setBusy] = useState("");
   const [failure, setFailure] = useState("");
   const [chosen, setChosen] = useState<Chosen | undefined>(undefined);
@@ -33,7 +33,7 @@ export function Backups(): JSX.Element {
   };
   const save = async (): Promise<void> => {
     const day = new Date().toISOString().slice(0, 16).replace(":", "");
-    saveFile(await takeBackup(), `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
+    download(await takeBackup(), `konsul-${attention.value?.cluster ?? ""}-${day}.backup`);
     reload();
   };
   const last = data?.[0];
@@ -42,7 +42,7 @@ export function Backups(): JSX.Element {
       <div class="head">
         <div>
           <h1>Backups</h1>
-          <p class="say">
+          <p class="description">
             {last === undefined ? "No backup is known." : `The last one was taken ${at(Date.parse(last.time))}.`} Konsul
             keeps no backups: the file goes to the client that asks for it.
           </p>
@@ -55,7 +55,7 @@ export function Backups(): JSX.Element {
           onSave={() => attempt("The backup is on its way", save)}
         />
       </div>
-      <p class="soft" role="status">
+      <p class="muted" role="status">
         {busy}
       </p>
       {failure !== "" && (
@@ -64,7 +64,7 @@ export function Backups(): JSX.Element {
         </p>
       )}
       {chosen !== undefined && <Restore {...chosen} onClose={() => setChosen(undefined)} />}
-      {data === undefined ? <Waiting problem={problem} /> : data.length > 0 && <BackupTable backups={data} />}
+      {data === undefined ? <Placeholder error={error} /> : data.length > 0 && <BackupTable backups={data} />}
     </>
   );
 }
@@ -76,8 +76,8 @@ interface ActionsOptions {
 }
 
 function Actions({ isBusy, onFile, onSave }: ActionsOptions): JSX.Element {
-  const rights = useRights(CLUSTER);
-  const mayRestore = mayDo(useRights({ resource: "acl", name: "" }), "admin") && mayDo(rights, "admin");
+  const permissions = usePermissions(CLUSTER);
+  const mayRestore = mayDo(usePermissions({ resource: "acl", name: "" }), "admin") && mayDo(permissions, "admin");
   const field = useRef<HTMLInputElement>(null);
   const choose = (): void => {
     const file = field.current?.files?.[0];
@@ -86,19 +86,19 @@ function Actions({ isBusy, onFile, onSave }: ActionsOptions): JSX.Element {
     if (field.current !== null) field.current.value = "";
   };
   return (
-    <div class="acts">
+    <div class="actions">
       {mayRestore && (
         <button type="button" disabled={isBusy} onClick={() => field.current?.click()}>
           Restore…
         </button>
       )}
       <input ref={field} type="file" hidden aria-label="Backup to restore" onChange={choose} />
-      {mayDo(rights, "backup") ? (
-        <button type="button" class="go" disabled={isBusy} onClick={onSave}>
+      {mayDo(permissions, "backup") ? (
+        <button type="button" class="primary" disabled={isBusy} onClick={onSave}>
           Save a backup
         </button>
       ) : (
-        rights !== undefined && <ReadOnly rights={rights} of={CLUSTER} />
+        permissions !== undefined && <ReadOnly permissions={permissions} of={CLUSTER} />
       )}
     </div>
   );
@@ -127,9 +127,9 @@ function BackupTable({ backups }: { readonly backups: readonly Backup[] }): JSX.
               </th>
               <td class="right">{bytes(size)}</td>
               <td class="right medium">
-                <Digits of={index} />
+                <GroupedNumber of={index} />
               </td>
-              <td>{token === "" ? <span class="soft">none</span> : token}</td>
+              <td>{token === "" ? <span class="muted">none</span> : token}</td>
             </tr>
           ))}
         </tbody>

@@ -1,42 +1,41 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
-import { readDifferences, readOtherDifferences, type OtherDifference, type Span } from "../api/history.ts";
+import { readDifferences, readOtherDifferences, type OtherDifference, type TimeRange } from "../api/history.ts";
 import { groupOutages, readOutages } from "../api/outages.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { Delta, KeyLink, usePutBack } from "../components/key-change.tsx";
-import { None, Waiting } from "../components/none.tsx";
+import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { OutageItem } from "../components/outages.tsx";
-import { width } from "../components/window.ts";
-import { query, refine, to } from "../router.ts";
-import { useLive } from "../state/live.ts";
-import { changeOf } from "../state/slow-changes.ts";
-import { useSettled } from "../state/settled.ts";
-import { many } from "../text/numbers.tsx";
+import { width } from "../components/virtual-list.ts";
+import { query, updateQuery, to } from "../router.ts";
+import { useLive, throttledIndexOf } from "../state/live.ts";
+import { useDebounced } from "../state/debounce.ts";
+import { plural } from "../text/numbers.tsx";
 import { changeTime, Time, when } from "../text/times.tsx";
-import { EveryChangeList } from "./every-change.tsx";
-import { SpanChoice, spanOf } from "./history-span.tsx";
-import { RevertAll } from "./revert-all.tsx";
+import { ChangeLog } from "./change-log.tsx";
+import { TimeRangePicker, timeRangeOf } from "./time-range.tsx";
+import { RevertPrefix } from "./revert-prefix.tsx";
 
 const KINDS = ["keys", "services", "machines", "access", "cluster"] as const;
 
 /** What differs between two moments, who changed it, and the way back. */
 export function History(): JSX.Element {
-  const { since, until, from } = spanOf();
-  const filter = useSettled(query.value.get("q") ?? "");
+  const { since, until, from } = timeRangeOf();
+  const filter = useDebounced(query.value.get("q") ?? "");
   const isEvery = query.value.get("every") !== null;
   const kind = query.value.get("status") ?? "";
   return (
     <>
       <div class="head">
         <h1>History</h1>
-        <div class="acts">
+        <div class="actions">
           <a class="button" href={to("backups")}>
             Backups
           </a>
         </div>
       </div>
-      <SpanChoice />
+      <TimeRangePicker />
       <FilterBar
         label="Filter changes"
         placeholder={isEvery ? "Name, person or text" : "Folder, such as config/"}
@@ -49,14 +48,14 @@ export function History(): JSX.Element {
             : []
         }
       >
-        <button type="button" class="plain" onClick={() => refine({ every: isEvery ? "" : "1", status: "" })}>
+        <button type="button" class="text-button" onClick={() => updateQuery({ every: isEvery ? "" : "1", status: "" })}>
           {isEvery ? "Only what differs" : "Every change"}
         </button>
       </FilterBar>
       {["", "services"].includes(kind) && filter === "" && <Outages since={since} until={until} />}
       <section>
         {isEvery ? (
-          <EveryChangeList since={since} until={until} kind={kind === "" ? "all" : kind} filter={filter} />
+          <ChangeLog since={since} until={until} kind={kind === "" ? "all" : kind} filter={filter} />
         ) : (
           <Different since={since} until={until} prefix={filter} from={from} />
         )}
@@ -66,7 +65,7 @@ export function History(): JSX.Element {
 }
 
 /** Times in which services were down or hurt, whatever differs by now. */
-function Outages(span: Span): JSX.Element | null {
+function Outages(span: TimeRange): JSX.Element | null {
   const { data } = useLive({
     name: `outages ${span.since} ${span.until ?? ""}`,
     kind: span.until === undefined ? "slow services" : "past",
@@ -77,9 +76,9 @@ function Outages(span: Span): JSX.Element | null {
     <section>
       <header>
         <h2>Outages</h2>
-        {!data.is_complete && <span class="soft">Earlier ones are left out</span>}
+        {!data.is_complete && <span class="muted">Earlier ones are left out</span>}
       </header>
-      <ul class="todo">
+      <ul class="items">
         {groupOutages(data.outages).map((group) => (
           <OutageItem key={`${group.cause.name} ${group.from}`} of={group} />
         ))}
@@ -93,15 +92,15 @@ interface Read {
   readonly since: number;
   readonly until: number;
   readonly isWhole: boolean;
-  readonly problem?: Error;
+  readonly error?: Error;
 }
 
 const ROWS_MAX = 2000;
 
 /** Reads page after page, so that the first rows are there at once. */
-function useDifferences({ since, until, prefix }: Span & { readonly prefix: string }): Read | undefined {
+function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix: string }): Read | undefined {
   const [read, setRead] = useState<Read | undefined>(undefined);
-  const changed = until === undefined ? changeOf("slow kv") : 0;
+  const changed = until === undefined ? throttledIndexOf("slow kv") : 0;
   useEffect(() => {
     const left = new AbortController();
     const go = async (): Promise<void> => {
@@ -115,15 +114,15 @@ function useDifferences({ since, until, prefix }: Span & { readonly prefix: stri
     };
     go().catch((cause: unknown) => {
       if (left.signal.aborted) return;
-      const problem = cause instanceof Error ? cause : new Error(String(cause));
-      setRead((old) => ({ rows: [], since: 0, until: 0, isWhole: false, ...old, problem }));
+      const error = cause instanceof Error ? cause : new Error(String(cause));
+      setRead((old) => ({ rows: [], since: 0, until: 0, isWhole: false, ...old, error }));
     });
     return () => left.abort();
   }, [since, until, prefix, changed]);
   return read;
 }
 
-function Different(options: Span & { readonly prefix: string; readonly from: number }): JSX.Element {
+function Different(options: TimeRange & { readonly prefix: string; readonly from: number }): JSX.Element {
   const { since, until, prefix, from } = options;
   const read = useDifferences(options);
   const { data: others } = useLive({
@@ -131,21 +130,21 @@ function Different(options: Span & { readonly prefix: string; readonly from: num
     kind: until === undefined ? "slow services" : "past",
     load: async (left) => readOtherDifferences({ since, until }, left),
   });
-  if (read === undefined) return <Waiting problem={undefined} />;
-  const { rows, problem, isWhole } = read;
-  if (problem !== undefined) return <Waiting problem={problem} />;
+  if (read === undefined) return <Placeholder error={undefined} />;
+  const { rows, error, isWhole } = read;
+  if (error !== undefined) return <Placeholder error={error} />;
   const shown = prefix === "" ? (others ?? []) : [];
   const count = rows.length > 1 && isWhole ? rows.length : 0;
   return (
     <>
       {rows.length === 0 && shown.length === 0 && isWhole ? (
-        <None title="Nothing differs">
+        <EmptyState title="Nothing differs">
           <p>What changed in this time has come back since, or nothing did.</p>
-        </None>
+        </EmptyState>
       ) : (
         <DifferentKeys read={read} from={from} />
       )}
-      <RevertAll key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
+      <RevertPrefix key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
       {shown.length > 0 && <OtherTable rows={shown} />}
     </>
   );
@@ -159,11 +158,11 @@ function DifferentKeys({ read, from }: { readonly read: Read; readonly from: num
         <h2>
           {rows.length === 0
             ? "No key differs"
-            : `${many(rows.length, "key")} ${rows.length === 1 ? "differs" : "differ"}`}
+            : `${plural(rows.length, "key")} ${rows.length === 1 ? "differs" : "differ"}`}
           {isWhole ? "" : " so far"}
         </h2>
         {!isWhole && (
-          <span class="soft">{rows.length < ROWS_MAX ? "Reading" : "The rest is left out: name a folder"}</span>
+          <span class="muted">{rows.length < ROWS_MAX ? "Reading" : "The rest is left out: name a folder"}</span>
         )}
       </header>
       {rows.length > 0 && <KeyTable read={read} from={from} />}
@@ -181,7 +180,7 @@ function KeyTable({ read: { rows, since }, from }: { readonly read: Read; readon
           <th class="w-5 right medium">Changed</th>
           <th class="w-6 right wide">By</th>
           <th class="w-9">
-            <span class="heard">Actions</span>
+            <span class="sr-only">Actions</span>
           </th>
         </tr>
       </thead>
@@ -210,7 +209,7 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
             <th>
               <a href={to(of === "services" ? "service" : "machine", { name })}>{name}</a>
             </th>
-            <td class="soft">{was}</td>
+            <td class="muted">{was}</td>
             <td>{now}</td>
           </tr>
         ))}
@@ -222,23 +221,23 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
 const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 
 function DifferentRow({ change, moment }: { readonly change: KeyChange; readonly moment: number }): JSX.Element {
-  const { button, question } = usePutBack(change, { to: moment });
+  const { button, question } = useRevert(change, { to: moment });
   const { key, time, by_name: by } = change;
   return (
     <>
       <tr>
         <td>
           <KeyLink name={key} />
-          <span class="below">
-            <Delta of={change} />
+          <span class="narrow-detail">
+            <ChangeSummary of={change} />
             {by !== "" && `, ${by}`}
           </span>
         </td>
         <td class="medium">
-          <Delta of={change} />
+          <ChangeSummary of={change} />
         </td>
-        <td class="right soft medium">{time === null ? changeTime(change) : <Time of={Date.parse(time)} />}</td>
-        <td class="right soft wide">{by}</td>
+        <td class="right muted medium">{time === null ? changeTime(change) : <Time of={Date.parse(time)} />}</td>
+        <td class="right muted wide">{by}</td>
         <td class="right">{button}</td>
       </tr>
       {question !== null && (

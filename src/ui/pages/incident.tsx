@@ -1,15 +1,15 @@
 import type { JSX } from "preact";
 import type { EarlierChanges, Incident } from "../api/cluster.ts";
-import { Delta, KeyLink, usePutBack } from "../components/key-change.tsx";
-import { Mark } from "../components/mark.tsx";
-import { width } from "../components/window.ts";
+import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { width } from "../components/virtual-list.ts";
 import { to } from "../router.ts";
-import { changeTime, gap, Time, timeOfDay } from "../text/times.tsx";
+import { changeTime, duration, Time, timeOfDay } from "../text/times.tsx";
 
 type Change = NonNullable<EarlierChanges>[number];
 
 /** Services that fail for one reason, top down: what they wait for, what was changed right before, and who they are. */
-export function OneIncident({ incident }: { readonly incident: Incident }): JSX.Element {
+export function IncidentView({ incident }: { readonly incident: Incident }): JSX.Element {
   const { cause, since, down, hurt, all, before } = incident;
   const isBack = cause.status === "passing";
   const isStill = all > down.length + hurt.length;
@@ -21,11 +21,11 @@ export function OneIncident({ incident }: { readonly incident: Incident }): JSX.
             {cause.kind === "text" ? "What their checks say" : isBack ? "What they waited for" : "What they wait for"}
           </h2>
         </header>
-        <ul class="todo">
-          <li class="hung">
-            <Mark of={isBack ? "" : "critical"} />
+        <ul class="items">
+          <li class="with-icon">
+            <StatusIcon of={isBack ? "" : "critical"} />
             <b>
-              <Culprit cause={cause} />
+              <CauseName cause={cause} />
               {isBack && " passes"}
             </b>
             <Time of={Date.parse(cause.since ?? since ?? "")} before="since " hasSeconds />
@@ -34,17 +34,17 @@ export function OneIncident({ incident }: { readonly incident: Incident }): JSX.
         </ul>
       </section>
       {before !== undefined && !isBack && <Before changes={before} since={since} />}
-      <Affected title="Down" told="no instance passes" services={down} isBold />
+      <Affected title="Down" summary="no instance passes" services={down} isBold />
       <Affected
         title={isStill ? "Still hurt" : "Hurt"}
-        told="some instances pass, clients get only those"
+        summary="some instances pass, clients get only those"
         services={hurt}
       />
     </>
   );
 }
 
-function Culprit({ cause: { kind, name, service, instance, machine } }: Pick<Incident, "cause">): JSX.Element {
+function CauseName({ cause: { kind, name, service, instance, machine } }: Pick<Incident, "cause">): JSX.Element {
   if (instance !== "") {
     return (
       <>
@@ -69,10 +69,10 @@ function Before({
         <h2>Changed right before</h2>
       </header>
       {changes.length === 0 ? (
-        <p class="none soft">Nothing was changed in the 30 minutes before.</p>
+        <p class="empty-state muted">Nothing was changed in the 30 minutes before.</p>
       ) : (
         <table>
-          <thead class="heard">
+          <thead class="sr-only">
             <tr>
               <th>Time</th>
               <th>Key</th>
@@ -111,28 +111,28 @@ const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 function ChangeRow({ change, since, isFirst }: ChangeRowOptions): JSX.Element {
   const { key, time, by_name: by, service } = change;
   const at = changeTime(change, timeOfDay);
-  const { button, question } = usePutBack(change, { isMain: isFirst && service !== "" });
+  const { button, question } = useRevert(change, { isMain: isFirst && service !== "" });
   const isNear = service !== "" && since !== null;
   return (
     <>
       <tr>
-        <td class="soft nowrap medium">{at}</td>
+        <td class="muted nowrap medium">{at}</td>
         <td>
           <KeyLink name={key} />
-          <span class="below">
-            <Delta of={change} />, {at}
+          <span class="narrow-detail">
+            <ChangeSummary of={change} />, {at}
             {by !== "" && `, ${by}`}
           </span>
           {isNear && time !== null && (
             <small class="because">
-              {gap(Date.parse(since) - Date.parse(time))} before {service} failed
+              {duration(Date.parse(since) - Date.parse(time))} before {service} failed
             </small>
           )}
         </td>
         <td class="medium">
-          <Delta of={change} />
+          <ChangeSummary of={change} />
         </td>
-        <td class="soft wide">{by}</td>
+        <td class="muted wide">{by}</td>
         <td class="right">{button}</td>
       </tr>
       {question !== null && (
@@ -146,25 +146,25 @@ function ChangeRow({ change, since, isFirst }: ChangeRowOptions): JSX.Element {
 
 interface AffectedOptions {
   readonly title: string;
-  readonly told: string;
+  readonly summary: string;
   readonly services: Incident["down"];
   readonly isBold?: boolean;
 }
 
-function Affected({ title, told, services, isBold = false }: AffectedOptions): JSX.Element | null {
+function Affected({ title, summary, services, isBold = false }: AffectedOptions): JSX.Element | null {
   if (services.length === 0) return null;
   return (
     <section>
       <header>
         <h2>{title}</h2>
-        <span class="soft medium">{told}</span>
+        <span class="muted medium">{summary}</span>
       </header>
       <ul class="directory">
         {services.map(({ name, passing, instances }) => (
           <li key={name}>
             <a href={to("service", { name })} data-row>
               {isBold ? <b>{name}</b> : name}{" "}
-              <span class="soft tabular">
+              <span class="muted tabular">
                 {passing} of {instances}
               </span>
             </a>

@@ -1,36 +1,36 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { deleteKey, readBytes, readKey, writeKey, type Key, type Version } from "../api/keys.ts";
-import { Problem } from "../api/request.ts";
-import { mayDo, type Rights } from "../api/rights.ts";
+import { RequestError } from "../api/request.ts";
+import { mayDo, type Permissions } from "../api/permissions.ts";
 import { Copy } from "../components/copy.tsx";
-import { Done } from "../components/done.tsx";
+import { UndoNotice } from "../components/undo-notice.tsx";
 import { KeyEditor } from "../components/key-editor.tsx";
-import { None, Waiting } from "../components/none.tsx";
-import { Question } from "../components/question.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { TextReader } from "../components/text-editor.tsx";
-import { Crumbs, Tree } from "../components/tree.tsx";
+import { Breadcrumbs, Tree } from "../components/tree.tsx";
 import { VersionList, useVersions } from "../components/versions.tsx";
 import { VersionView } from "../components/version-view.tsx";
-import { KeepQuestion, MoveQuestion } from "./keys-head.tsx";
+import { TtlDialog, MoveDialog } from "./keys-header.tsx";
 import { query, to } from "../router.ts";
-import { noteKeyAction, type Action } from "../state/actions.ts";
-import { drafts, dropDraft, keepDraft } from "../state/drafts.ts";
+import { recordKeyAction, type Action } from "../state/undo.ts";
+import { drafts, discardDraft, saveDraft } from "../state/drafts.ts";
 import { timeOf } from "../state/index-times.ts";
 import { useLive } from "../state/live.ts";
-import { useRights } from "../state/rights.ts";
-import { timeNow } from "../state/time-now.ts";
-import { syntaxOf } from "../text/colours.tsx";
-import { bytes, Digits, many } from "../text/numbers.tsx";
-import { saveFile } from "../text/save-file.ts";
-import { at as timeText, changeTime, gap } from "../text/times.tsx";
+import { usePermissions } from "../state/permissions.ts";
+import { serverTime } from "../state/server-time.ts";
+import { syntaxOf } from "../text/highlight.tsx";
+import { bytes, GroupedNumber, plural } from "../text/numbers.tsx";
+import { download } from "../text/download.ts";
+import { at as timeText, changeTime, duration } from "../text/times.tsx";
 
 function folderOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
 }
 
-export function OneKey(): JSX.Element {
+export function KeyPage(): JSX.Element {
   const name = query.value.get("name") ?? "";
   return (
     <div class="with-tree">
@@ -44,17 +44,17 @@ export function OneKey(): JSX.Element {
 type Asked = "delete" | "move" | "keep";
 
 function KeyView({ name }: { readonly name: string }): JSX.Element {
-  const { data, problem, reload } = useLive({
+  const { data, error, reload } = useLive({
     name: `key ${name}`,
     kind: "kv",
     load: async (left) => readKey(name, left),
   });
   // Asked together with the value: the buttons are there when it is.
-  const rights = useRights({ resource: "kv", name });
+  const permissions = usePermissions({ resource: "kv", name });
   const { data: past } = useVersions(name);
-  const [asked, setAsked] = useState<Asked | undefined>(undefined);
+  const [asked, setDialog] = useState<Asked | undefined>(undefined);
   const [done, setDone] = useState<Action | undefined>(undefined);
-  const isGone = problem instanceof Problem && problem.status === 404;
+  const isGone = error instanceof RequestError && error.status === 404;
   const found = isGone ? undefined : data;
   const draft = drafts.value.get(name);
   const at = Number(query.value.get("at") ?? 0);
@@ -67,20 +67,20 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
       <div class="head">
         <div>
           <h1 class="path">
-            <Crumbs name={name} />
+            <Breadcrumbs name={name} />
           </h1>
           {found !== undefined && shown === undefined && <About found={found} isEdited={draft !== undefined} />}
           {isGone && versions[0] !== undefined && <Deleted last={versions[0]} />}
         </div>
-        {found !== undefined && shown === undefined && draft === undefined && rights !== undefined && (
-          <Actions found={found} rights={rights} onAsk={setAsked} />
+        {found !== undefined && shown === undefined && draft === undefined && permissions !== undefined && (
+          <Actions found={found} permissions={permissions} onAsk={setDialog} />
         )}
       </div>
-      {asked === "move" && <MoveQuestion from={name} onClose={() => setAsked(undefined)} />}
-      {done !== undefined && <Done key={done.at} action={done} onClose={() => setDone(undefined)} />}
-      {asked === "keep" && found !== undefined && <KeepQuestion found={found} onClose={() => setAsked(undefined)} />}
+      {asked === "move" && <MoveDialog from={name} onClose={() => setDialog(undefined)} />}
+      {done !== undefined && <UndoNotice key={done.at} action={done} onClose={() => setDone(undefined)} />}
+      {asked === "keep" && found !== undefined && <TtlDialog found={found} onClose={() => setDialog(undefined)} />}
       {asked === "delete" && found !== undefined && (
-        <Deletion found={found} onDone={setDone} onClose={() => setAsked(undefined)} />
+        <Deletion found={found} onDone={setDone} onClose={() => setDialog(undefined)} />
       )}
       {draft !== undefined && isKnown ? (
         <KeyEditor name={name} draft={draft} latest={found} reload={reload} />
@@ -88,7 +88,7 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
         <div class={versions.length === 0 ? "" : "with-versions"}>
           <div>
             {!isKnown ? (
-              <Waiting problem={problem} />
+              <Placeholder error={error} />
             ) : shown === undefined && found === undefined ? (
               <Gone wasSeen={data !== undefined} name={name} />
             ) : shown === undefined ? (
@@ -99,7 +99,7 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
                 {...{ name, latest: found }}
                 index={shown}
                 version={versions.find(({ modify_index: index }) => index === shown)}
-                mayWrite={mayDo(rights, "write")}
+                mayWrite={mayDo(permissions, "write")}
                 onDone={setDone}
               />
             )}
@@ -119,24 +119,24 @@ interface DeletionOptions {
 
 function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: DeletionOptions): JSX.Element {
   return (
-    <Question
-      yes="Delete"
-      onYes={async () => {
+    <ConfirmDialog
+      confirmLabel="Delete"
+      onConfirm={async () => {
         const index = await deleteKey(name, cas);
-        dropDraft(name);
-        onDone(noteKeyAction("Deleted", { name, index, isDeleted: true }));
+        discardDraft(name);
+        onDone(recordKeyAction("Deleted", { name, index, isDeleted: true }));
       }}
       onClose={onClose}
     >
       Delete this key? You can put it back for some days.
-    </Question>
+    </ConfirmDialog>
   );
 }
 
 function Deleted({ last }: { readonly last: Version }): JSX.Element {
   const { by_name: by } = last;
   return (
-    <p class="say">
+    <p class="description">
       Deleted {changeTime(last, timeText)}
       {by !== "" && ` by ${by}`}. This was its last value.
     </p>
@@ -145,22 +145,22 @@ function Deleted({ last }: { readonly last: Version }): JSX.Element {
 
 function Gone({ wasSeen, name }: { readonly wasSeen: boolean; readonly name: string }): JSX.Element {
   return (
-    <None title="There is no such key">
+    <EmptyState title="There is no such key">
       <p>
         {wasSeen ? "It was deleted while you looked at it." : "It was deleted, or never had this name."}{" "}
         <a href={to("kv", { prefix: folderOf(name) })}>Show its folder</a>
       </p>
-    </None>
+    </EmptyState>
   );
 }
 
 function About({ found, isEdited }: { readonly found: Key; readonly isEdited: boolean }): JSX.Element {
   const { key, value, size, modify_index: index, session, expires } = found;
   const time = timeOf(index);
-  const what = value === null ? "Binary" : `${syntaxOf(key, value)}, ${many(value.split("\n").length, "line")}`;
+  const what = value === null ? "Binary" : `${syntaxOf(key, value)}, ${plural(value.split("\n").length, "line")}`;
   return (
-    <p class="say">
-      {what}, {bytes(size)}. Changed {time === undefined ? "at " : `${timeText(time)}, `}index <Digits of={index} />.
+    <p class="description">
+      {what}, {bytes(size)}. Changed {time === undefined ? "at " : `${timeText(time)}, `}index <GroupedNumber of={index} />.
       {session !== "" && (
         <>
           {" "}
@@ -173,7 +173,7 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
           Ends
           {expires === null
             ? " by itself"
-            : ` ${timeText(Date.parse(expires))}, in ${gap(Date.parse(expires) - timeNow())}`}
+            : ` ${timeText(Date.parse(expires))}, in ${duration(Date.parse(expires) - serverTime())}`}
           , unless somebody renews it.{isEdited && " Saving keeps it for good."}
         </>
       )}
@@ -183,27 +183,27 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
 
 interface ActionsOptions {
   readonly found: Key;
-  readonly rights: Rights;
+  readonly permissions: Permissions;
   readonly onAsk: (what: Asked) => void;
 }
 
-function Actions({ found, rights, onAsk }: ActionsOptions): JSX.Element {
+function Actions({ found, permissions, onAsk }: ActionsOptions): JSX.Element {
   const { key: name, value, modify_index: index, flags } = found;
-  const mayWrite = mayDo(rights, "write");
+  const mayWrite = mayDo(permissions, "write");
   return (
-    <div class="acts">
+    <div class="actions">
       {mayWrite ? (
         value !== null && (
           <button
             type="button"
             data-edit
-            onClick={() => keepDraft(name, { text: value, base: { value, index, flags } })}
+            onClick={() => saveDraft(name, { text: value, base: { value, index, flags } })}
           >
             Edit
           </button>
         )
       ) : (
-        <ReadOnly rights={rights} of={{ resource: "kv", name }} />
+        <ReadOnly permissions={permissions} of={{ resource: "kv", name }} />
       )}
       {value !== null && <Copy text={value} />}
       {mayWrite && found.expires !== undefined && (
@@ -216,7 +216,7 @@ function Actions({ found, rights, onAsk }: ActionsOptions): JSX.Element {
           Move or copy…
         </button>
       )}
-      {mayDo(rights, "delete") && (
+      {mayDo(permissions, "delete") && (
         <button type="button" onClick={() => onAsk("delete")}>
           Delete…
         </button>
@@ -230,33 +230,33 @@ function Value({ found, reload }: { readonly found: Key; readonly reload: () => 
   if (value === null) return <Binary found={found} reload={reload} />;
   if (value !== "") return <TextReader text={value} syntax={syntaxOf(key, value)} />;
   return (
-    <None title="The value is empty">
+    <EmptyState title="The value is empty">
       <p>The key exists and has 0 bytes.</p>
-    </None>
+    </EmptyState>
   );
 }
 
 function Binary({ found, reload }: { readonly found: Key; readonly reload: () => void }): JSX.Element {
   const { key: name, flags, modify_index: cas } = found;
-  const mayWrite = mayDo(useRights({ resource: "kv", name }), "write");
+  const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const field = useRef<HTMLInputElement>(null);
-  const [problem, setProblem] = useState("");
+  const [error, setError] = useState("");
   const attempt = (work: () => Promise<unknown>): void => {
-    setProblem("");
-    work().then(reload, (cause: unknown) => setProblem(cause instanceof Error ? cause.message : String(cause)));
+    setError("");
+    work().then(reload, (cause: unknown) => setError(cause instanceof Error ? cause.message : String(cause)));
   };
   const replace = (): void => {
     const file = field.current?.files?.[0];
     if (file !== undefined) attempt(async () => writeKey({ name, value: file, flags, cas }));
   };
   return (
-    <None title="The value is not text">
+    <EmptyState title="The value is not text">
       <p>Save it as a file to look at it.</p>
-      <div class="acts">
+      <div class="actions">
         <button
           type="button"
           onClick={() =>
-            attempt(async () => saveFile(await readBytes(name), name.split("/").findLast(Boolean) ?? "value"))
+            attempt(async () => download(await readBytes(name), name.split("/").findLast(Boolean) ?? "value"))
           }
         >
           Save as a file
@@ -268,11 +268,11 @@ function Binary({ found, reload }: { readonly found: Key; readonly reload: () =>
         )}
         <input ref={field} type="file" hidden aria-label="File with the new value" onChange={replace} />
       </div>
-      {problem !== "" && (
+      {error !== "" && (
         <p class="red" role="alert">
-          {problem}.
+          {error}.
         </p>
       )}
-    </None>
+    </EmptyState>
   );
 }

@@ -1,68 +1,68 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { maintainMachine, readMachine, type OneMachine as Machine } from "../api/machines.ts";
-import { Problem } from "../api/request.ts";
-import { mayDo } from "../api/rights.ts";
+import { setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
+import { RequestError } from "../api/request.ts";
+import { mayDo } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
-import { Facts } from "../components/facts.tsx";
+import { PropertyList } from "../components/property-list.tsx";
 import { InstanceTable, Output, worstFirst } from "../components/instance-table.tsx";
-import { MaintenanceQuestion } from "../components/maintenance.tsx";
-import { Mark } from "../components/mark.tsx";
-import { None, Waiting } from "../components/none.tsx";
+import { MaintenanceDialog } from "../components/maintenance.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
 import { query, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { useRights } from "../state/rights.ts";
-import { many } from "../text/numbers.tsx";
+import { usePermissions } from "../state/permissions.ts";
+import { plural } from "../text/numbers.tsx";
 import { shellWord } from "../../base/shell-word.ts";
 import { when } from "../text/times.tsx";
 
 /** What runs on one machine, and what happened there. Its address leads here as well. */
-export function OneMachine(): JSX.Element {
+export function MachinePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
-  const { data, problem, reload } = useLive({
+  const { data, error, reload } = useLive({
     name: `machine ${name}`,
     kind: "cluster",
     load: async (signal) => readMachine(name, signal),
   });
-  const rights = useRights({ resource: "service", name: "" });
-  if (data === undefined || (problem instanceof Problem && problem.status === 404)) {
-    const isGone = problem instanceof Problem && problem.status === 404;
+  const permissions = usePermissions({ resource: "service", name: "" });
+  if (data === undefined || (error instanceof RequestError && error.status === 404)) {
+    const isGone = error instanceof RequestError && error.status === 404;
     return (
       <>
         <h1>{name}</h1>
         {isGone ? (
-          <None title="Nothing is registered there">
+          <EmptyState title="Nothing is registered there">
             <p>
               It was removed, or never had this name or address. <a href={to("machines")}>Show all machines</a>
             </p>
-          </None>
+          </EmptyState>
         ) : (
-          <Waiting problem={problem} />
+          <Placeholder error={error} />
         )}
       </>
     );
   }
   const { instances, checks, events } = data;
   // That a machine is silent is said already.
-  const failing = isSilent(data) ? [] : checks.filter(({ status, output }) => status !== "passing" && output !== "");
+  const failing = isUnreachable(data) ? [] : checks.filter(({ status, output }) => status !== "passing" && output !== "");
   return (
     <>
       <Head key={data.name} machine={data} reload={reload} />
-      <div class="beside">
+      <div class="with-sidebar">
         <div>
-          {isSilent(data) && <WhatToDo name={data.name} />}
+          {isUnreachable(data) && <WhatToDo name={data.name} />}
           {failing.map((check) => (
             <Output key={check.id} check={check} />
           ))}
           {instances.length === 0 ? (
-            <None title="No service is registered there" />
+            <EmptyState title="No service is registered there" />
           ) : (
             <InstanceTable
-              title={isSilent(data) ? "Ran here" : "Runs here"}
+              title={isUnreachable(data) ? "Ran here" : "Runs here"}
               instances={instances.toSorted(worstFirst)}
               machine={data.name}
-              {...{ rights, reload }}
+              {...{ permissions, reload }}
             />
           )}
         </div>
@@ -71,16 +71,16 @@ export function OneMachine(): JSX.Element {
             <header>
               <h2>Machine</h2>
             </header>
-            <Facts of={factsOf(data)} />
+            <PropertyList of={factsOf(data)} />
           </section>
-          {events.length > 0 && <Lately machine={data} />}
+          {events.length > 0 && <RecentEvents machine={data} />}
         </div>
       </div>
     </>
   );
 }
 
-function isSilent({ has_agent: hasAgent, state }: Machine): boolean {
+function isUnreachable({ has_agent: hasAgent, state }: Machine): boolean {
   return hasAgent && ["critical", "held", "absent"].includes(state);
 }
 
@@ -90,44 +90,44 @@ interface MachineOptions {
 
 function Head({ machine, reload }: MachineOptions & { readonly reload: () => void }): JSX.Element {
   const { name, maintenance, instances } = machine;
-  const [isAsked, setAsked] = useState(false);
-  const mayMaintain = mayDo(useRights({ resource: "cluster", name: "" }), "admin");
-  const isOut = maintenance !== null;
+  const [isDialogOpen, setDialog] = useState(false);
+  const mayMaintain = mayDo(usePermissions({ resource: "cluster", name: "" }), "admin");
+  const isInMaintenance = maintenance !== null;
   return (
     <>
       <div class="head">
         <div>
-          <h1 class="hung">
-            <Mark of={isOut ? "maintenance" : isSilent(machine) ? "critical" : ""} />
+          <h1 class="with-icon">
+            <StatusIcon of={isInMaintenance ? "maintenance" : isUnreachable(machine) ? "critical" : ""} />
             {name}
           </h1>
-          <p class="say">{stateText(machine)}</p>
+          <p class="description">{stateText(machine)}</p>
         </div>
         {mayMaintain && (
-          <div class="acts">
-            <button type="button" hidden={isAsked} onClick={() => setAsked(true)}>
-              {isOut ? "End maintenance…" : "Start maintenance…"}
+          <div class="actions">
+            <button type="button" hidden={isDialogOpen} onClick={() => setDialog(true)}>
+              {isInMaintenance ? "End maintenance…" : "Start maintenance…"}
             </button>
           </div>
         )}
       </div>
-      {isAsked && (
-        <MaintenanceQuestion
-          isOut={isOut}
-          write={async (reason) => maintainMachine(name, reason).finally(reload)}
-          onClose={() => setAsked(false)}
+      {isDialogOpen && (
+        <MaintenanceDialog
+          isInMaintenance={isInMaintenance}
+          write={async (reason) => setMachineMaintenance(name, reason).finally(reload)}
+          onClose={() => setDialog(false)}
         >
-          {isOut ? (
+          {isInMaintenance ? (
             <>
               End the maintenance of <b>{name}</b>? Clients are sent there again as soon as the checks pass.
             </>
           ) : (
             <>
-              Start maintenance of <b>{name}</b>? Clients are not sent to its {many(instances.length, "instance")} until
+              Start maintenance of <b>{name}</b>? Clients are not sent to its {plural(instances.length, "instance")} until
               you end it.
             </>
           )}
-        </MaintenanceQuestion>
+        </MaintenanceDialog>
       )}
     </>
   );
@@ -150,7 +150,7 @@ function WhatToDo({ name }: { readonly name: string }): JSX.Element {
       <header>
         <h2>What to do</h2>
       </header>
-      <ul class="todo">
+      <ul class="items">
         <li>
           <b>The machine is off, or its agent stopped</b>
           <p>Start it. Its services come back by themselves.</p>
@@ -182,12 +182,12 @@ function factsOf({ address, zone, version, server, checks, instances, has_agent:
   ] as const;
 }
 
-function Lately({ machine: { name, events } }: MachineOptions): JSX.Element {
+function RecentEvents({ machine: { name, events } }: MachineOptions): JSX.Element {
   return (
     <section>
       <header>
-        <h2>Lately</h2>
-        <a class="soft link" href={to("history", { every: "1", q: name })}>
+        <h2>RecentEvents</h2>
+        <a class="muted link" href={to("history", { every: "1", q: name })}>
           All
         </a>
       </header>

@@ -2,35 +2,35 @@ import type { JSX } from "preact";
 import { readMachines, type Machine } from "../api/machines.ts";
 import { Command } from "../components/copy.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { Mark } from "../components/mark.tsx";
-import { None, Waiting } from "../components/none.tsx";
-import { Rows } from "../components/rows.tsx";
-import { query, refine, to } from "../router.ts";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { VirtualRows } from "../components/virtual-rows.tsx";
+import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { many } from "../text/numbers.tsx";
+import { plural } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 
 /** States of machines from which no sign of life comes. */
-const SILENT = new Set(["critical", "held", "absent"]);
+const UNREACHABLE = new Set(["critical", "held", "absent"]);
 
-function isSilent({ state }: Machine): boolean {
-  return SILENT.has(state);
+function isUnreachable({ state }: Machine): boolean {
+  return UNREACHABLE.has(state);
 }
 
 function markOf(machine: Machine): string {
   if (machine.state === "critical") return "critical";
-  return isSilent(machine) ? "warning" : machine.maintenance === null ? "" : "maintenance";
+  return isUnreachable(machine) ? "warning" : machine.maintenance === null ? "" : "maintenance";
 }
 
 /** What runs where, and who is silent. */
 export function Machines(): JSX.Element {
-  const { data, problem } = useLive({ name: "machines", kind: "cluster", load: readMachines });
+  const { data, error } = useLive({ name: "machines", kind: "cluster", load: readMachines });
   const [filter, state] = [(query.value.get("q") ?? "").toLowerCase(), query.value.get("status") ?? ""];
   if (data === undefined) {
     return (
       <>
         <h1>Machines</h1>
-        <Waiting problem={problem} />
+        <Placeholder error={error} />
       </>
     );
   }
@@ -38,13 +38,13 @@ export function Machines(): JSX.Element {
     return (
       <>
         <h1>Machines</h1>
-        <None title="No machine has an agent yet">
+        <EmptyState title="No machine has an agent yet">
           <p>
             An agent answers for services and DNS on its own machine, also while no server is reached. Start it on each
             machine:
           </p>
           <Command text={`konsul agent --client --join ${location.hostname}:7000`} />
-        </None>
+        </EmptyState>
       </>
     );
   }
@@ -53,29 +53,29 @@ export function Machines(): JSX.Element {
     .filter(({ name, address, server, services }) =>
       [name, address, server ?? "", ...services].some((text) => text.toLowerCase().includes(filter)),
     )
-    .filter((one) => state === "" || isSilent(one));
-  const [silent, here] = [found.filter(isSilent), found.filter((one) => !isSilent(one))];
+    .filter((one) => state === "" || isUnreachable(one));
+  const [silent, here] = [found.filter(isUnreachable), found.filter((one) => !isUnreachable(one))];
   return (
     <>
       <h1>Machines</h1>
-      {common.length > 0 && <p class="say">All run {common.join(" and ")}.</p>}
+      {common.length > 0 && <p class="description">All run {common.join(" and ")}.</p>}
       <FilterBar
         label="Filter machines"
         placeholder="Name, address, service, server"
         options={[
           { value: "", label: `All ${data.length}` },
-          { value: "silent", label: `Silent ${data.filter(isSilent).length}` },
+          { value: "silent", label: `Silent ${data.filter(isUnreachable).length}` },
         ]}
-        told={filter === "" ? "" : many(found.length, "machine")}
+        summary={filter === "" ? "" : plural(found.length, "machine")}
       />
       {found.length === 0 && (
-        <None title="No machine is like this">
-          <div class="acts">
-            <button type="button" onClick={() => refine({ q: "", status: "" })}>
+        <EmptyState title="No machine is like this">
+          <div class="actions">
+            <button type="button" onClick={() => updateQuery({ q: "", status: "" })}>
               Show all machines
             </button>
           </div>
-        </None>
+        </EmptyState>
       )}
       {silent.length > 0 && <MachineTable title="Silent" machines={silent} common={common} />}
       {here.length > 0 && <MachineTable title="Here" machines={here} common={common} />}
@@ -103,7 +103,7 @@ function MachineTable({ title, machines, common }: MachineTableOptions): JSX.Ele
     <section>
       <header>
         <h2>{title}</h2>
-        <span class="soft">{many(machines.length, "machine")}</span>
+        <span class="muted">{plural(machines.length, "machine")}</span>
       </header>
       <table aria-rowcount={machines.length + 1}>
         <thead>
@@ -117,23 +117,23 @@ function MachineTable({ title, machines, common }: MachineTableOptions): JSX.Ele
             <th class="w-5 right medium">Since</th>
           </tr>
         </thead>
-        <Rows of={machines} nameOf={({ name }) => name}>
+        <VirtualRows of={machines} nameOf={({ name }) => name}>
           {(machine, { row, isOneLine }) => {
             const { name, address, state, services, zone, version, server, since } = machine;
             const own = services.filter((one) => !common.includes(one));
             return (
               <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
-                <th class="hung">
-                  <Mark of={markOf(machine)} />
+                <th class="with-icon">
+                  <StatusIcon of={markOf(machine)} />
                   <a href={to("machine", { name })} data-row>
                     {name}
                   </a>
-                  <span class="heard">, {state}</span>
-                  <span class="below code">{address}</span>
+                  <span class="sr-only">, {state}</span>
+                  <span class="narrow-detail code">{address}</span>
                 </th>
                 <td class="code medium">{address}</td>
                 <td>
-                  {own.length === 0 && <span class="soft">nothing else</span>}
+                  {own.length === 0 && <span class="muted">nothing else</span>}
                   {own.map((service, place) => (
                     <span key={service}>
                       {place > 0 && ", "}
@@ -141,14 +141,14 @@ function MachineTable({ title, machines, common }: MachineTableOptions): JSX.Ele
                     </span>
                   ))}
                 </td>
-                <td class="soft wide">{zone ?? ""}</td>
+                <td class="muted wide">{zone ?? ""}</td>
                 {isMixed && <td class="wide">{version ?? ""}</td>}
-                <td class="soft medium">{server ?? "none"}</td>
-                <td class="right soft medium">{since === null ? "" : <Time of={Date.parse(since)} />}</td>
+                <td class="muted medium">{server ?? "none"}</td>
+                <td class="right muted medium">{since === null ? "" : <Time of={Date.parse(since)} />}</td>
               </tr>
             );
           }}
-        </Rows>
+        </VirtualRows>
       </table>
     </section>
   );

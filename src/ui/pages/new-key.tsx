@@ -1,18 +1,18 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { writeKey } from "../api/keys.ts";
-import { Problem } from "../api/request.ts";
-import { mayDoBelow } from "../api/rights.ts";
+import { RequestError } from "../api/request.ts";
+import { allowedSubprefix } from "../api/permissions.ts";
 import { ChangePanel, type Outcome } from "../components/change-panel.tsx";
-import { useFault } from "../components/key-editor.tsx";
+import { useSyntaxCheck } from "../components/key-editor.tsx";
 import { TextEditor } from "../components/text-editor.tsx";
 import { Tree } from "../components/tree.tsx";
 import { go, query, to } from "../router.ts";
-import { isHeard } from "../state/pulse.ts";
-import { useRights } from "../state/rights.ts";
-import { dropDraft, drafts, keepDraft } from "../state/drafts.ts";
-import { syntaxOf } from "../text/colours.tsx";
-import { difference } from "../text/difference.ts";
+import { hasPolled } from "../state/poll.ts";
+import { usePermissions } from "../state/permissions.ts";
+import { discardDraft, drafts, saveDraft } from "../state/drafts.ts";
+import { syntaxOf } from "../text/highlight.tsx";
+import { difference } from "../text/diff.ts";
 
 /** No key has this name, so that the draft of a new one meets no other. */
 const DRAFT = "";
@@ -34,10 +34,10 @@ function useAttempt(): Attempt {
     try {
       if (name === "") throw new Error("The key needs a name");
       await writeKey({ name, value, flags: "0", cas: 0 });
-      dropDraft(DRAFT);
+      discardDraft(DRAFT);
       go(to("key", { name }));
     } catch (cause) {
-      const isTaken = cause instanceof Problem && cause.code === "cas_conflict";
+      const isTaken = cause instanceof RequestError && cause.code === "cas_conflict";
       if (isTaken) setTaken(name);
       setOutcome(
         isTaken
@@ -53,7 +53,7 @@ export function NewKey(): JSX.Element {
   const prefix = query.value.get("prefix") ?? "";
   const [name, setName] = useState(prefix);
   const { outcome, taken, save } = useAttempt();
-  const start = mayDoBelow(useRights({ resource: "kv", name: prefix }), "write");
+  const start = allowedSubprefix(usePermissions({ resource: "kv", name: prefix }), "write");
   // A name that the token may write begins so.
   useEffect(() => {
     if (start !== undefined) setName((now) => (now === prefix ? start : now));
@@ -61,16 +61,16 @@ export function NewKey(): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
   const draft = drafts.value.get(DRAFT) ?? NOTHING;
   const syntax = syntaxOf(name, draft.text);
-  const fault = useFault(draft.text, syntax);
+  const syntaxError = useSyntaxCheck(draft.text, syntax);
   // After the field of the value, which takes the focus when it is drawn. What is not in sight yet cannot have it.
-  useEffect(() => field.current?.focus(), [isHeard.value]);
+  useEffect(() => field.current?.focus(), [hasPolled.value]);
   return (
     <div class="with-tree">
       <Tree open={prefix} here={prefix} />
       <div>
         <h1>New key</h1>
         <form class="bar name-it" onSubmit={(event) => event.preventDefault()}>
-          <label class="heard" for="name">
+          <label class="sr-only" for="name">
             Name
           </label>
           <input
@@ -96,18 +96,18 @@ export function NewKey(): JSX.Element {
             text={draft.text}
             syntax={syntax}
             changed={new Set()}
-            faulty={fault?.line}
-            onInput={(text) => keepDraft(DRAFT, { ...NOTHING, text })}
+            errorLine={syntaxError?.line}
+            onInput={(text) => saveDraft(DRAFT, { ...NOTHING, text })}
           />
           <ChangePanel
             draft={draft}
             mine={difference("", draft.text)}
-            fault={fault === undefined ? undefined : { found: fault, syntax }}
+            syntaxError={syntaxError === undefined ? undefined : { found: syntaxError, syntax }}
             outcome={outcome}
             isNew
             onSave={(value) => void save(name, value)}
             onClose={() => {
-              dropDraft(DRAFT);
+              discardDraft(DRAFT);
               go(to("kv", { prefix }));
             }}
           />

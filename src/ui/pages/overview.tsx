@@ -1,58 +1,57 @@
 import { Fragment, type JSX } from "preact";
 import { readServers, type AttentionItem, type KeyChange, type Server } from "../api/cluster.ts";
 import { Command } from "../components/copy.tsx";
-import { Delta, KeyLink, usePutBack } from "../components/key-change.tsx";
-import { later } from "../components/later.tsx";
-import { Mark } from "../components/mark.tsx";
-import { Waiting } from "../components/none.tsx";
+import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
+import { lazy } from "../components/lazy.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { Placeholder } from "../components/empty-state.tsx";
 import { to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { isOpen } from "../state/open.ts";
-import { attention, lostSince } from "../state/pulse.ts";
-import { verdict } from "../state/verdict.ts";
-import { Saying } from "../text/saying.tsx";
-import { gap, Time } from "../text/times.tsx";
-import { ClusterFacts } from "./cluster-facts.tsx";
-import { OneIncident } from "./incident.tsx";
-import { ServerTable } from "./server-table.tsx";
+import { mayView } from "../state/permissions.ts";
+import { attention, unreachableSince } from "../state/poll.ts";
+import { verdict } from "../state/cluster-status.ts";
+import { duration, Time, when } from "../text/times.tsx";
+import { ClusterFacts, ServerTable } from "./servers.tsx";
+import { IncidentView } from "./incident.tsx";
+import { GroupedNumber } from "../text/numbers.tsx";
 
-const SinceLooked = later(async () => (await import("./since-looked.tsx")).SinceLooked, true);
+const SinceLastVisit = lazy(async () => (await import("./since-last-visit.tsx")).SinceLastVisit, true);
 
 export function Overview(): JSX.Element {
-  const { data, problem } = useLive({ name: "servers", kind: "cluster", load: readServers });
+  const { data, error } = useLive({ name: "servers", kind: "cluster", load: readServers });
   const { level, text } = verdict.value;
-  const isLost = lostSince.value !== 0;
+  const isLost = unreachableSince.value !== 0;
   const incidents = isLost ? [] : (attention.value?.incidents ?? []);
   const grouped = new Set(incidents.flatMap(({ down, hurt }) => [...down, ...hurt]).map(({ name }) => name));
   const items = isLost ? [] : (attention.value?.items ?? []).filter(({ subject }) => !grouped.has(subject.service));
   return (
     <>
-      <h1 class={`big hung ${level}`}>
-        <Mark of={level} />
+      <h1 class={`big with-icon ${level}`}>
+        <StatusIcon of={level} />
         <Sentence />
       </h1>
-      <p class="say lead">{text}</p>
+      <p class="description lead">{text}</p>
       {isLost && data !== undefined && <OtherServers servers={data.servers} />}
-      <div class="beside">
+      <div class="with-sidebar">
         <div>
           {incidents.map((incident) => (
-            <OneIncident key={`${incident.cause.kind} ${incident.cause.name}`} incident={incident} />
+            <IncidentView key={`${incident.cause.kind} ${incident.cause.name}`} incident={incident} />
           ))}
           {items.length > 0 && (
             <section>
               <header>
                 <h2>Needs attention</h2>
               </header>
-              <ul class="todo">
+              <ul class="items">
                 {items.map((item) => (
                   <Item key={`${item.kind} ${item.subject.server}${item.subject.service}`} item={item} />
                 ))}
               </ul>
             </section>
           )}
-          {!isLost && incidents.length + items.length === 0 && <SinceLooked />}
+          {!isLost && incidents.length + items.length === 0 && <SinceLastVisit />}
           {data !== undefined && <ServerTable servers={data.servers} />}
-          {data === undefined && isOpen(["cluster"]) && <Waiting problem={problem} />}
+          {data === undefined && mayView(["cluster"]) && <Placeholder error={error} />}
         </div>
         {data !== undefined && <ClusterFacts data={data} />}
       </div>
@@ -96,10 +95,10 @@ function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
   const { service } = subject;
   const own = before?.find((change) => change.service !== "");
   return (
-    <li class="hung">
-      <Mark of={MARKS[state] ?? level} />
+    <li class="with-icon">
+      <StatusIcon of={MARKS[state] ?? level} />
       <b>
-        <span class="heard">{level}: </span>
+        <span class="sr-only">{level}: </span>
         {service !== "" && title.startsWith(service) ? (
           <>
             <a href={to("service", { name: service })} data-row>
@@ -108,12 +107,12 @@ function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
             {title.slice(service.length)}
           </>
         ) : (
-          <Saying text={title} since={since} />
+          <ServerText text={title} since={since} />
         )}
       </b>
       {time !== null && <Time of={Date.parse(time)} before={ends === null ? "since " : "on "} />}
       <p>
-        <Saying text={text} since={since} />
+        <ServerText text={text} since={since} />
         {before?.length === 0 && " Nothing was changed in the 30 minutes before."}
       </p>
       {own !== undefined && since !== null && <ChangedBefore change={own} since={since} />}
@@ -134,11 +133,11 @@ function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
 }
 
 function ChangedBefore({ change, since }: { readonly change: KeyChange; readonly since: string }): JSX.Element {
-  const { button, question } = usePutBack(change);
+  const { button, question } = useRevert(change);
   return (
     <div>
-      {change.time === null ? "Some time" : gap(Date.parse(since) - Date.parse(change.time))} before,{" "}
-      {change.by_name === "" ? "somebody" : change.by_name} changed <KeyLink name={change.key} /> <Delta of={change} />{" "}
+      {change.time === null ? "Some time" : duration(Date.parse(since) - Date.parse(change.time))} before,{" "}
+      {change.by_name === "" ? "somebody" : change.by_name} changed <KeyLink name={change.key} /> <ChangeSummary of={change} />{" "}
       {button}
       {question}
     </div>
@@ -149,7 +148,7 @@ function OtherServers({ servers }: { readonly servers: readonly Server[] }): JSX
   const others = servers.filter(({ http_address: address }) => address !== location.host && address !== "");
   if (others.length === 0) return null;
   return (
-    <p class="say lead">
+    <p class="description lead">
       The others may go on. Open one of them:{" "}
       {others.map(({ http_address: address }, place) => (
         <span key={address}>
@@ -159,5 +158,18 @@ function OtherServers({ servers }: { readonly servers: readonly Server[] }): JSX
       ))}
       . If none answers, look at your own network first.
     </p>
+  );
+}
+
+/** A sentence of the server: `{since}` becomes the time in the reader's zone, and long numbers get groups of three. */
+export function ServerText({ text, since }: { readonly text: string; readonly since: string | null }): JSX.Element {
+  const time = since === null ? "" : when(Date.parse(since));
+  return (
+    <>
+      {text
+        .replaceAll("{since}", time)
+        .split(/(?<![\w.:-])(\d{5,})(?![\w.:-])/)
+        .map((part, place) => (place % 2 === 1 ? <GroupedNumber key={place} of={Number(part)} /> : part))}
+    </>
   );
 }

@@ -1,8 +1,8 @@
 import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
 import { writePolicy, type Policy, type Rule, type Token } from "../api/acl.ts";
-import { Question } from "../components/question.tsx";
-import { width } from "../components/window.ts";
+import { ConfirmDialog } from "../components/confirm-dialog.tsx";
+import { width } from "../components/virtual-list.ts";
 
 export interface PoliciesOptions {
   readonly policies: readonly Policy[];
@@ -18,7 +18,7 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
     <section>
       <header>
         <h2>Policies</h2>
-        <button type="button" class="plain" hidden={edited !== undefined} onClick={() => setEdited("")}>
+        <button type="button" class="text-button" hidden={edited !== undefined} onClick={() => setEdited("")}>
           New policy…
         </button>
       </header>
@@ -30,7 +30,7 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
             <th>Rules</th>
             <th class="w-5 right medium">Tokens</th>
             <th class="w-5">
-              <span class="heard">Actions</span>
+              <span class="sr-only">Actions</span>
             </th>
           </tr>
         </thead>
@@ -42,16 +42,16 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
                 <td>
                   <div class="rules">
                     {policy.rules.map((rule, place) => (
-                      <OneRule key={place} rule={rule} />
+                      <RuleView key={place} rule={rule} />
                     ))}
-                    {policy.rules.length === 0 && <span class="soft">none</span>}
+                    {policy.rules.length === 0 && <span class="muted">none</span>}
                   </div>
                 </td>
                 <td class="right medium">{tokens.filter((one) => one.policies.includes(policy.name)).length}</td>
                 <td class="right">
                   <button
                     type="button"
-                    class="plain"
+                    class="text-button"
                     hidden={edited !== undefined}
                     aria-label={`Edit policy ${policy.name}`}
                     onClick={() => setEdited(policy.name)}
@@ -75,14 +75,14 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
   );
 }
 
-function OneRule({ rule: { resource, exact, prefix, glob, capabilities } }: { readonly rule: Rule }): JSX.Element {
+function RuleView({ rule: { resource, exact, prefix, glob, capabilities } }: { readonly rule: Rule }): JSX.Element {
   const scope = exact ?? glob ?? (prefix === "" || prefix === null ? "" : `${prefix}…`);
   return (
     <span>
       <span class="code">
         {resource} {scope}
       </span>{" "}
-      {capabilities.includes("deny") ? <b>denied</b> : <span class="soft">{capabilities.join(", ")}</span>}
+      {capabilities.includes("deny") ? <b>denied</b> : <span class="muted">{capabilities.join(", ")}</span>}
     </span>
   );
 }
@@ -126,9 +126,9 @@ function PolicyForm({ policy, taken, reload, onClose }: PolicyFormOptions): JSX.
     </>
   );
   return (
-    <Question yes="Save the policy" fields={fields} onYes={write} onClose={onClose}>
+    <ConfirmDialog confirmLabel="Save the policy" fields={fields} onConfirm={write} onClose={onClose}>
       One rule a line. Its tokens may do from then on what the rules say.
-    </Question>
+    </ConfirmDialog>
   );
 }
 

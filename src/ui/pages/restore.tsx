@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { restoreBackup, type CheckedBackup } from "../api/backups.ts";
-import { forgetAll } from "../state/live.ts";
-import { attention } from "../state/pulse.ts";
-import { Digits } from "../text/numbers.tsx";
+import { clearCache } from "../state/live.ts";
+import { attention } from "../state/poll.ts";
+import { GroupedNumber } from "../text/numbers.tsx";
 import { at } from "../text/times.tsx";
 
 export interface RestoreOptions {
@@ -42,7 +42,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
     setState("busy");
     try {
       await restoreBackup(file);
-      forgetAll();
+      clearCache();
       setState("done");
     } catch (cause) {
       setFailure(cause instanceof Error ? cause.message : String(cause));
@@ -51,7 +51,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
   };
   if (state === "done") {
     return (
-      <div class="sure" role="status">
+      <div class="dialog" role="status">
         <p>{file.name} took the place of everything.</p>
         <button type="button" onClick={onClose}>
           Close
@@ -63,7 +63,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
     <section>
       <header>
         <h2>Restore {file.name}</h2>
-        <span class="soft">checked, complete, taken {at(Date.parse(checked.taken_at))}</span>
+        <span class="muted">checked, complete, taken {at(Date.parse(checked.taken_at))}</span>
       </header>
       <Comparison checked={checked} />
       <LeftOut checked={checked} />
@@ -119,7 +119,7 @@ function Comparison({
       <thead>
         <tr>
           <th class="w-18">
-            <span class="heard">What</span>
+            <span class="sr-only">What</span>
           </th>
           <th class="w-6 right">Now</th>
           <th class="w-8 right">After</th>
@@ -131,12 +131,12 @@ function Comparison({
           <tr key={field}>
             <th>{label}</th>
             <td class="right">
-              <Digits of={before[field]} />
+              <GroupedNumber of={before[field]} />
             </td>
             <td class="right">
-              <Digits of={after[field]} />
+              <GroupedNumber of={after[field]} />
             </td>
-            <td class="soft medium">
+            <td class="muted medium">
               {field === "keys"
                 ? `${returning} come back or change, ${vanishing} go`
                 : before[field] === after[field]

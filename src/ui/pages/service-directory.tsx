@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import type { Service } from "../api/services.ts";
-import { useRowKeys, useVisible, width } from "../components/window.ts";
+import { useRowKeys, useVisibleRange, width } from "../components/virtual-list.ts";
 import { to } from "../router.ts";
 
 /** Above this the directory reads across, and only its visible rows are drawn. */
@@ -24,7 +24,7 @@ export function Directory({ services }: { readonly services: readonly Service[] 
 function Name({ service: { name, instances } }: { readonly service: Service }): JSX.Element {
   return (
     <a href={to("service", { name })} title={name} data-row>
-      {name} <span class="soft tabular">{instances}</span>
+      {name} <span class="muted tabular">{instances}</span>
     </a>
   );
 }
@@ -35,7 +35,7 @@ function WideDirectory({ services }: { readonly services: readonly Service[] }):
   const list = useRef<HTMLUListElement>(null);
   const columns = COLUMNS[width.value];
   const rows = Math.ceil(services.length / columns);
-  const { first, end, height } = useVisible(list, rows, width.value === "narrow" ? 2.5 : 1.5, 4);
+  const { first, end, height } = useVisibleRange(list, rows, width.value === "narrow" ? 2.5 : 1.5, 4);
   const shown = services.slice(first * columns, end * columns);
   const keys = useRowKeys(
     list,

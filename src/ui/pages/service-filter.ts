@@ -25,5 +25,5 @@ export function wordsOf(filter: string): Words {
 export function serviceFilter({ names, tags }: Words): (service: Pick<Service, "name" | "tags">) => boolean {
   return (service) =>
     names.every((name) => service.name.toLowerCase().includes(name)) &&
-    tags.every((wanted) => service.tags.some((tag) => tag.toLowerCase() === wanted));
+    tags.every((searchText) => service.tags.some((tag) => tag.toLowerCase() === searchText));
 }

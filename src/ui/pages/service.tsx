@@ -1,45 +1,45 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Problem } from "../api/request.ts";
-import { mayDo, type Rights } from "../api/rights.ts";
+import { RequestError } from "../api/request.ts";
+import { mayDo, type Permissions } from "../api/permissions.ts";
 import { readService, type Check, type Instance, type ServiceDetail } from "../api/services.ts";
-import { Facts } from "../components/facts.tsx";
+import { PropertyList } from "../components/property-list.tsx";
 import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
-import { isTakenOut, Maintenance } from "../components/maintenance.tsx";
-import { Mark } from "../components/mark.tsx";
-import { None, Waiting } from "../components/none.tsx";
+import { hasOwnMaintenance, Maintenance } from "../components/maintenance.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
-import { query, refine, to } from "../router.ts";
+import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { useRights } from "../state/rights.ts";
+import { usePermissions } from "../state/permissions.ts";
 
-export function OneService(): JSX.Element {
+export function ServicePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
-  const { data, problem, reload } = useLive({
+  const { data, error, reload } = useLive({
     name: `service ${name}`,
     kind: "services",
     load: async (signal) => readService(name, signal),
   });
   // Asked together with the service: buttons that come later would move under the reader's hand.
-  const rights = useRights({ resource: "service", name });
-  if (problem instanceof Problem && problem.status === 404) return <Gone name={name} />;
+  const permissions = usePermissions({ resource: "service", name });
+  if (error instanceof RequestError && error.status === 404) return <Gone name={name} />;
   if (data === undefined) {
     return (
       <>
         <h1>{name}</h1>
-        <Waiting problem={problem} />
+        <Placeholder error={error} />
       </>
     );
   }
   const instances = data.instances.toSorted(worstFirst);
   return (
     <>
-      <Head key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, rights, reload }} />
-      <div class="beside">
+      <Head key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, permissions, reload }} />
+      <div class="with-sidebar">
         <InstanceTable
           title="Instances"
           instances={instances.map((one) => ({ ...one, service: name }))}
-          {...{ rights, reload }}
+          {...{ permissions, reload }}
         />
         <Registered data={data} />
       </div>
@@ -51,41 +51,41 @@ interface HeadOptions {
   readonly service: string;
   readonly instances: readonly Instance[];
   /** Undefined: not known yet. */
-  readonly rights: Rights | undefined;
+  readonly permissions: Permissions | undefined;
   readonly reload: () => void;
 }
 
-function Head({ service, instances, rights, reload }: HeadOptions): JSX.Element {
-  const [isAsked, setAsked] = useState(query.value.get("ask") === "maintenance");
+function Head({ service, instances, permissions, reload }: HeadOptions): JSX.Element {
+  const [isDialogOpen, setDialog] = useState(query.value.get("ask") === "maintenance");
   const passing = instances.filter(({ status }) => status === "passing").length;
-  const isOut = instances.every(({ status }) => status === "maintenance");
-  const ids = instances.filter((one) => isTakenOut(one) === isOut).map(({ id }) => id);
+  const isInMaintenance = instances.every(({ status }) => status === "maintenance");
+  const ids = instances.filter((one) => hasOwnMaintenance(one) === isInMaintenance).map(({ id }) => id);
   return (
     <>
       <div class="head">
         <div>
-          <h1 class="hung">
-            <Mark of={markOf(instances)} />
+          <h1 class="with-icon">
+            <StatusIcon of={markOf(instances)} />
             {service}
           </h1>
-          <p class="say">{passingText(passing, instances.length)}</p>
+          <p class="description">{passingText(passing, instances.length)}</p>
         </div>
-        {instances.length > 1 && ids.length > 0 && mayDo(rights, "register") && (
-          <div class="acts">
-            <button type="button" hidden={isAsked} onClick={() => setAsked(true)}>
-              {isOut ? "End maintenance…" : "Start maintenance…"}
+        {instances.length > 1 && ids.length > 0 && mayDo(permissions, "register") && (
+          <div class="actions">
+            <button type="button" hidden={isDialogOpen} onClick={() => setDialog(true)}>
+              {isInMaintenance ? "End maintenance…" : "Start maintenance…"}
             </button>
           </div>
         )}
       </div>
-      {isAsked && ids.length > 0 && mayDo(rights, "register") && (
+      {isDialogOpen && ids.length > 0 && mayDo(permissions, "register") && (
         <Maintenance
-          {...{ service, isOut, reload }}
+          {...{ service, isInMaintenance, reload }}
           instances={ids}
           isWhole
           onClose={() => {
-            setAsked(false);
-            refine({ ask: "" });
+            setDialog(false);
+            updateQuery({ ask: "" });
           }}
         />
       )}
@@ -112,11 +112,11 @@ function Gone({ name }: { readonly name: string }): JSX.Element {
   return (
     <>
       <h1>{name}</h1>
-      <None title="No instance of it is registered">
+      <EmptyState title="No instance of it is registered">
         <p>
           It was deregistered, or never had this name. <a href={to("services")}>Show all services</a>
         </p>
-      </None>
+      </EmptyState>
     </>
   );
 }
@@ -136,7 +136,7 @@ function Registered({ data: { instances, events } }: { readonly data: ServiceDet
         <header>
           <h2>Registered</h2>
         </header>
-        <Facts
+        <PropertyList
           of={[
             ["Tags", tags.length === 0 ? "none" : tags.join(", ")],
             ["Checks", checks.length === 0 ? "none" : checks.slice(0, 4).join(", ")],

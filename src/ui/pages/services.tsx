@@ -1,17 +1,17 @@
 import type { JSX } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import type { Incident, Stretch } from "../api/cluster.ts";
+import type { Incident, Interval } from "../api/cluster.ts";
 import { readServices, type Service } from "../api/services.ts";
 import { Command } from "../components/copy.tsx";
-import { Day, DayHead } from "../components/day.tsx";
+import { Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
-import { Mark } from "../components/mark.tsx";
-import { None, Waiting } from "../components/none.tsx";
-import { Rows } from "../components/rows.tsx";
-import { query, refine, to } from "../router.ts";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { VirtualRows } from "../components/virtual-rows.tsx";
+import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { attention } from "../state/pulse.ts";
-import { many } from "../text/numbers.tsx";
+import { attention } from "../state/poll.ts";
+import { plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
 import { Directory } from "./service-directory.tsx";
 import { serviceFilter, wordsOf } from "./service-filter.ts";
@@ -25,7 +25,7 @@ const MARKS: Readonly<Record<string, string>> = { down: "critical", hurt: "warni
 export function Services(): JSX.Element {
   const [filter, status] = [query.value.get("q") ?? "", query.value.get("status") ?? ""];
   const words = wordsOf(filter);
-  const { data: read, problem } = useLive({
+  const { data: read, error } = useLive({
     name: `services ${words.meta.join(" ")}`,
     kind: "services",
     load: async (left) => readServices(words.meta, left),
@@ -35,7 +35,7 @@ export function Services(): JSX.Element {
   last.current = read ?? last.current;
   const data = last.current;
   const matching = useMemo(() => data?.filter(serviceFilter(words)) ?? [], [data, filter]);
-  if (data === undefined) return <Page>{<Waiting problem={problem} />}</Page>;
+  if (data === undefined) return <Page>{<Placeholder error={error} />}</Page>;
   if (data.length === 0 && words.meta.length === 0) return <Page>{<NoService />}</Page>;
   const found =
     status === ""
@@ -52,7 +52,7 @@ export function Services(): JSX.Element {
         label="Filter services"
         placeholder="Name, tag:v2, zone=a"
         options={options}
-        told={filter === "" && status === "" ? "" : many(found.length, "service")}
+        summary={filter === "" && status === "" ? "" : plural(found.length, "service")}
       />
       {found.length === 0 ? <NoMatch filter={filter} status={status} services={data} /> : <Found services={found} />}
     </Page>
@@ -70,10 +70,10 @@ function Page({ children }: { readonly children: JSX.Element | readonly JSX.Elem
 
 function NoService(): JSX.Element {
   return (
-    <None title="No service is registered yet">
+    <EmptyState title="No service is registered yet">
       <p>Register the first one from the machine where it runs, or through the API.</p>
       <Command text="konsul service register web --address 10.0.4.20 --port 80" />
-    </None>
+    </EmptyState>
   );
 }
 
@@ -90,7 +90,7 @@ function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
       ? `No service is ${status}`
       : `No service matches ${filter}${status === "" ? "" : ` and is ${status}`}`;
   return (
-    <None title={what}>
+    <EmptyState title={what}>
       {filter !== "" && tags.length > 0 && (
         <p>
           Tags in use:{" "}
@@ -102,12 +102,12 @@ function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
           ))}
         </p>
       )}
-      <div class="acts">
-        <button type="button" onClick={() => refine({ q: "", status: "" })}>
+      <div class="actions">
+        <button type="button" onClick={() => updateQuery({ q: "", status: "" })}>
           Show all services
         </button>
       </div>
-    </None>
+    </EmptyState>
   );
 }
 
@@ -130,9 +130,9 @@ function Found({ services }: { readonly services: readonly Service[] }): JSX.Ele
         <section>
           <header>
             <h2>Passing</h2>
-            <span class="soft tabular">
-              {many(well.length, "service")},{" "}
-              {many(
+            <span class="muted tabular">
+              {plural(well.length, "service")},{" "}
+              {plural(
                 well.reduce((sum, one) => sum + one.instances, 0),
                 "instance",
               )}
@@ -186,8 +186,8 @@ function NotPassing({ services, outage }: NotPassingOptions): JSX.Element {
       <header>
         <h2>{outage === undefined ? "Not passing" : headingOf(outage)}</h2>
         {outage !== undefined && (
-          <span class="soft">
-            {many(services.length, "service")}
+          <span class="muted">
+            {plural(services.length, "service")}
             {outage.since !== null && ` since ${when(Date.parse(outage.since))}`}.{" "}
             <a class="link" href={to("")}>
               Cause and changes
@@ -200,14 +200,14 @@ function NotPassing({ services, outage }: NotPassingOptions): JSX.Element {
           <tr>
             <th class="w-18">Service</th>
             <th class="w-5 right">Passing</th>
-            <DayHead class="medium" isSeen={hasDays} />
+            <TimelineHeader class="medium" isSeen={hasDays} />
             <th class="w-5 right medium">Since</th>
             {outage === undefined && <th class="medium why">Why</th>}
           </tr>
         </thead>
-        <Rows of={services} nameOf={nameOf}>
+        <VirtualRows of={services} nameOf={nameOf}>
           {(service, place) => <ServiceRow service={service} hasReason={outage === undefined} {...place} />}
-        </Rows>
+        </VirtualRows>
       </table>
     </section>
   );
@@ -219,7 +219,7 @@ function headingOf({ cause: { kind, name } }: Incident): string {
 }
 
 /** Red is for the time in which clients got no instance. */
-function asHurt([kind, from, until]: Stretch): Stretch {
+function asHurt([kind, from, until]: Interval): Interval {
   return [kind === "critical" ? "warning" : kind, from, until];
 }
 
@@ -238,24 +238,24 @@ interface ServiceRowOptions {
 function ServiceRow({ service, row, isOneLine, hasReason }: ServiceRowOptions): JSX.Element {
   const { name, state: status, instances, passing, since, output, day } = service;
   const time = since === null ? undefined : Date.parse(since);
-  const told = time === undefined ? status : `${status} since ${when(time)}`;
+  const summary = time === undefined ? status : `${status} since ${when(time)}`;
   return (
     <tr class={`pick ${isOneLine ? "one-line" : ""}`} aria-rowindex={row}>
-      <th class="hung">
-        <Mark of={MARKS[status] ?? status} />
+      <th class="with-icon">
+        <StatusIcon of={MARKS[status] ?? status} />
         <a href={to("service", { name })} data-row>
           {name}
         </a>
-        <span class="below">
-          {told}
+        <span class="narrow-detail">
+          {summary}
           {hasReason && output !== "" && `: ${output}`}
         </span>
       </th>
       <td class="right">
         {passing} of {instances}
-        <span class="heard">, {status}</span>
+        <span class="sr-only">, {status}</span>
       </td>
-      <Day stretches={status === "hurt" ? day.map(asHurt) : day} told={told} class="medium" />
+      <Timeline intervals={status === "hurt" ? day.map(asHurt) : day} summary={summary} class="medium" />
       <td class="right medium">
         <Time of={time} />
       </td>

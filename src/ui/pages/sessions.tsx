@@ -1,27 +1,28 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { mayDo, type Rights } from "../api/rights.ts";
-import { endSession, readSessions, type Session } from "../api/sessions.ts";
+import { mayDo, type Permissions } from "../api/permissions.ts";
+import { destroySession, readSessions, type Session } from "../api/sessions.ts";
 import { Command } from "../components/copy.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { IndexTime } from "../components/index-time.tsx";
-import { None, Waiting } from "../components/none.tsx";
-import { Question } from "../components/question.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
-import { Rows } from "../components/rows.tsx";
-import { width } from "../components/window.ts";
-import { query, refine, to } from "../router.ts";
+import { VirtualRows } from "../components/virtual-rows.tsx";
+import { width } from "../components/virtual-list.ts";
+import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { useRights } from "../state/rights.ts";
-import { many } from "../text/numbers.tsx";
-import { Path } from "../text/path.tsx";
-import type { FewKeysOptions } from "./keys.tsx";
+import { usePermissions } from "../state/permissions.ts";
+import { plural } from "../text/numbers.tsx";
+import { Path } from "../components/key-change.tsx";
+import type { KeyFilterOptions } from "../components/key-list.tsx";
 
-const RIGHTS_OF = { resource: "session", name: "" } as const;
+
+const SESSION_PERMISSIONS = { resource: "session", name: "" } as const;
 
 export function Sessions(): JSX.Element {
-  const { data, problem, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
-  const rights = useRights(RIGHTS_OF);
+  const { data, error, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
+  const permissions = usePermissions(SESSION_PERMISSIONS);
   const filter = (query.value.get("q") ?? "").toLowerCase();
   const found = (data ?? []).filter((one) =>
     [one.id, one.name, ...one.keys].some((part) => part.toLowerCase().includes(filter)),
@@ -32,33 +33,33 @@ export function Sessions(): JSX.Element {
         <div>
           <h1>Sessions</h1>
           {data !== undefined && data.length > 0 && (
-            <p class="say">A session holds locks until its owner ends it or stops renewing it.</p>
+            <p class="description">A session holds locks until its owner ends it or stops renewing it.</p>
           )}
         </div>
-        {rights !== undefined && !mayDo(rights, "write") && (
-          <div class="acts">
-            <ReadOnly rights={rights} of={RIGHTS_OF} />
+        {permissions !== undefined && !mayDo(permissions, "write") && (
+          <div class="actions">
+            <ReadOnly permissions={permissions} of={SESSION_PERMISSIONS} />
           </div>
         )}
       </div>
       {data === undefined ? (
-        <Waiting problem={problem} />
+        <Placeholder error={error} />
       ) : data.length === 0 ? (
-        <None title="No session is open">
+        <EmptyState title="No session is open">
           <p>A session holds locks for as long as its owner renews it.</p>
           <Command text="konsul lock cron/backup -- ./backup.sh" />
-        </None>
+        </EmptyState>
       ) : (
         <>
           <FilterBar
             label="Filter sessions"
             placeholder="Owner, key or id"
-            told={filter === "" ? "" : many(found.length, "session")}
+            summary={filter === "" ? "" : plural(found.length, "session")}
           />
           {found.length === 0 ? (
             <NoMatch filter={filter} />
           ) : (
-            <SessionTable sessions={found} rights={rights} reload={reload} />
+            <SessionTable sessions={found} permissions={permissions} reload={reload} />
           )}
         </>
       )}
@@ -67,23 +68,23 @@ export function Sessions(): JSX.Element {
 }
 
 /** The locks of a folder, each with its holder. */
-export function Locks({ prefix, wanted }: FewKeysOptions): JSX.Element {
-  const { data, problem, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
-  const rights = useRights(RIGHTS_OF);
-  if (data === undefined) return <Waiting problem={problem} />;
-  const isWanted = (text: string): boolean => text.toLowerCase().includes(wanted.toLowerCase());
+export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
+  const { data, error, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
+  const permissions = usePermissions(SESSION_PERMISSIONS);
+  if (data === undefined) return <Placeholder error={error} />;
+  const isWanted = (text: string): boolean => text.toLowerCase().includes(searchText.toLowerCase());
   const found = data
     .map((one) => ({ ...one, keys: one.keys.filter((key) => key.startsWith(prefix)) }))
     .filter(({ id, name, keys }) => keys.length > 0 && [id, name, ...keys].some(isWanted));
   return (
     <>
       {found.length === 0 ? (
-        <None title={wanted === "" ? "No key here is locked" : `No lock here has “${wanted}” in its key or holder`}>
+        <EmptyState title={searchText === "" ? "No key here is locked" : `No lock here has “${searchText}” in its key or holder`}>
           <p>A lock is there until its holder gives it back or stops renewing it.</p>
           <Command text="konsul lock cron/backup -- ./backup.sh" />
-        </None>
+        </EmptyState>
       ) : (
-        <SessionTable sessions={found} rights={rights} reload={reload} />
+        <SessionTable sessions={found} permissions={permissions} reload={reload} />
       )}
       <p class="bar">
         <a href={to("sessions")}>All sessions</a>
@@ -94,24 +95,24 @@ export function Locks({ prefix, wanted }: FewKeysOptions): JSX.Element {
 
 function NoMatch({ filter }: { readonly filter: string }): JSX.Element {
   return (
-    <None title={`No session has “${filter}” in its name, id or keys`}>
+    <EmptyState title={`No session has “${filter}” in its name, id or keys`}>
       <p>It may have ended since.</p>
-      <div class="acts">
-        <button type="button" onClick={() => refine({ q: "" })}>
+      <div class="actions">
+        <button type="button" onClick={() => updateQuery({ q: "" })}>
           Show all sessions
         </button>
       </div>
-    </None>
+    </EmptyState>
   );
 }
 
 interface SessionTableOptions {
   readonly sessions: readonly Session[];
-  readonly rights: Rights | undefined;
+  readonly permissions: Permissions | undefined;
   readonly reload: () => void;
 }
 
-function SessionTable({ sessions, rights, reload }: SessionTableOptions): JSX.Element {
+function SessionTable({ sessions, permissions, reload }: SessionTableOptions): JSX.Element {
   return (
     <section>
       <table aria-rowcount={sessions.length + 1}>
@@ -123,15 +124,15 @@ function SessionTable({ sessions, rights, reload }: SessionTableOptions): JSX.El
             <th class="w-5 right medium">Since</th>
             <th class="w-5 right medium">TTL</th>
             <th class="w-4">
-              <span class="heard">Actions</span>
+              <span class="sr-only">Actions</span>
             </th>
           </tr>
         </thead>
-        <Rows of={sessions} nameOf={({ id }) => id}>
+        <VirtualRows of={sessions} nameOf={({ id }) => id}>
           {(session, place) => (
-            <SessionRow session={session} {...place} isEndable={mayDo(rights, "write")} reload={reload} />
+            <SessionRow session={session} {...place} isEndable={mayDo(permissions, "write")} reload={reload} />
           )}
-        </Rows>
+        </VirtualRows>
       </table>
     </section>
   );
@@ -148,15 +149,15 @@ interface SessionRowOptions {
 function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOptions): JSX.Element {
   const { id, name, keys, ttl, create_index: index } = session;
   /** The id that the question is about. */
-  const [asked, setAsked] = useState("");
-  const isAsked = asked === id;
+  const [asked, setDialog] = useState("");
+  const isDialogOpen = asked === id;
   const shown = isOneLine ? keys.slice(0, 1) : keys;
   return (
     <>
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
         <th>
           {name === "" ? "no name" : name}
-          <span class="below">
+          <span class="narrow-detail">
             <IndexTime of={index} before="since " />
           </span>
         </th>
@@ -164,7 +165,7 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
           {id.slice(0, 8)}
         </td>
         <td class="code">
-          {keys.length === 0 && <span class="soft">nothing</span>}
+          {keys.length === 0 && <span class="muted">nothing</span>}
           {shown.map((key) => (
             <div key={key}>
               <a href={to("key", { name: key })} data-row>
@@ -182,29 +183,29 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
           {isEndable && (
             <button
               type="button"
-              class="plain"
-              hidden={isAsked}
+              class="text-button"
+              hidden={isDialogOpen}
               aria-label={`End session ${name}`}
-              onClick={() => setAsked(id)}
+              onClick={() => setDialog(id)}
             >
               End…
             </button>
           )}
         </td>
       </tr>
-      {isAsked && (
+      {isDialogOpen && (
         <tr class="attached">
           <td colSpan={width.value === "narrow" ? 3 : 6}>
-            <Question
-              yes="End session"
-              onYes={async () => {
-                await endSession(id);
+            <ConfirmDialog
+              confirmLabel="End session"
+              onConfirm={async () => {
+                await destroySession(id);
                 reload();
               }}
-              onClose={() => setAsked("")}
+              onClose={() => setDialog("")}
             >
               End session <b>{name === "" ? id : name}</b>? {whatFollows(session)}
-            </Question>
+            </ConfirmDialog>
           </td>
         </tr>
       )}
@@ -215,7 +216,7 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
 function whatFollows({ keys, lock_delay: delay, behavior }: Session): string {
   if (keys.length === 0) return "It holds no lock.";
   const one = keys.length === 1;
-  if (behavior === "delete") return `${many(keys.length, "key")} that it holds ${one ? "is" : "are"} deleted.`;
+  if (behavior === "delete") return `${plural(keys.length, "key")} that it holds ${one ? "is" : "are"} deleted.`;
   const after = delay.startsWith("0") ? "at once" : `after ${delay}`;
-  return `${many(keys.length, "lock")} can be taken ${after}, while the old owner may still be at work.`;
+  return `${plural(keys.length, "lock")} can be taken ${after}, while the old owner may still be at work.`;
 }

@@ -10,11 +10,11 @@ export interface Draft {
 /** By the name of the key. They stay while the reader looks at other pages, and end with the tab. */
 export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 
-export function keepDraft(name: string, draft: Draft): void {
+export function saveDraft(name: string, draft: Draft): void {
   drafts.value = new Map(drafts.value).set(name, draft);
 }
 
-export function dropDraft(name: string): void {
+export function discardDraft(name: string): void {
   const left = new Map(drafts.value);
   left.delete(name);
   drafts.value = left;

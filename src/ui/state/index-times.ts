@@ -1,21 +1,21 @@
 import { signal } from "@preact/signals";
 import { readTimes } from "../api/cluster.ts";
-import { timeNow } from "./time-now.ts";
+import { serverTime } from "./server-time.ts";
 
 /** Pairs of log index and time, ascending. Keys, sessions and instances know the index of their last change alone. */
 const times = signal<readonly (readonly [index: number, ms: number])[]>([]);
-let isAsked = false;
+let isDialogOpen = false;
 
 async function load(): Promise<void> {
   const last = times.peek().at(-1)?.[0] ?? 0;
-  const later = await readTimes(last).catch(() => []);
-  if (later.length > 0) times.value = [...times.peek().filter(([index]) => index < (later[0]?.[0] ?? 0)), ...later];
+  const lazy = await readTimes(last).catch(() => []);
+  if (lazy.length > 0) times.value = [...times.peek().filter(([index]) => index < (lazy[0]?.[0] ?? 0)), ...lazy];
 }
 
 /** When the log was at this index, to the minute. Undefined: the time is unknown. */
 export function timeOf(index: number): number | undefined {
-  if (!isAsked) {
-    isAsked = true;
+  if (!isDialogOpen) {
+    isDialogOpen = true;
     void load();
     setInterval(() => void load(), 30_000);
   }
@@ -27,7 +27,7 @@ export function timeOf(index: number): number | undefined {
     else high = middle;
   }
   // Later than the last pair: within the last minute.
-  if (low === known.length) return known.length === 0 ? undefined : timeNow();
+  if (low === known.length) return known.length === 0 ? undefined : serverTime();
   // Earlier than the first pair: the time is unknown.
   return low === 0 && (known[0]?.[0] ?? 0) > index ? undefined : known[low]?.[1];
 }

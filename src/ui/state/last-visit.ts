@@ -1,19 +1,19 @@
-import { timeNow } from "./time-now.ts";
+import { serverTime } from "./server-time.ts";
 
-const PLACE = "konsul-visits";
+const STORAGE_KEY = "konsul-visits";
 const MINUTE_MS = 60_000;
 /** A shorter absence belongs to the same visit. */
 const AWAY_MS = 30 * MINUTE_MS;
 
 function read(): readonly [before: number, last: number] {
-  const [before = 0, last = 0] = (localStorage.getItem(PLACE) ?? "").split(" ").map(Number);
+  const [before = 0, last = 0] = (localStorage.getItem(STORAGE_KEY) ?? "").split(" ").map(Number);
   return [before, last];
 }
 
 function keep(): void {
   const [before, last] = read();
-  const now = timeNow();
-  localStorage.setItem(PLACE, `${now - last > AWAY_MS ? last : before} ${now}`);
+  const now = serverTime();
+  localStorage.setItem(STORAGE_KEY, `${now - last > AWAY_MS ? last : before} ${now}`);
 }
 
 keep();

@@ -1,12 +1,13 @@
 import { effect, signal, untracked, type Signal } from "@preact/signals";
 import { useLayoutEffect, useMemo } from "preact/hooks";
 import { stateIndexOf } from "../api/request.ts";
-import { eyes } from "./seen-as.ts";
-import { changeOf } from "./slow-changes.ts";
+import { identity } from "./token.ts";
+import { ownChanges } from "./own-changes.ts";
+import { changeIndexOf } from "./poll.ts";
 
 interface Entry {
   readonly found: Signal<unknown>;
-  readonly problem: Signal<Error | undefined>;
+  readonly error: Signal<Error | undefined>;
   /**
    * Of the change up to which the data are known; 0: they were read before the first pulse; undefined: they were never
    * read.
@@ -34,7 +35,7 @@ const ENTRIES_MAX = 200;
 function entryOf(name: string): Entry {
   const entry = entries.get(name) ?? {
     found: signal(undefined),
-    problem: signal(undefined),
+    error: signal(undefined),
     index: undefined,
     stateIndex: 0,
     reader: undefined,
@@ -48,24 +49,24 @@ function entryOf(name: string): Entry {
   return entry;
 }
 
-export function forgetAll(): void {
+export function clearCache(): void {
   entries.clear();
 }
 
 // Another token sees other data.
-eyes.subscribe(forgetAll);
+identity.subscribe(clearCache);
 
 export interface Live<T> {
   /** Undefined until the first answer. It stays while a newer one is on its way, and when none comes. */
   readonly data: T | undefined;
-  readonly problem: Error | undefined;
+  readonly error: Error | undefined;
   readonly reload: () => void;
 }
 
 export interface LiveSource<T> {
   /** Stands for everything that `load` depends on. */
   readonly name: string;
-  /** The kind of change that makes them old: `kv`, `services`, `sessions`, `acl` or `cluster`; as `changeOf` takes it. */
+  /** The kind of change that makes them old: `kv`, `services`, `sessions`, `acl` or `cluster`; as `throttledIndexOf` takes it. */
   readonly kind: string;
   readonly load: (signal: AbortSignal) => Promise<T>;
 }
@@ -78,14 +79,14 @@ export function known<T>({ name }: LiveSource<T>): T | undefined {
 
 /** Data that follow the cluster: read when the view opens, and again after each change of their kind. */
 export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
-  const entry = useMemo(() => entryOf(name), [name, eyes.value]);
+  const entry = useMemo(() => entryOf(name), [name, identity.value]);
   const reader = useMemo(() => new Reader(entry, kind, load), [entry]);
   // Not after the next frame: the first question would wait for it.
   useLayoutEffect(() => reader.follow(), [reader]);
   return {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- only `load` of the same name writes it
     data: entry.found.value as T | undefined,
-    problem: entry.problem.value,
+    error: entry.error.value,
     reload: () => void reader.read(),
   };
 }
@@ -110,7 +111,7 @@ class Reader {
   follow(): () => void {
     this.#left = new AbortController();
     const end = effect(() => {
-      const changed = changeOf(this.#kind);
+      const changed = throttledIndexOf(this.#kind);
       void this.#entry.left.value;
       if (isHidden.value && this.#entry.index !== undefined) return;
       if (this.#entry.reader === undefined && this.#isOld(changed)) untracked(() => void this.read());
@@ -138,7 +139,7 @@ class Reader {
     const { signal: left } = this.#left;
     while (entry.isWanted && !left.aborted) {
       entry.isWanted = false;
-      const index = untracked(() => changeOf(this.#kind));
+      const index = untracked(() => throttledIndexOf(this.#kind));
       try {
         const found = await this.#load(left);
         if (left.aborted) break;
@@ -146,11 +147,11 @@ class Reader {
         // The server may give all tabs an older list for a moment: the next pulse asks again.
         const isBehind = this.#kind !== "cluster" && entry.stateIndex > 0 && entry.stateIndex < Math.floor(index);
         entry.index = isBehind ? entry.stateIndex : index;
-        entry.problem.value = undefined;
+        entry.error.value = undefined;
         entry.found.value = found;
-        entry.isWanted ||= !isBehind && this.#isOld(untracked(() => changeOf(this.#kind)));
+        entry.isWanted ||= !isBehind && this.#isOld(untracked(() => throttledIndexOf(this.#kind)));
       } catch (cause) {
-        if (!left.aborted) entry.problem.value = cause instanceof Error ? cause : new Error(String(cause));
+        if (!left.aborted) entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
       }
     }
     if (!left.aborted) this.#leave();
@@ -162,4 +163,32 @@ class Reader {
     if (isReading) this.#entry.reader = undefined;
     return isReading;
   }
+}
+
+/** On a busy cluster something changes all the time. */
+const REST_MS = 2000;
+const SLOW_REST_MS = 60_000;
+const SLOW = "slow ";
+
+interface Seen {
+  readonly index: number;
+  readonly at: number;
+  readonly own: number;
+}
+
+const seen = new Map<string, Seen>();
+
+/**
+ * As `changeIndexOf`, but it rests for two seconds after it moved, unless this tab made a change. For data that take the
+ * server long to find out, such as comparisons with the past, the kind begins with `slow`: then it rests for a minute.
+ */
+export function throttledIndexOf(kind: string): number {
+  const isSlow = kind.startsWith(SLOW);
+  const index = changeIndexOf(isSlow ? kind.slice(SLOW.length) : kind);
+  const last = seen.get(kind);
+  const [at, own] = [performance.now(), ownChanges.value];
+  const rests = last !== undefined && last.index > 0 && at < last.at + (isSlow ? SLOW_REST_MS : REST_MS);
+  if (last !== undefined && (last.index === index || (rests && own === last.own))) return last.index;
+  seen.set(kind, { index, at, own });
+  return index;
 }

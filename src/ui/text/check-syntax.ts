@@ -1,22 +1,22 @@
-import type { Syntax } from "./colours.tsx";
+import type { Syntax } from "./highlight.tsx";
 
-export interface Fault {
+export interface SyntaxProblem {
   readonly message: string;
   /** From 1; undefined: the browser does not say. */
   readonly line: number | undefined;
 }
 
 /** The first syntax error of a text. Undefined: it has none. The parser of YAML is loaded at its first use. */
-export async function faultOf(value: string, syntax: Syntax): Promise<Fault | undefined> {
+export async function checkSyntax(value: string, syntax: Syntax): Promise<SyntaxProblem | undefined> {
   if (syntax === "Text" || value.trim() === "") return undefined;
-  if (syntax === "JSON") return jsonFault(value);
+  if (syntax === "JSON") return checkJson(value);
   const { parseDocument } = await import("yaml");
   const [error] = parseDocument(value, { prettyErrors: true }).errors;
   if (error === undefined) return undefined;
   return { message: (error.message.split("\n")[0] ?? "").replace(/ at line .*$/, ""), line: error.linePos?.[0].line };
 }
 
-function jsonFault(value: string): Fault | undefined {
+function checkJson(value: string): SyntaxProblem | undefined {
   try {
     JSON.parse(value);
     return undefined;

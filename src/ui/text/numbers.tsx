@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 
 /** Groups of three by spacing alone. A copied number stays plain. */
-export function Digits({ of: value }: { readonly of: number }): JSX.Element {
+export function GroupedNumber({ of: value }: { readonly of: number }): JSX.Element {
   const [first, ...groups] = String(value).split(/(?=(?:\d{3})+$)/);
   return (
     <>
@@ -15,7 +15,7 @@ export function Digits({ of: value }: { readonly of: number }): JSX.Element {
   );
 }
 
-export function many(count: number, word: string): string {
+export function plural(count: number, word: string): string {
   return `${count} ${word}${count === 1 ? "" : word.endsWith("s") ? "es" : "s"}`;
 }
 

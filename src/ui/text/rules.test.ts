@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { sentenceOf } from "./rules.ts";
+import { describeRules } from "./rules.ts";
 
 const rule = (resource, capabilities, scope = {}) => ({
   resource,
@@ -12,7 +12,7 @@ const rule = (resource, capabilities, scope = {}) => ({
 
 test("rules are one sentence", () => {
   expect(
-    sentenceOf([
+    describeRules([
       rule("kv", ["read", "list", "write", "delete"], { prefix: "config/" }),
       rule("kv", ["deny"], { prefix: "config/secret/" }),
       rule("service", ["register"], { exact: "web" }),
@@ -21,5 +21,5 @@ test("rules are one sentence", () => {
   ).toBe(
     "read, write and delete keys below config/; nothing with keys below config/secret/; register services web; read the cluster",
   );
-  expect(sentenceOf([])).toBe("nothing");
+  expect(describeRules([])).toBe("nothing");
 });

@@ -10,7 +10,7 @@ const NAMES: Readonly<Record<string, string>> = {
 };
 
 /** What rules allow, as a sentence: `read and write keys below config/, read services`. */
-export function sentenceOf(rules: readonly Rule[]): string {
+export function describeRules(rules: readonly Rule[]): string {
   const parts = rules.map(({ resource, exact, prefix, glob, capabilities }) => {
     const name = NAMES[resource] ?? resource;
     const scope = exact ?? glob ?? "";

@@ -1,17 +1,17 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { timeNow } from "../state/time-now.ts";
+import { serverTime } from "../state/server-time.ts";
 
-const PLACE = "konsul-zone";
+const STORAGE_KEY = "konsul-zone";
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
 /** Whether times are shown in UTC, as logs have them, or as this machine's clock shows them. */
-export const isUtc = signal(localStorage.getItem(PLACE) !== "local");
+export const isUtc = signal(localStorage.getItem(STORAGE_KEY) !== "local");
 
-export function changeZone(): void {
+export function toggleTimeZone(): void {
   isUtc.value = !isUtc.value;
-  localStorage.setItem(PLACE, isUtc.value ? "utc" : "local");
+  localStorage.setItem(STORAGE_KEY, isUtc.value ? "utc" : "local");
 }
 
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"] as const;
@@ -25,7 +25,7 @@ function iso(ms: number): string {
 }
 
 /** For a field of the browser, to the minute. */
-export function fieldOf(ms: number): string {
+export function inputValueOf(ms: number): string {
   return iso(ms).slice(0, 16);
 }
 
@@ -41,13 +41,13 @@ function day(ms: number, hasYear = false): string {
 /** `UTC`, or the name of this machine's zone. */
 export function zone(): string {
   if (isUtc.value) return "UTC";
-  const parts = new Intl.DateTimeFormat("en-GB", { timeZoneName: "short" }).formatToParts(timeNow());
+  const parts = new Intl.DateTimeFormat("en-GB", { timeZoneName: "short" }).formatToParts(serverTime());
   return parts.find(({ type }) => type === "timeZoneName")?.value ?? "local";
 }
 
 /** A point in time as in a log: today its time, before that its day. */
 export function when(ms: number): string {
-  const today = timeNow();
+  const today = serverTime();
   if (Math.abs(today - ms) < DAY_MS && (today >= ms || day(ms) === day(today))) return clock(ms);
   return day(ms, Math.abs(today - ms) > 300 * DAY_MS);
 }
@@ -59,7 +59,7 @@ export function timeOfDay(ms: number): string {
 }
 
 /** How long it was: `22 s`, `7 min`, `3 h`, `6 days`. */
-export function gap(ms: number): string {
+export function duration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 100) return `${seconds} s`;
   if (seconds < 6000) return `${Math.round(seconds / 60)} min`;
@@ -91,7 +91,7 @@ export function Time({
   readonly before?: string;
   readonly hasSeconds?: boolean;
 }): JSX.Element {
-  if (ms === undefined || Number.isNaN(ms)) return <span class="soft">unknown</span>;
+  if (ms === undefined || Number.isNaN(ms)) return <span class="muted">unknown</span>;
   return (
     <time dateTime={new Date(ms).toISOString()} title={`${day(ms, true)}, ${clock(ms, true)} ${zone()}`}>
       {before}

@@ -1,0 +1,261 @@
+import type { Skipped } from "../text/skipped.ts";
+import { changeKeys, type Change, type Content, type UndoFunction } from "./key-transactions.ts";
+import { flag, list, map, nullable, number, object, or, text } from "./decode.ts";
+import { RequestError, send, withQuery } from "./request.ts";
+
+/** A key as `konsul kv export` writes it, one object of JSON a line, and `konsul kv import` reads it. */
+export interface Entry extends Content {
+  readonly key: string;
+}
+
+const PAGE = 1000;
+const LIFETIME = {
+  ttl: or(text, undefined),
+  expires: or(nullable(text), undefined),
+  session: or(text, ""),
+  leased: or(flag, false),
+};
+type Lifetime = { readonly key: string } & {
+  readonly [Name in keyof typeof LIFETIME]: ReturnType<(typeof LIFETIME)[Name]>;
+};
+
+/** The key, if a copy of it would outlive its holder or its TTL; else none. */
+function skippedOf({ key, ttl, expires, session, leased }: Lifetime): Skipped[] {
+  if (session !== "" || leased) return [{ key, reason: session === "" ? "leased" : "locked" }];
+  return expires !== undefined && ttl === undefined ? [{ key, reason: "unknown_ttl" }] : [];
+}
+
+function isPortable(one: Lifetime): boolean {
+  return skippedOf(one).length === 0;
+}
+
+/** A result, and the keys that it leaves out. */
+type WithSkipped<Result> = Result & { readonly skipped: readonly Skipped[] };
+
+const ENTRIES = object({
+  entries: list(
+    object({
+      key: text,
+      value: or(nullable(text), null),
+      value_base64: or(text, ""),
+      flags: text,
+      modify_index: number,
+      ...LIFETIME,
+    }),
+  ),
+  next: or(text, ""),
+  at: or(number, 0),
+});
+type Read = ReturnType<typeof ENTRIES>["entries"][number];
+
+/** Within a text of JSON each quotation mark has a backslash before it, so that this finds the fields alone. */
+function withTextFlags(json: string): unknown {
+  return JSON.parse(json.replaceAll(/"flags": ?(\d+)/g, '"flags":"$1"'));
+}
+
+/** All keys as they were at one moment. */
+async function readAll(prefix: string): Promise<readonly Read[]> {
+  const all: Read[] = [];
+  let at = 0;
+  for (let after: string | undefined; after !== "";) {
+    const response = await send(withQuery("/kv/", { prefix, limit: PAGE, after, at }));
+    const page = ENTRIES(withTextFlags(await response.text()), "the keys");
+    all.push(...page.entries);
+    [after, at] = [page.next, page.at];
+  }
+  return all;
+}
+
+/** Keys of this list, or all below the prefix, in the format of `konsul kv export`. */
+export async function exportKeys(
+  prefix: string,
+  names: ReadonlySet<string> | undefined,
+): Promise<WithSkipped<{ readonly file: Blob }>> {
+  const all = names === undefined ? await readAll(prefix) : (await Promise.all([...names].map(readExactly))).flat();
+  const lines = all.filter(isPortable).map(({ key, value, value_base64: encoded, flags, ttl }) => {
+    const content = value === null ? { key, value_base64: encoded } : { key, value };
+    return `${JSON.stringify(content).slice(0, -1)},"flags":${flags}${ttl === undefined ? "" : `,"ttl":"${ttl}"`}}\n`;
+  });
+  return { file: new Blob(lines, { type: "application/x-ndjson" }), skipped: all.flatMap(skippedOf) };
+}
+
+async function readExactly(name: string): Promise<readonly Read[]> {
+  const response = await send(withQuery("/kv", { key: name }));
+  return ENTRIES({ entries: [withTextFlags(await response.text())] }, name).entries;
+}
+
+/** Deletes keys that are still as they are read now. The undo does not bring back locks and leased keys. */
+export async function deleteKeys(names: ReadonlySet<string>): Promise<UndoFunction> {
+  const found = await presentOf([...names]);
+  const changes = [...found.values()].map((was) => ({
+    key: was.key,
+    index: was.modify_index,
+    was,
+    now: undefined,
+    isFinal: !isPortable(was),
+  }));
+  return changeKeys(changes, "deleted");
+}
+
+export interface Transfer {
+  /** Both are keys, or both are folders, whose names end with a slash. */
+  readonly from: string;
+  readonly to: string;
+  readonly keepsOld: boolean;
+}
+
+/** Gives a key or all keys of a folder another name. Nothing that is there already is overwritten. */
+export async function transferKeys({ from, to, keepsOld }: Transfer): Promise<WithSkipped<{ readonly undo: UndoFunction }>> {
+  const isFolder = from.endsWith("/");
+  if (isFolder !== to.endsWith("/"))
+    throw new Error(`The new name ${isFolder ? "needs a / at its end" : "is a folder"}`);
+  if (isFolder && to.startsWith(from))
+    throw new Error(to === from ? "That is the old name" : `It would lie within ${from}`);
+  const found = isFolder ? await readAll(from) : await readExactly(from);
+  const skipped = found.flatMap(skippedOf);
+  if (skipped.length > 0 && skipped.length === found.length)
+    throw new Error("Locks and keys attached to a lease stay where they are");
+  const changes = found.filter(isPortable).flatMap((one): Change[] => {
+    const made = { key: to + one.key.slice(from.length), index: 0, was: undefined, now: one };
+    const gone = { key: one.key, index: one.modify_index, was: one, now: undefined };
+    return keepsOld ? [made] : [made, gone];
+  });
+  return { undo: await changeKeys(changes, keepsOld ? "copied" : "moved"), skipped };
+}
+
+/** The present keys by name. A key that does not exist is missing. */
+async function presentOf(names: readonly string[]): Promise<ReadonlyMap<string, Read>> {
+  const found = await Promise.all(
+    names.map(async (name) =>
+      readExactly(name).catch((cause: unknown) => {
+        if (cause instanceof RequestError && cause.status === 404) return [];
+        throw cause;
+      }),
+    ),
+  );
+  return new Map(found.flat().map((one) => [one.key, one]));
+}
+
+export interface ImportPlan {
+  readonly added: number;
+  readonly changed: number;
+  readonly same: number;
+  readonly skipped: readonly Skipped[];
+  readonly run: () => Promise<UndoFunction>;
+}
+
+/** Compares the entries of an import with the present keys. Nothing is written before `run`. */
+export async function planImport(file: ImportFile): Promise<ImportPlan> {
+  const now = await currentOf(file.entries);
+  const held = file.entries.flatMap(({ key }) => [now.get(key) ?? []].flat().flatMap(skippedOf));
+  const heldKeys = new Set(held.map(({ key }) => key));
+  const entries = file.entries.filter(({ key }) => !heldKeys.has(key));
+  const isSame = ({ key, value, value_base64: encoded = "", flags, ttl }: Entry): boolean => {
+    const there = now.get(key);
+    if (there === undefined || there.flags !== flags || (ttl ?? there.ttl) !== undefined) return false;
+    return value === undefined ? there.value_base64 === encoded : there.value === value;
+  };
+  const different = entries.filter((entry) => !isSame(entry));
+  const changed = different.filter(({ key }) => now.has(key)).length;
+  return {
+    added: different.length - changed,
+    changed,
+    same: entries.length - different.length,
+    skipped: [...file.skipped, ...held],
+    run: async () =>
+      changeKeys(
+        different.map((entry) => {
+          const was = now.get(entry.key);
+          return { key: entry.key, index: was?.modify_index ?? 0, was, now: entry };
+        }),
+        "imported",
+      ),
+  };
+}
+
+/** Few keys are read one by one, many with all their neighbours. */
+async function currentOf(entries: readonly Entry[]): Promise<ReadonlyMap<string, Read>> {
+  const names = entries.map(({ key }) => key);
+  if (names.length <= 20) return presentOf(names);
+  const [first = "", last = ""] = [names.toSorted()[0], names.toSorted().at(-1)];
+  let common = 0;
+  while (common < first.length && first[common] === last[common]) common += 1;
+  // Half of a pair of characters would be no text.
+  return new Map(
+    (
+      await readAll(
+        first
+          .slice(0, common)
+          .toWellFormed()
+          .replace(/\uFFFD$/, ""),
+      )
+    ).map((one) => [one.key, one]),
+  );
+}
+
+const ENTRY = object({
+  key: text,
+  value: or(nullable(text), null),
+  value_base64: or(text, ""),
+  flags: or(text, "0"),
+  ...LIFETIME,
+});
+
+export interface ImportFile {
+  readonly entries: readonly Entry[];
+  /** Written by `consul kv export`: its values are in base64. */
+  readonly isConsul: boolean;
+  readonly skipped: readonly Skipped[];
+}
+
+/**
+ * Reads a file of `konsul kv export` or `consul kv export`, or an object of names and texts. @throws Error that names
+ * the cause
+ */
+export function readImport(content: string): ImportFile {
+  const file = content.replace(/^\uFEFF/, "").trim();
+  if (file === "") throw new Error("The file is empty");
+  const isList = file.startsWith("[");
+  const found = isList ? withTextFlags(file) : linesOf(file);
+  const given = list(ENTRY)(found, "the file");
+  if (given.some(({ key }) => key === "")) throw new Error("A key in the file has no name");
+  const isConsul = isList && given.every(({ value, ttl }) => ttl === undefined && (value === null || isBase64(value)));
+  const entries = given
+    .filter(isPortable)
+    .map(({ key, value, value_base64: encoded, flags, ttl }) =>
+      isConsul || value === null ? { key, flags, ttl, value_base64: value ?? encoded } : { key, flags, ttl, value },
+    );
+  return { entries, isConsul, skipped: given.flatMap(skippedOf) };
+}
+
+function isBase64(value: string): boolean {
+  return value.length % 4 === 0 && /^[\w+/]*={0,2}$/.test(value) && !value.includes("_");
+}
+
+/** One object a line, or a single one: a key with its value, or names and texts. */
+function linesOf(file: string): unknown {
+  const lines = file.split(/\r?\n/).filter((line) => line.trim() !== "");
+  const isOne = lines.length === 1 || !lines.every(isJson);
+  if (!isOne) return lines.map(withTextFlags);
+  const one = withTextFlags(file);
+  const names = typeof one === "object" && one !== null ? Object.keys(one) : [];
+  if (names.includes("key") && names.some((name) => name.startsWith("value"))) return [one];
+  return [...map(text)(one, "the file")].map(([key, value]) => ({ key, value }));
+}
+
+function isJson(line: string): boolean {
+  try {
+    JSON.parse(line);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Editors of Windows may save UTF-16, which begins with a mark. */
+export function textIn(file: ArrayBuffer): string {
+  const [first, second] = new Uint8Array(file);
+  const isLittle = first === 0xff && second === 0xfe;
+  const isBig = first === 0xfe && second === 0xff;
+  return new TextDecoder(isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8").decode(file);
+}

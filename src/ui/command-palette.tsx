@@ -1,0 +1,290 @@
+import type { JSX } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { findInstances, type FoundInstances, readServices, type Service } from "./api/services.ts";
+import type { Found } from "./api/keys.ts";
+import { readMachines, type Machine } from "./api/machines.ts";
+import { StatusIcon } from "./components/status-icon.tsx";
+import { go, to } from "./router.ts";
+import { actions, removeAction } from "./state/undo.ts";
+import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
+import { useLive } from "./state/live.ts";
+import { useDebounced } from "./state/debounce.ts";
+import { useFullSearch } from "./state/full-search.ts";
+import { errorMessage } from "./api/request.ts";
+import { GroupedNumber, plural } from "./text/numbers.tsx";
+import { clock } from "./text/times.tsx";
+
+interface Hit {
+  readonly text: string;
+  readonly note: string;
+  readonly status?: string;
+  /** An address of the page, or what to do. */
+  readonly open: string | (() => Promise<unknown>);
+}
+
+interface Group {
+  readonly title: string;
+  readonly hits: readonly Hit[];
+}
+
+const DO: readonly Hit[] = [
+  { text: "New key…", note: "", open: to("new-key") },
+  { text: "Compare with last night", note: "", open: to("history") },
+  { text: "Show every change", note: "", open: to("history", { every: "1" }) },
+  { text: "Save or restore a backup…", note: "", open: to("backups") },
+  { text: "Show locks and sessions", note: "", open: to("sessions") },
+  { text: "New token…", note: "", open: to("access") },
+];
+const EACH_MAX = 5;
+
+function has(text: string, words: readonly string[]): boolean {
+  const low = text.toLowerCase();
+  return words.every((word) => low.includes(word));
+}
+
+function close(): void {
+  isPaletteOpen.value = false;
+}
+
+/** Enter may come before the results of what was typed: it waits for them, and opens none of the earlier ones. */
+function useEarlyEnter(searchText: string, openFirst: () => void): { current: boolean } {
+  const isEntered = useRef(false);
+  useEffect(() => {
+    if (isEntered.current) openFirst();
+    isEntered.current = false;
+  }, [searchText]);
+  return isEntered;
+}
+
+/** One field that finds services, machines, keys and actions. Arrows choose, Enter opens, Escape closes. */
+export function CommandPalette(): JSX.Element {
+  const [typed, setTyped] = useState(takeBufferedKeys);
+  const [chosen, setChosen] = useState(0);
+  const [error, setError] = useState("");
+  const searchText = useDebounced(typed.trim());
+  const { groups, summary, isWhole } = useHits(searchText);
+  const hits = groups.flatMap((group) => group.hits);
+  const box = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const opener = document.activeElement;
+    box.current?.querySelector("input")?.focus();
+    return () => {
+      if (opener instanceof HTMLElement) opener.focus({ preventScroll: true });
+    };
+  }, []);
+  const open = ({ open: target }: Hit): void => {
+    if (typeof target === "string") {
+      close();
+      go(target);
+    } else target().then(close, (cause: unknown) => setError(errorMessage(cause)));
+  };
+  const isEntered = useEarlyEnter(searchText, () => hits[0] !== undefined && open(hits[0]));
+  useEffect(() => setChosen(0), [searchText]);
+  const press = (event: KeyboardEvent): void => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    const hit = hits[chosen];
+    if (event.key === "Escape") close();
+    else if (event.key === "Enter" && typed.trim() !== searchText) isEntered.current = true;
+    else if (event.key === "Enter" && hit !== undefined) open(hit);
+    else if (step !== undefined && hits.length > 0) setChosen((chosen + step + hits.length) % hits.length);
+    else return;
+    event.preventDefault();
+    event.stopPropagation();
+  };
+  return (
+    <>
+      <div class="backdrop" onClick={close} />
+      <div ref={box} class="palette" role="dialog" aria-label="Find or do" aria-modal="true" onKeyDown={press}>
+        <div class="palette-header">
+          <input
+            aria-label="Find or do"
+            placeholder="Name, address, value, or what to do"
+            role="combobox"
+            aria-expanded="true"
+            aria-controls="hits"
+            aria-activedescendant={hits.length === 0 ? undefined : `hit-${chosen}`}
+            autocomplete="off"
+            spellcheck={false}
+            value={typed}
+            onInput={(event) => {
+              isEntered.current = false;
+              setTyped(event.currentTarget.value);
+            }}
+          />
+          <button type="button" class="text-button" onClick={close}>
+            Close
+          </button>
+        </div>
+        <Hits searchText={searchText} isWhole={isWhole} groups={groups} chosen={chosen} onOpen={open} />
+        <footer class="muted">
+          <span role="status">{error === "" ? summary : `${error}.`}</span>
+          <span class="medium">↑ ↓ choose, Enter opens, Esc closes</span>
+        </footer>
+      </div>
+    </>
+  );
+}
+
+interface HitsOptions {
+  readonly searchText: string;
+  /** All keys were searched. */
+  readonly isWhole: boolean;
+  readonly groups: readonly Group[];
+  readonly chosen: number;
+  readonly onOpen: (hit: Hit) => void;
+}
+
+function Hits({ searchText, isWhole, groups, chosen, onOpen }: HitsOptions): JSX.Element {
+  let place = -1;
+  return (
+    <div id="hits" class="hits" role="listbox" aria-label="Results">
+      {groups.length === 0 && searchText !== "" && (
+        <p class="hit">
+          {isWhole
+            ? `No key has “${searchText}” in its name or value, and nothing else has it in its name.`
+            : "Nothing yet. The search goes on."}
+        </p>
+      )}
+      {groups.map(({ title, hits }) => (
+        <div key={title} role="group" aria-label={title}>
+          <h2 role="presentation">{title}</h2>
+          {hits.map((hit) => {
+            place += 1;
+            return (
+              <div
+                key={place}
+                id={`hit-${place}`}
+                role="option"
+                aria-selected={place === chosen}
+                class="hit with-icon"
+                onClick={() => onOpen(hit)}
+              >
+                <StatusIcon of={hit.status ?? ""} />
+                <bdi>{hit.text}</bdi>
+                <span class="muted">{hit.note}</span>
+              </div>
+            );
+          })}
+        </div>
+      ))}
+    </div>
+  );
+}
+
+/** Only for who begins to type it: each service would offer it otherwise. */
+function maintenanceHits(services: readonly Service[], words: readonly string[]): readonly Hit[] {
+  if (!words.some((word) => word.length > 2 && "maintenance".startsWith(word))) return [];
+  return services.map(({ name, state, instances }) => ({
+    text: `${state === "maintenance" ? "End" : "Start"} maintenance of ${name}…`,
+    note: plural(instances, "instance"),
+    open: to("service", { name, ask: "maintenance" }),
+  }));
+}
+
+/** Machines by name or address. One without an agent is known by the address of its services. */
+function machineHits(
+  machines: readonly Machine[],
+  instances: FoundInstances["instances"],
+  searchText: string,
+): readonly Hit[] {
+  const words = searchText.toLowerCase().split(/\s+/);
+  const known = new Set(machines.map(({ address }) => address));
+  const isExact = (one: { readonly name: string; readonly address: string }): boolean =>
+    one.name === searchText || one.address === searchText;
+  const hosts = new Set(instances.map(({ address }) => address.replace(/:\d+$/, "")));
+  return [
+    ...machines
+      .filter(({ name, address }) => has(name, words) || address.startsWith(searchText))
+      .toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))
+      .map(({ name, address, state }) => ({ text: `${name}, ${address}`, note: state, open: to("machine", { name }) })),
+    ...[...hosts]
+      .filter((address) => address.startsWith(searchText) && !known.has(address))
+      .map((address) => ({ text: address, note: "all that runs there", open: to("machine", { name: address }) })),
+  ];
+}
+
+interface AllHits extends Pick<HitsOptions, "groups" | "isWhole"> {
+  readonly summary: JSX.Element | string;
+}
+
+function useHits(searchText: string): AllHits {
+  const words = searchText.toLowerCase().split(/\s+/).filter(Boolean);
+  const isDialogOpen = words.length > 0;
+  const services = useLive({ name: "services ", kind: "services", load: async (left) => readServices([], left) }).data;
+  const machines = useLive({ name: "machines", kind: "cluster", load: readMachines }).data;
+  const instances = useLive({
+    name: `find ${searchText}`,
+    kind: "services",
+    load: async (left) => (isDialogOpen ? findInstances(searchText, left) : undefined),
+  }).data;
+  // Without keys the other results stay.
+  const keys = useFullSearch("", searchText).found;
+  const undo = actions.value.map((action): Hit => ({
+    text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
+    note: clock(action.at),
+    open: async () => {
+      await action.undo();
+      removeAction(action);
+    },
+  }));
+  const acts = [...undo, ...DO, ...maintenanceHits(services ?? [], words)].filter(({ text }) => has(text, words));
+  const serviceHits = (services ?? []).filter(({ name }) => isDialogOpen && has(name, words));
+  const groups: readonly Group[] = [
+    {
+      title: "Services",
+      hits: serviceHits.slice(0, EACH_MAX).map(({ name, state, passing, instances: all }) => ({
+        text: name,
+        note: `${passing} of ${all} pass`,
+        status: { down: "critical", hurt: "warning" }[state] ?? state,
+        open: to("service", { name }),
+      })),
+    },
+    {
+      title: "Instances",
+      hits: (instances?.instances ?? []).slice(0, EACH_MAX).map(({ service, id, address, status }) => ({
+        text: `${id}, ${address}`,
+        note: status,
+        status,
+        open: to("service", { name: service }),
+      })),
+    },
+    {
+      title: "Machines",
+      hits: isDialogOpen ? machineHits(machines ?? [], instances?.instances ?? [], searchText).slice(0, EACH_MAX) : [],
+    },
+    { title: "Do", hits: acts.slice(0, isDialogOpen ? EACH_MAX : 12) },
+    {
+      title: "Keys",
+      hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(({ key, text, found_in: where }) => ({
+        text: key,
+        note: where === "value" ? (text ?? "") : "",
+        open: to("key", { name: key }),
+      })),
+    },
+  ];
+  return {
+    groups: groups.filter(({ hits }) => hits.length > 0),
+    summary: isDialogOpen ? <Searched keys={keys} /> : "",
+    isWhole: keys !== undefined && keys.searched === keys.total,
+  };
+}
+
+/** How much was searched: without that, "nothing" would say too much. */
+function Searched({ keys }: { readonly keys: Found | undefined }): JSX.Element {
+  if (keys === undefined) return <>Searching keys</>;
+  const { searched, total, by_name: names, by_value: values } = keys;
+  return (
+    <>
+      {plural(names + values, "key")} found.{" "}
+      {searched === total ? (
+        <>
+          All <GroupedNumber of={total} /> were searched
+        </>
+      ) : (
+        <>
+          <GroupedNumber of={searched} /> of <GroupedNumber of={total} /> were searched
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,19 @@
+import type { ComponentChildren, JSX } from "preact";
+
+/** Figures that change slowly: a name and a value each. */
+export function PropertyList({
+  of: rows,
+}: {
+  readonly of: readonly (readonly [name: string, value: ComponentChildren])[];
+}): JSX.Element {
+  return (
+    <dl class="facts">
+      {rows.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

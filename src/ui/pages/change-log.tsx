@@ -1,0 +1,136 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { readChangeLog, type LoggedChange, type ChangeLogQuery } from "../api/history.ts";
+import { ChangeSummary, KeyLink } from "../components/key-change.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { updateQuery, to } from "../router.ts";
+import { useLive } from "../state/live.ts";
+import { errorMessage } from "../api/request.ts";
+import { changeTime, timeOfDay } from "../text/times.tsx";
+
+/** Each change in the chosen time, newest first. */
+export function ChangeLog(query: ChangeLogQuery): JSX.Element {
+  const name = `every ${JSON.stringify(query)}`;
+  const { data, error } = useLive({
+    name,
+    kind: query.until === undefined ? "kv" : "past",
+    load: async (left) => readChangeLog(query, left),
+  });
+  const [older, setOlder] = useState<
+    { readonly rows: readonly LoggedChange[]; readonly next: number | null } | undefined
+  >();
+  const [failure, setFailure] = useState("");
+  useEffect(() => setOlder(undefined), [name]);
+  if (data === undefined) return <Placeholder error={error} />;
+  const next = older === undefined ? data.next : older.next;
+  const rows = [...data.changes, ...(older?.rows ?? [])];
+  const more = async (): Promise<void> => {
+    try {
+      const page = await readChangeLog({ ...query, until: String(next) }, new AbortController().signal);
+      setOlder({ rows: [...(older?.rows ?? []), ...page.changes], next: page.next });
+    } catch (cause) {
+      setFailure(errorMessage(cause));
+    }
+  };
+  if (rows.length === 0) return <NoChange onMore={next === null ? undefined : () => void more()} />;
+  return (
+    <>
+      <table>
+        <thead>
+          <tr>
+            <th class="w-8">Time</th>
+            <th class="w-6 medium">What</th>
+            <th>Name</th>
+            <th class="w-18 medium">Change</th>
+            <th class="w-8 right medium">By</th>
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((change, place) => (
+            <ChangeRow key={`${change.modify_index} ${place}`} change={change} />
+          ))}
+        </tbody>
+      </table>
+      {next !== null && (
+        <div class="bar">
+          <button type="button" onClick={() => void more()}>
+            Show older ones
+          </button>
+        </div>
+      )}
+      {failure !== "" && (
+        <p class="red" role="alert">
+          {failure}.
+        </p>
+      )}
+    </>
+  );
+}
+
+function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
+  const { of, kind, by_name: by } = change;
+  const what = of === "keys" ? <ChangeSummary of={change} /> : <Text change={change} />;
+  return (
+    <tr>
+      <td class="muted nowrap with-icon">
+        <StatusIcon of={kind} />
+        {changeTime(change, timeOfDay)}
+      </td>
+      <td class="medium">{kind}</td>
+      <td>
+        <Name change={change} />
+        <span class="narrow-detail">
+          {kind} {what}
+          {by !== "" && `, ${by}`}
+        </span>
+      </td>
+      <td class="medium">{what}</td>
+      <td class="right muted medium">{by}</td>
+    </tr>
+  );
+}
+
+function Name({ change: { of, name, instance } }: { readonly change: LoggedChange }): JSX.Element {
+  if (of === "keys") return <KeyLink name={name} />;
+  if (of !== "services") return <bdi>{name}</bdi>;
+  return (
+    <a href={to("service", { name })} data-row>
+      {instance === "" ? name : instance}
+    </a>
+  );
+}
+
+function Text({ change: { was, now, text, of } }: { readonly change: LoggedChange }): JSX.Element {
+  if (was !== null || now !== null) {
+    return (
+      <>
+        <span class="muted">{was === "" ? "none" : was} → </span>
+        {now === "" ? "none" : now}
+      </>
+    );
+  }
+  return <span class="muted">{of === "cluster" ? "" : text}</span>;
+}
+
+/** `onMore`: missing if all was searched. */
+function NoChange({ onMore }: { readonly onMore: (() => void) | undefined }): JSX.Element {
+  return (
+    <EmptyState
+      title={
+        onMore === undefined ? "Nothing like this changed in this time" : "Nothing yet. Older changes are not searched"
+      }
+    >
+      <div class="actions">
+        {onMore !== undefined && (
+          <button type="button" onClick={onMore}>
+            Search older ones
+          </button>
+        )}
+        <button type="button" onClick={() => updateQuery({ q: "", status: "" })}>
+          Show all changes
+        </button>
+      </div>
+    </EmptyState>
+  );
+}

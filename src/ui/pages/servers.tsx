@@ -1,0 +1,121 @@
+import type { JSX } from "preact";
+import type { Server, Servers } from "../api/cluster.ts";
+import { Timeline, TimelineHeader } from "../components/timeline.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { unreachableSince } from "../state/poll.ts";
+import { bytes, GroupedNumber } from "../text/numbers.tsx";
+import { when, duration, Time } from "../text/times.tsx";
+import { PropertyList } from "../components/property-list.tsx";
+import { serverTime } from "../state/server-time.ts";
+
+const ROLES: Readonly<Record<string, string>> = {
+  leader: "leads",
+  follower: "follows",
+  learner: "learns",
+  candidate: "no leader",
+  unreachable: "no answer",
+  unknown: "unknown",
+};
+
+export function ServerTable({ servers }: { readonly servers: readonly Server[] }): JSX.Element {
+  const isMixed = new Set(servers.map(({ version }) => version)).size > 1;
+  const hasZones = servers.some(({ zone }) => zone !== null);
+  const hasDays = servers.some(({ day }) => day.length > 0);
+  const hasDisks = servers.some(({ disk_free_bytes: free }) => free !== null);
+  return (
+    <section>
+      <header>
+        <h2>Servers</h2>
+        {hasDays && servers.length > 1 && <span class="muted medium">Thick: leads. Thin: follows. Gap: no answer</span>}
+      </header>
+      <table>
+        <thead>
+          <tr>
+            <th class="w-8">Server</th>
+            {hasZones && <th class="w-4 medium">Zone</th>}
+            <th class="w-5 medium">Role</th>
+            {isMixed && <th class="w-5 medium">Version</th>}
+            <TimelineHeader isSeen={hasDays} />
+            <th class="w-5 right">Behind</th>
+            {hasDisks && <th class="w-5 right medium">Disk free</th>}
+          </tr>
+        </thead>
+        <tbody>
+          {servers.map((server) => (
+            <ServerRow key={server.id} server={server} columns={{ isMixed, hasZones, hasDisks }} />
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+interface ServerRowOptions {
+  readonly server: Server;
+  readonly columns: { readonly isMixed: boolean; readonly hasZones: boolean; readonly hasDisks: boolean };
+}
+
+function ServerRow({ server, columns }: ServerRowOptions): JSX.Element {
+  const state = unreachableSince.value === 0 ? server.state : "unknown";
+  const isGone = state === "unreachable" || state === "unknown";
+  const lag = server.lag_entries ?? 0;
+  const isBehind = !isGone && server.day.at(-1)?.[0] === "behind";
+  const role = ROLES[state] ?? state;
+  return (
+    <tr>
+      <th class="with-icon nowrap">
+        <StatusIcon of={state === "unreachable" ? "critical" : isGone ? "unknown" : isBehind ? "warning" : ""} />
+        {server.id}
+        <span class="narrow-detail">{role}</span>
+      </th>
+      {columns.hasZones && <td class="medium">{server.zone ?? "–"}</td>}
+      <td class={`medium nowrap ${state === "unreachable" ? "red" : state === "leader" ? "" : "muted"}`}>
+        {state === "leader" ? <b>{role}</b> : role}
+      </td>
+      {columns.isMixed && <td class="medium">{server.version}</td>}
+      <Timeline intervals={server.day} summary={summary(server)} />
+      <td class="right">
+        {isGone || server.lag_entries === null ? (
+          "–"
+        ) : isBehind ? (
+          <b>{<GroupedNumber of={lag} />}</b>
+        ) : (
+          <span class="muted">{lag < 100 ? 0 : <GroupedNumber of={lag} />}</span>
+        )}
+      </td>
+      {columns.hasDisks && (
+        <td class="right medium">{server.disk_free_bytes === null ? "–" : bytes(server.disk_free_bytes)}</td>
+      )}
+    </tr>
+  );
+}
+
+function summary({ day }: Server): string {
+  const last = day
+    .slice(-4)
+    .map(([kind, from, until]) => `${kind} from ${when(from)}${until === null ? " on" : ` to ${when(until)}`}`);
+  return last.length === 0 ? "nothing was seen yet" : last.join(", ");
+}
+
+/** Figures that change slowly. */
+export function ClusterFacts({ data: { facts, servers } }: { readonly data: Servers }): JSX.Element {
+  const { keys, state_bytes: state, state_bytes_max: limit, history_since: since, history_bytes: past } = facts;
+  const versions = [...new Set(servers.map(({ version }) => version))];
+  const rows: readonly (readonly [string, JSX.Element | string | undefined])[] = [
+    ["Keys", keys === null ? undefined : <GroupedNumber of={keys} />],
+    ["State", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
+    ["History", since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${bytes(past)}`],
+    ["Last backup", facts.last_backup === null ? "none seen" : <Time of={Date.parse(facts.last_backup)} />],
+    ["Release", versions.length === 1 ? versions[0] : `${versions.length} releases`],
+  ];
+  return (
+    <div>
+      <section>
+        <header>
+          <h2>Cluster</h2>
+        </header>
+        <PropertyList of={rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]))} />
+      </section>
+    </div>
+  );
+}

@@ -1,0 +1,202 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { parsePointInTime } from "../../base/point-in-time.ts";
+import { err, ok, type Result } from "../../base/result.ts";
+import { readCounts, type TimeRange } from "../api/history.ts";
+import { groupOutages, readOutages } from "../api/outages.ts";
+import { query, updateQuery } from "../router.ts";
+import { lastVisit } from "../state/last-visit.ts";
+import { useLive } from "../state/live.ts";
+import { attention } from "../state/poll.ts";
+import { serverTime } from "../state/server-time.ts";
+import { clock, inputValueOf, isUtc, when } from "../text/times.tsx";
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const WIDTH = 1440;
+const HEIGHT = 48;
+
+/** The moments that the address names. Without any, the last hours since yesterday evening are meant. */
+export function timeRangeOf(): TimeRange & { readonly from: number; readonly to: number } {
+  const [since, until] = [query.value.get("since"), query.value.get("until")];
+  const from = momentIn(since) ?? lastNight()[0];
+  const end = momentIn(until);
+  const summary = end === undefined ? undefined : new Date(end).toISOString();
+  return { since: new Date(from).toISOString(), until: summary, from, to: end ?? serverTime() };
+}
+
+/** Undefined: the address has none, or a wrong one. */
+function momentIn(text: string | null): number | undefined {
+  const time = timeIn(text ?? "", false);
+  return time.ok ? time.value : undefined;
+}
+
+/** A text without a zone is in the browser's, unless `isInUtc`. The error is a sentence. */
+function timeIn(text: string, isInUtc: boolean): Result<number, string> {
+  const point = parsePointInTime(text, {
+    // Each other time is another request to the server.
+    now: Math.floor(serverTime() / 60_000) * 60_000,
+    // Slow at the first use, and most texts have a zone.
+    get timeZone() {
+      return isInUtc ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone;
+    },
+  });
+  if (point.ok && point.value.kind === "time") return ok(point.value.timeMs);
+  const cause = point.ok ? "a number is an index, and this page takes a time, such as 2h or 22:00" : point.error;
+  return err(`“${text}” is no time: ${cause}.`);
+}
+
+function set(from: number, to: number | undefined): void {
+  updateQuery({ since: new Date(from).toISOString(), until: to === undefined ? "" : new Date(to).toISOString() });
+}
+
+/** From 22:00 to 06:00, by the clock that is chosen. */
+function lastNight(): readonly [from: number, to: number] {
+  const now = serverTime();
+  const hour = Number(clock(now).slice(0, 2));
+  const sinceSix = ((hour - 6 + 24) % 24) * HOUR_MS + (now % HOUR_MS);
+  return [now - sinceSix - 8 * HOUR_MS, now - sinceSix];
+}
+
+const PRESETS: readonly (readonly [label: string, span: () => readonly [from: number, to?: number] | undefined])[] = [
+  ["Last hour", () => [serverTime() - HOUR_MS]],
+  ["Last night", lastNight],
+  ["Since you last looked", () => (lastVisit() === 0 ? undefined : [lastVisit()])],
+  ["7 days", () => [serverTime() - 7 * DAY_MS]],
+];
+
+/** The line of the last day or week, red where services were down, on which two handles choose the moments. Fields and ready spans do the same. */
+export function TimeRangePicker(): JSX.Element {
+  const { from, to, until } = timeRangeOf();
+  const wrong = ["since", "until"]
+    .flatMap((name) => query.value.get(name) ?? [])
+    .map((text) => timeIn(text, false))
+    .find((time) => !time.ok);
+  const days = serverTime() - from > DAY_MS ? 7 : 1;
+  const { data } = useLive({
+    name: `counts ${days}`,
+    kind: "slow kv",
+    load: async (left) => readCounts(`${days * 24}h`, left),
+  });
+  const [end, scale] = [serverTime(), WIDTH / (days * DAY_MS)];
+  const place = (ms: number): number => Math.min(WIDTH, Math.max(0, Math.round(WIDTH - (end - ms) * scale)));
+  const bars = new Map<number, number>();
+  for (const [at, , count] of data?.counts ?? []) bars.set(place(at), (bars.get(place(at)) ?? 0) + count);
+  const most = Math.max(1, ...bars.values());
+  const choose = (which: "from" | "to", x: number): void => {
+    const ms = end - (WIDTH - x) / scale;
+    if (which === "from") set(Math.min(ms, to - 60_000), until === undefined ? undefined : to);
+    else set(from, x >= WIDTH ? undefined : Math.max(ms, from + 60_000));
+  };
+  return (
+    <>
+      <div class="range-chart">
+        <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
+          <rect class="chosen" x={place(from)} width={Math.max(2, place(to) - place(from))} height={HEIGHT} />
+          <path
+            d={[...bars].map(([x, count]) => `M${x} ${HEIGHT}v-${Math.max(2, (count / most) * (HEIGHT - 6))}`).join("")}
+          />
+          <Down days={days} place={place} />
+        </svg>
+        {(["from", "to"] as const).map((which) => (
+          <input
+            key={which}
+            type="range"
+            min={0}
+            max={WIDTH}
+            step={days * 10}
+            aria-label={which === "from" ? "From" : "Until"}
+            aria-valuetext={when(which === "from" ? from : to)}
+            value={place(which === "from" ? from : to)}
+            onChange={(event) => choose(which, Number(event.currentTarget.value))}
+          />
+        ))}
+      </div>
+      {wrong !== undefined && (
+        <p class="red" role="alert">
+          {wrong.error}
+        </p>
+      )}
+      <TimeRangeFields begun={data?.begun ?? null} />
+    </>
+  );
+}
+
+interface DownOptions {
+  readonly days: number;
+  readonly place: (ms: number) => number;
+}
+
+/** The times in which services were down. */
+function Down({ days, place }: DownOptions): JSX.Element {
+  const { data } = useLive({
+    name: `outages ${days}`,
+    kind: "slow services",
+    load: async (left) => readOutages({ since: `${days * 24}h`, until: undefined }, left),
+  });
+  const down = groupOutages(data?.outages ?? []).filter((one) => one.down.length > 0);
+  return (
+    <>
+      {down.map(({ from, to }) => (
+        <rect
+          key={`${from} ${to}`}
+          class="down"
+          x={place(from)}
+          width={Math.max(3, place(to) - place(from))}
+          height={4}
+        />
+      ))}
+    </>
+  );
+}
+
+/** `begun`: the date of the oldest change that is known. */
+function TimeRangeFields({ begun }: { readonly begun: string | null }): JSX.Element {
+  const { from, to, until } = timeRangeOf();
+  const [error, setError] = useState("");
+  /** An empty field gives undefined. */
+  const take = (text: string, use: (ms: number | undefined) => void): void => {
+    const time = text === "" ? ok(undefined) : timeIn(text, isUtc.value);
+    setError(time.ok ? "" : `${time.error} The fields take such a time in UTC.`);
+    if (time.ok) use(time.value);
+  };
+  return (
+    <form class="bar" onSubmit={(event) => event.preventDefault()}>
+      <input
+        type="datetime-local"
+        aria-label="From"
+        value={inputValueOf(from)}
+        onChange={(event) =>
+          take(event.currentTarget.value, (ms) => set(ms ?? from, until === undefined ? undefined : to))
+        }
+      />
+      <span class="muted">to</span>
+      <input
+        type="datetime-local"
+        aria-label="Until"
+        value={inputValueOf(to)}
+        onChange={(event) => take(event.currentTarget.value, (ms) => set(from, ms))}
+      />
+      <div class="counts" role="group" aria-label="Time">
+        {PRESETS.map(([label, span]) => {
+          const ready = span();
+          return ready === undefined ? null : (
+            <button key={label} type="button" onClick={() => set(...([ready[0], ready[1]] as const))}>
+              {label}
+            </button>
+          );
+        })}
+      </div>
+      {error !== "" && (
+        <span class="red" role="alert">
+          {error}
+        </span>
+      )}
+      {begun !== null && (
+        <span class="muted">
+          History of {attention.value?.cluster} since {when(Date.parse(begun))}
+        </span>
+      )}
+    </form>
+  );
+}

@@ -1,4 +1,0 @@
-import { beat } from "./pulse.ts";
-
-// `main.tsx` imports this before everything else.
-beat();

@@ -1,0 +1,27 @@
+import { useEffect, useState } from "preact/hooks";
+import { searchAllKeys, type Found } from "../api/keys.ts";
+
+interface FullSearch {
+  /** What was found so far. */
+  readonly found: Found | undefined;
+  readonly error: Error | undefined;
+}
+
+const NOTHING: FullSearch = { found: undefined, error: undefined };
+
+/** Searches names and values until all were read, or something else is wanted. Without a text nothing is searched. */
+export function useFullSearch(prefix: string, searchText: string): FullSearch {
+  const name = `${prefix}\n${searchText}`;
+  const [search, setSearch] = useState({ ...NOTHING, name });
+  useEffect(() => {
+    if (searchText === "") return undefined;
+    const left = new AbortController();
+    const show = (found: Found): void => setSearch({ name, found, error: undefined });
+    searchAllKeys(prefix, searchText, left.signal, show).then(show, (cause: unknown) => {
+      const error = cause instanceof Error ? cause : new Error(String(cause));
+      if (!left.signal.aborted) setSearch((last) => ({ ...last, name, error }));
+    });
+    return () => left.abort();
+  }, [name]);
+  return search.name === name ? search : NOTHING;
+}

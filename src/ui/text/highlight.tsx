@@ -1,0 +1,64 @@
+import type { JSX } from "preact";
+
+/** The syntax of a value, told from the name of its key and from its beginning. */
+export type Syntax = "JSON" | "YAML" | "Text";
+
+export function syntaxOf(name: string, value: string): Syntax {
+  if (/\.ya?ml$/i.test(name)) return "YAML";
+  if (/\.json$/i.test(name)) return "JSON";
+  return /^\s*[{[]/.test(value) && isJson(value) ? "JSON" : "Text";
+}
+
+function isJson(value: string): boolean {
+  try {
+    JSON.parse(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Longer values are shown without colours: to colour them would hold up each key that is pressed. */
+export const HIGHLIGHTED_MAX = 100_000;
+
+const NAME = /^(\s*(?:- )*(?:"(?:[^"\\]|\\.)*"|'[^']*'|[\w./-]+)\s*:(?=\s|$))?(.*)$/s;
+const PARTS: Readonly<Record<Exclude<Syntax, "Text">, RegExp>> = {
+  JSON: /("(?:[^"\\]|\\.)*"(?!\s*:)|(?<![\w"])-?\d[\d.eE+-]*|\b(?:true|false|null)\b)/,
+  YAML: /("(?:[^"\\]|\\.)*"|'[^']*'|(?:^|(?<=\s))#.*$|(?<=^|[\s[,:])-?\d[\w.%]*(?=$|[\s,\]])|\b(?:true|false|null)\b)/,
+};
+
+function kindOf(part: string): string {
+  if (part.startsWith("#")) return "is-comment";
+  return /^["']/.test(part) ? "is-text" : "is-number";
+}
+
+/** The value with strings, numbers and comments in colours; always as text, line by line. */
+export function Highlighted({ value, syntax }: { readonly value: string; readonly syntax: Syntax }): JSX.Element {
+  if (syntax === "Text" || value.length > HIGHLIGHTED_MAX) return <>{`${value}\n`}</>;
+  return (
+    <>
+      {value.split("\n").map((line, place) => (
+        <Line key={place} line={line} syntax={syntax} />
+      ))}
+    </>
+  );
+}
+
+function Line({ line, syntax }: { readonly line: string; readonly syntax: Exclude<Syntax, "Text"> }): JSX.Element {
+  const [, name = "", rest = line] = syntax === "YAML" ? (NAME.exec(line) ?? []) : ["", "", line];
+  return (
+    <>
+      {name}
+      {rest.split(PARTS[syntax]).map((part, place) =>
+        place % 2 === 1 ? (
+          <span key={place} class={kindOf(part)}>
+            {part}
+          </span>
+        ) : (
+          part
+        ),
+      )}
+      {"\n"}
+    </>
+  );
+}
