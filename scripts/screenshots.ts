@@ -1,17 +1,17 @@
-// Takes screenshots of dist/konsul: `bun scripts/screenshots.ts FOLDER [much|none|errors|access] [PICTURE]`.
-// docs/page.png is the picture overview-1440-light of the scene much.
+// Takes screenshots of dist/konsul: `bun scripts/screenshots.ts DIR [much|incident|none|errors|access] [PICTURES]`.
+// PICTURES is a regular expression, such as `.*-390-light`. docs/page.png is overview-1440-light of the scene much.
 import { mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { chromium, type Browser, type Page } from "playwright-core";
 import { EXECUTABLE, hasBrowser } from "../test/ui/browser.ts";
-import { fill, fillAccess } from "./screenshots/fill.ts";
+import { fill, fillAccess, fillIncident } from "./screenshots/fill.ts";
 import { startNodes, type Nodes } from "./screenshots/nodes.ts";
 
-const [folder = "screenshots", only, onlyPicture] = process.argv.slice(2);
+const [directory = "screenshots", only, onlyPicture] = process.argv.slice(2);
 const WIDTHS = [1440, 1000, 390];
 const COLOURS = ["light", "dark"] as const;
 const HEIGHT = 900;
-/** The page says nothing of data that are on their way before this time is over. */
+/** The UI shows "Loading" only after a delay. */
 const SETTLED_MS = 500;
 
 interface View {
@@ -27,7 +27,7 @@ const VIEWS: Views = {
   services: { path: "services" },
   service: { path: "service?name=payments-api" },
   keys: { path: "kv" },
-  folder: { path: "kv?prefix=config/payments-api/" },
+  prefix: { path: "kv?prefix=config/payments-api/" },
   search: { path: "kv?q=timeout" },
   key: { path: "key?name=routing/gateway.yaml" },
   binary: { path: "key?name=routing/logo.png" },
@@ -53,13 +53,28 @@ const FILLED: Views = {
       await editor.fill((await editor.inputValue()).replace("timeout: 10s", "timeout: 30s\n  retries: 2"));
     },
   },
-  end: { path: "sessions", act: async (page) => page.getByRole("button", { name: "End session deploy" }).click() },
+  end: { path: "sessions", act: async (page) => page.getByRole("button", { name: "Destroy session deploy" }).click() },
   help: { path: "services?q=nothing", act: async (page) => page.keyboard.press("?") },
+};
+
+const INCIDENT: Views = {
+  ...VIEWS,
+  "dead-machine": { path: "machine?name=app-01" },
+  "drained-machine": { path: "machine?name=app-03" },
+  drain: {
+    path: "machine?name=app-02",
+    act: async (page) => page.getByRole("button", { name: "Start maintenance…" }).click(),
+  },
+  "service-on-dead-machine": { path: "service?name=basket" },
+  "all-changes": { path: "history?every=1&q=payments" },
+  palette: { path: "", act: async (page) => page.keyboard.press("Control+k") },
 };
 
 interface Scene {
   readonly nodes: Nodes;
   readonly views: Views;
+  /** Captures the whole page, not only its first screen. */
+  readonly isFullPage?: boolean;
 }
 
 const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
@@ -67,6 +82,12 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
     const nodes = await startNodes(3);
     await fill(nodes.url);
     return { nodes, views: FILLED };
+  },
+  /** A machine is dead and another one in maintenance, while other services fail for their own reasons. */
+  incident: async () => {
+    const nodes = await startNodes(3);
+    await fillIncident(nodes);
+    return { nodes, views: INCIDENT, isFullPage: true };
   },
   none: async () => ({ nodes: await startNodes(1), views: VIEWS }),
   /** One of three servers is gone, and with it the last one that may be lost. */
@@ -83,10 +104,15 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
     const views = {
       login: { path: "" },
       tokens: { path: "access", token: root },
+      "create-token": {
+        path: "access",
+        token: root,
+        act: async (page: Page) => page.getByLabel("Scope").selectOption("all keys"),
+      },
       "new-token": {
         path: "access",
         token: root,
-        act: async (page: Page) => page.getByRole("button", { name: "New token…" }).click(),
+        act: async (page: Page) => page.getByRole("button", { name: "Token from a policy…" }).click(),
       },
       policy: {
         path: "access",
@@ -99,12 +125,12 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
   },
 };
 
-async function takeAll(browser: Browser, name: string, { nodes, views }: Scene): Promise<void> {
+async function takeAll(browser: Browser, name: string, { nodes, views, isFullPage = false }: Scene): Promise<void> {
   for (const colorScheme of COLOURS) {
     for (const width of WIDTHS) {
       for (const [view, { path, token = "", act }] of Object.entries(views)) {
         const picture = `${view}-${width}-${colorScheme}`;
-        if (onlyPicture !== undefined && onlyPicture !== picture) continue;
+        if (onlyPicture !== undefined && !new RegExp(`^(${onlyPicture})$`).test(picture)) continue;
         const context = await browser.newContext({ viewport: { width, height: HEIGHT }, colorScheme });
         await context.addInitScript((secret) => sessionStorage.setItem("konsul-token", secret), token);
         const page = await context.newPage();
@@ -113,7 +139,8 @@ async function takeAll(browser: Browser, name: string, { nodes, views }: Scene):
         await page.waitForTimeout(SETTLED_MS);
         await page.getByText("Loading", { exact: true }).waitFor({ state: "detached" });
         await act?.(page);
-        await page.screenshot({ path: join(folder, `${name}-${picture}.png`) });
+        if (act !== undefined) await page.waitForTimeout(SETTLED_MS);
+        await page.screenshot({ path: join(directory, `${name}-${picture}.png`), fullPage: isFullPage });
         await context.close();
       }
     }
@@ -121,7 +148,7 @@ async function takeAll(browser: Browser, name: string, { nodes, views }: Scene):
 }
 
 if (!hasBrowser) throw new Error("There is no browser: install chromium, or name one in KONSUL_BROWSER");
-mkdirSync(resolve(folder), { recursive: true });
+mkdirSync(resolve(directory), { recursive: true });
 const browser = await chromium.launch({ executablePath: EXECUTABLE, args: ["--no-sandbox"] });
 try {
   for (const [name, start] of Object.entries(SCENES)) {

@@ -1,3 +1,5 @@
+import type { Nodes } from "./nodes.ts";
+
 const SERVICES =
   `account-api:6 accounts-projection:3 address-lookup:2 audit-log:3 auth:8 basket:6 billing-worker:4 cache-warmer:1
 catalog-api:8 catalog-import:2 checkout:10 consent:3 customer-notification-preferences-projection-rebuilder:1 delivery-slots:4
@@ -54,7 +56,7 @@ const YAML = [
 
 const OPERATIONS_MAX = 128;
 
-/** Gives a cluster what a company of some size would keep in it. */
+/** Fills a cluster with the services and keys of a medium-sized company. */
 export async function fill(url: string): Promise<void> {
   let host = 0;
   for (const { name, count } of SERVICES) {
@@ -72,7 +74,6 @@ export async function fill(url: string): Promise<void> {
       });
     }
   }
-  for (const [id, status, output] of STATUSES) await send(url, `PUT /health/check/service:${id}`, { status, output });
   const keys = keysOf();
   for (let at = 0; at < keys.length; at += OPERATIONS_MAX) {
     const operations = keys.slice(at, at + OPERATIONS_MAX).map(([key, value]) => ({ op: "set", key, value }));
@@ -88,6 +89,48 @@ export async function fill(url: string): Promise<void> {
     const id = typeof session === "object" && session !== null && "id" in session ? String(session.id) : "";
     if (key !== "") await send(url, `PUT /kv/${key}?acquire=${id}`, { value: name });
   }
+  await send(url, "PUT /kv/config/payments-api/live/db/pool_size", { value: "4" });
+  await Bun.sleep(2000);
+  for (const [id, status, output] of STATUSES) await send(url, `PUT /health/check/service:${id}`, { status, output });
+}
+
+/** Three client agents: app-01 is killed, app-03 is in maintenance, and unrelated services fail before that. */
+export async function fillIncident({ url, startClient }: Nodes): Promise<void> {
+  const [dead, healthy, drained] = await Promise.all([
+    startClient("app-01"),
+    startClient("app-02"),
+    startClient("app-03"),
+  ]);
+  const register = async (at: string, name: string, number: number): Promise<unknown> =>
+    send(at, "PUT /register", { name, id: `${name}-${number}`, port: 8000 + number });
+  const report = async (at: string, id: string, status: string, output: string): Promise<unknown> =>
+    send(at, `PUT /health/check/service:${id}`, { status, output });
+  for (const [place, { name }] of SERVICES.entries()) {
+    if (name === "payments-api") continue;
+    await register(dead.url, name, 1);
+    if (place % 20 !== 7) await register(healthy.url, name, 2);
+  }
+  await register(healthy.url, "payments-api", 1);
+  await register(dead.url, "webhooks", 1);
+  for (const name of ["web", "reports", "invoices"]) await register(drained.url, name, 3);
+  const app = "PUT /kv/config/payments-api/app.yaml";
+  for (const [request, value] of [
+    ["PUT /kv/routing/gateway.yaml", YAML],
+    ["PUT /kv/config/payments-api/db/pool_size", "40"],
+    [app, "port: 8080\ntimeout: 5s\nretries: 3\nlog: info"],
+    ["PUT /kv/config/payments-api/db/pool_size", "4"],
+    [app, "port: 8080\ntimeout: 50ms\nretries: 0\nlog: info"],
+  ] as const)
+    await send(url, request, { value });
+  await Bun.sleep(2000);
+  await report(healthy.url, "payments-api:payments-api-1", "critical", DOWN);
+  await report(dead.url, "webhooks:webhooks-1", "critical", REFUSED);
+  await report(healthy.url, "basket:basket-2", "critical", "GET /health: 500 Internal Server Error");
+  await report(drained.url, "web:web-3", "warning", "GET /health: 429, its queue is full");
+  await send(drained.url, "PUT /v1/agent/maintenance?enable=true&reason=kernel%20update", undefined);
+  await Bun.sleep(2000);
+  dead.kill();
+  while (!(await (await fetch(`${url}/machines`)).text()).includes('"state":"critical"')) await Bun.sleep(500);
 }
 
 function keysOf(): readonly (readonly [key: string, value: string])[] {
@@ -124,7 +167,7 @@ const RULES = {
   ],
 };
 
-/** Policies and tokens. The answer is the secret of a token that may only read. */
+/** Creates policies and tokens. Returns the secret of a read-only token. */
 export async function fillAccess(url: string, token: string): Promise<string> {
   for (const [name, rules] of Object.entries(RULES)) await send(url, `PUT /acl/policies/${name}`, { rules }, token);
   await send(url, "POST /acl/tokens", { description: "deploy", policies: ["deploy"], ttl: "12h" }, token);
@@ -135,11 +178,11 @@ export async function fillAccess(url: string, token: string): Promise<string> {
 
 async function send(url: string, request: string, body: unknown, token = ""): Promise<unknown> {
   const [method = "", path = ""] = request.split(" ");
-  const answer = await fetch(`${url}${path}`, {
+  const response = await fetch(`${url}${path}`, {
     method,
     headers: { "Content-Type": "application/json", "X-Konsul-Token": token },
     body: JSON.stringify(body),
   });
-  if (!answer.ok) throw new Error(`${request}: ${await answer.text()}`);
-  return answer.json();
+  if (!response.ok) throw new Error(`${request}: ${await response.text()}`);
+  return request.includes("/v1/") ? undefined : response.json();
 }

@@ -5,22 +5,33 @@ import { join } from "node:path";
 export interface Nodes {
   /** Of a node that is not the leader, where there are several. */
   readonly url: string;
-  /** Ends another node at once. */
+  /** Kills another server. */
   readonly killOther: () => Promise<void>;
+  /** Starts a client agent. */
+  readonly startClient: (name: string) => Promise<{ readonly url: string; readonly kill: () => void }>;
   readonly stop: () => Promise<void>;
 }
 
 const KONSUL = join(import.meta.dir, "..", "..", "dist", "konsul");
 const LISTENING = /http=(http:\/\/127\.0\.0\.1:\d+)/;
 
-/**
- * Nodes of one cluster on this machine, ready and whole. `token` may do everything; without one there is no access
- * control.
- */
+/** Starts a cluster on this host. `token` is its management token; without one, ACLs are disabled. */
 export async function startNodes(count: number, token = ""): Promise<Nodes> {
-  const folder = mkdtempSync(join(tmpdir(), "konsul-screenshots-"));
+  const directory = mkdtempSync(join(tmpdir(), "konsul-screenshots-"));
   const peers = freePorts(count).map((port) => `127.0.0.1:${port}`);
   const children: Bun.Subprocess[] = [];
+  const start: (flags: readonly string[]) => ReturnType<Nodes["startClient"]> = async (flags) => {
+    const child = Bun.spawn(
+      [KONSUL, "agent", "--port", "0", "--join-token", "secret", "--datacenter", "eu-central", ...flags],
+      {
+        env: { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0", KONSUL_DNS_PORT: "0", KONSUL_AGENTS_TTL: "5s" },
+        stdout: "ignore",
+        stderr: "pipe",
+      },
+    );
+    children.push(child);
+    return { url: await urlOf(child.stderr), kill: () => child.kill("SIGKILL") };
+  };
   const urls = await Promise.all(
     peers.map(async (address, at) => {
       const joining = at === 0 ? ["--bootstrap"] : ["--join", peers[0] ?? ""];
@@ -29,37 +40,29 @@ export async function startNodes(count: number, token = ""): Promise<Nodes> {
         "--node-id",
         id,
         "--data-dir",
-        join(folder, id),
+        join(directory, id),
         "--raft-bind-addr",
         address,
-        "--join-token",
-        "secret",
-        "--datacenter",
-        "eu-central",
         ...(token === "" ? [] : ["--acl-enabled", "--acl-initial-management-token", token]),
       ];
-      const child = Bun.spawn([KONSUL, "agent", "--port", "0", ...own, ...joining], {
-        env: { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0" },
-        stdout: "ignore",
-        stderr: "pipe",
-      });
-      children.push(child);
-      return urlOf(child.stderr);
+      return (await start([...own, ...joining])).url;
     }),
   );
   const [url = ""] = urls;
-  await untilWhole(url, count, token);
+  await untilFormed(url, count, token);
   return {
     url,
+    startClient: async (name) =>
+      start(["--client", "--node-name", name, "--data-dir", join(directory, name), "--join", peers.join(",")]),
     killOther: async () => {
-      const last = children.at(-1);
+      const last = children[count - 1];
       last?.kill("SIGKILL");
       await last?.exited;
     },
     stop: async () => {
       for (const child of children) child.kill("SIGKILL");
       await Promise.all(children.map(async ({ exited }) => exited));
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     },
   };
 }
@@ -88,12 +91,12 @@ async function urlOf(log: ReadableStream<Uint8Array>): Promise<string> {
   return found.promise;
 }
 
-async function untilWhole(url: string, count: number, token: string): Promise<void> {
+async function untilFormed(url: string, count: number, token: string): Promise<void> {
   for (;;) {
-    const answer = await fetch(`${url}/cluster/status`, { headers: { "X-Konsul-Token": token } });
-    const status: unknown = await answer.json();
-    const isWhole = typeof status === "object" && status !== null && "voters" in status && status.voters === count;
-    if (answer.ok && isWhole && (await fetch(`${url}/health/ready`)).ok) return;
+    const response = await fetch(`${url}/cluster/status`, { headers: { "X-Konsul-Token": token } });
+    const status: unknown = await response.json();
+    const isFormed = typeof status === "object" && status !== null && "voters" in status && status.voters === count;
+    if (response.ok && isFormed && (await fetch(`${url}/health/ready`)).ok) return;
     await Bun.sleep(50);
   }
 }

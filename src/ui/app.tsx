@@ -24,32 +24,32 @@ const ReplaceServer = lazy(async () => (await import("./pages/replace-server.tsx
 const Sessions = lazy(async () => (await import("./pages/sessions.tsx")).Sessions);
 
 interface View {
-  readonly Shown: ComponentType;
-  /** The title of the browser's tab. Empty: the state of the cluster. */
+  readonly Component: ComponentType;
+  /** The title of the browser tab. Empty: the cluster status. */
   readonly title: () => string;
 }
 
 const VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
-  ["", { Shown: Overview, title: () => "" }],
-  ["services", { Shown: Services, title: () => "Services" }],
-  ["service", { Shown: ServicePage, title: () => query.value.get("name") ?? "" }],
-  ["kv", { Shown: Keys, title: () => query.value.get("prefix") ?? "Keys" }],
-  ["key", { Shown: KeyPage, title: () => query.value.get("name") ?? "" }],
-  ["new-key", { Shown: NewKey, title: () => "New key" }],
-  ["history", { Shown: History, title: () => "History" }],
-  ["machine", { Shown: MachinePage, title: () => query.value.get("name") ?? "" }],
-  ["machines", { Shown: Machines, title: () => "Machines" }],
-  ["sessions", { Shown: Sessions, title: () => "Sessions" }],
-  ["replace", { Shown: ReplaceServer, title: () => `Replace ${query.value.get("id") ?? ""}` }],
-  ["access", { Shown: Access, title: () => "Access" }],
-  ["backups", { Shown: Backups, title: () => "Backups" }],
+  ["", { Component: Overview, title: () => "" }],
+  ["services", { Component: Services, title: () => "Services" }],
+  ["service", { Component: ServicePage, title: () => query.value.get("name") ?? "" }],
+  ["kv", { Component: Keys, title: () => query.value.get("prefix") ?? "Keys" }],
+  ["key", { Component: KeyPage, title: () => query.value.get("name") ?? "" }],
+  ["new-key", { Component: NewKey, title: () => "New key" }],
+  ["history", { Component: History, title: () => "History" }],
+  ["machine", { Component: MachinePage, title: () => query.value.get("name") ?? "" }],
+  ["machines", { Component: Machines, title: () => "Machines" }],
+  ["sessions", { Component: Sessions, title: () => "Sessions" }],
+  ["replace", { Component: ReplaceServer, title: () => `Replace ${query.value.get("id") ?? ""}` }],
+  ["access", { Component: Access, title: () => "Access" }],
+  ["backups", { Component: Backups, title: () => "Backups" }],
 ]);
 
 export function pageTitle(): string {
   return VIEWS.get(page.value)?.title() ?? "";
 }
 
-/** Whoever may not know how the cluster is begins with the keys. */
+/** A token that may not read the cluster or any service starts at the keys. */
 export function redirectToPermittedPage(): void {
   effect(() => {
     if (page.value === "" && !mayView(RESOURCES_BY_PAGE.get("") ?? []) && mayView(["kv"])) redirect(to("kv"));
@@ -59,19 +59,19 @@ export function redirectToPermittedPage(): void {
 export function App(): JSX.Element {
   if (authError.value !== undefined) {
     return (
-      <Layout isOpen={false}>
+      <Layout isLoggedIn={false}>
         <Login />
       </Layout>
     );
   }
   const isForbidden = page.value !== "access" && !mayView(RESOURCES_BY_PAGE.get(page.value) ?? []);
-  const Shown = isForbidden ? Forbidden : (VIEWS.get(page.value)?.Shown ?? NotFound);
-  // Before the first answer the page may still need a token: the view is out of sight, and already asks for its data.
+  const Component = isForbidden ? Forbidden : (VIEWS.get(page.value)?.Component ?? NotFound);
+  // Until the first response it is unknown whether a token is needed: the view is hidden, but already loads its data.
   return (
-    <Layout isOpen={hasPolled.value}>
+    <Layout isLoggedIn={hasPolled.value}>
       {!hasPolled.value && <Placeholder error={pollError.value} />}
       <div hidden={!hasPolled.value}>
-        <Shown key={page.value} />
+        <Component key={page.value} />
       </div>
     </Layout>
   );
@@ -79,7 +79,7 @@ export function App(): JSX.Element {
 
 function NotFound(): JSX.Element {
   return (
-    <EmptyState title="There is no such page">
+    <EmptyState title="Page not found">
       <p>
         <a href={to("")}>Go to the overview</a>
       </p>

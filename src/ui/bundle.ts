@@ -3,11 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /**
- * Bundles the page for browsers. The files by name, compressed with gzip, in base64. Called as a macro: `bun build`
- * puts the result into the executable, and a run from source makes it when `index.ts` is loaded.
+ * Bundles the web UI. Returns the files by name, gzipped and base64-encoded. Called as a macro: `bun build` embeds the
+ * result in the executable, and a run from source bundles when `index.ts` is loaded.
  */
 export function bundleUi(): Readonly<Record<string, string>> {
-  const folder = mkdtempSync(join(tmpdir(), "konsul-page-"));
+  const directory = mkdtempSync(join(tmpdir(), "konsul-page-"));
   try {
     const built = Bun.spawnSync(
       [
@@ -15,7 +15,7 @@ export function bundleUi(): Readonly<Record<string, string>> {
         "build",
         join(import.meta.dir, "page.html"),
         "--outdir",
-        folder,
+        directory,
         "--target=browser",
         "--minify",
         "--splitting",
@@ -25,14 +25,14 @@ export function bundleUi(): Readonly<Record<string, string>> {
       ],
       { stdout: "ignore", stderr: "pipe" },
     );
-    if (!built.success) throw new Error(`The page cannot be built: ${built.stderr.toString()}`);
+    if (!built.success) throw new Error(`The web UI cannot be built: ${built.stderr.toString()}`);
     return Object.fromEntries(
-      readdirSync(folder).map((name) => [
+      readdirSync(directory).map((name) => [
         name,
-        Buffer.from(Bun.gzipSync(readFileSync(join(folder, name)), { level: 9 })).toString("base64"),
+        Buffer.from(Bun.gzipSync(readFileSync(join(directory, name)), { level: 9 })).toString("base64"),
       ]),
     );
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { findInstances, type FoundInstances, readServices, type Service } from "./api/services.ts";
 import type { Found } from "./api/keys.ts";
-import { readMachines, type Machine } from "./api/machines.ts";
+import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { go, to } from "./router.ts";
 import { actions, removeAction } from "./state/undo.ts";
@@ -13,12 +13,15 @@ import { useFullSearch } from "./state/full-search.ts";
 import { errorMessage } from "./api/request.ts";
 import { GroupedNumber, plural } from "./text/numbers.tsx";
 import { clock } from "./text/times.tsx";
+import { isHelpShown } from "./keyboard.tsx";
 
 interface Hit {
   readonly text: string;
   readonly note: string;
+  /** Other words that find it. */
+  readonly keywords?: string;
   readonly status?: string;
-  /** An address of the page, or what to do. */
+  /** A URL of the UI, or an action. */
   readonly open: string | (() => Promise<unknown>);
 }
 
@@ -27,13 +30,44 @@ interface Group {
   readonly hits: readonly Hit[];
 }
 
-const DO: readonly Hit[] = [
-  { text: "New key…", note: "", open: to("new-key") },
-  { text: "Compare with last night", note: "", open: to("history") },
-  { text: "Show every change", note: "", open: to("history", { every: "1" }) },
-  { text: "Save or restore a backup…", note: "", open: to("backups") },
-  { text: "Show locks and sessions", note: "", open: to("sessions") },
-  { text: "New token…", note: "", open: to("access") },
+const ACTIONS: readonly Hit[] = [
+  { text: "New key…", note: "", keywords: "create put add kv", open: to("new-key") },
+  {
+    text: "Revert keys to a point in time",
+    note: "History",
+    keywords: "rollback roll back undo diff compare",
+    open: to("history"),
+  },
+  { text: "Show outages", note: "History", keywords: "incidents downtime", open: to("history") },
+  { text: "Show all changes", note: "History", keywords: "audit log events", open: to("history", { every: "1" }) },
+  { text: "Show services", note: "", keywords: "catalog health checks instances", open: to("services") },
+  {
+    text: "Show machines",
+    note: "",
+    keywords: "nodes hosts client agents members drain maintenance",
+    open: to("machines"),
+  },
+  { text: "Show servers", note: "Overview", keywords: "cluster status raft leader peers nodes members", open: to("") },
+  { text: "Show sessions and locks", note: "", keywords: "leases", open: to("sessions") },
+  { text: "Download or restore a backup…", note: "", keywords: "snapshots backups save", open: to("backups") },
+  {
+    text: "New token…",
+    note: "Access",
+    keywords: "acls tokens policy policies permissions log out logout",
+    open: to("access"),
+  },
+  {
+    text: "Keyboard shortcuts",
+    note: "",
+    keywords: "help",
+    open: async () => Promise.resolve((isHelpShown.value = true)),
+  },
+  {
+    text: "HTTP API reference",
+    note: "",
+    keywords: "help docs documentation swagger openapi",
+    open: async () => Promise.resolve(location.assign("/swagger")),
+  },
 ];
 const EACH_MAX = 5;
 
@@ -46,7 +80,9 @@ function close(): void {
   isPaletteOpen.value = false;
 }
 
-/** Enter may come before the results of what was typed: it waits for them, and opens none of the earlier ones. */
+/**
+ * Enter may be pressed before the results are there: it waits for them, and never opens a result of an earlier text.
+ */
 function useEarlyEnter(searchText: string, openFirst: () => void): { current: boolean } {
   const isEntered = useRef(false);
   useEffect(() => {
@@ -56,13 +92,13 @@ function useEarlyEnter(searchText: string, openFirst: () => void): { current: bo
   return isEntered;
 }
 
-/** One field that finds services, machines, keys and actions. Arrows choose, Enter opens, Escape closes. */
+/** Searches services, machines, keys and actions. */
 export function CommandPalette(): JSX.Element {
   const [typed, setTyped] = useState(takeBufferedKeys);
   const [chosen, setChosen] = useState(0);
   const [error, setError] = useState("");
   const searchText = useDebounced(typed.trim());
-  const { groups, summary, isWhole } = useHits(searchText);
+  const { groups, summary, isComplete } = useHits(searchText);
   const hits = groups.flatMap((group) => group.hits);
   const box = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
@@ -94,11 +130,11 @@ export function CommandPalette(): JSX.Element {
   return (
     <>
       <div class="backdrop" onClick={close} />
-      <div ref={box} class="palette" role="dialog" aria-label="Find or do" aria-modal="true" onKeyDown={press}>
+      <div ref={box} class="palette" role="dialog" aria-label="Search" aria-modal="true" onKeyDown={press}>
         <div class="palette-header">
           <input
-            aria-label="Find or do"
-            placeholder="Name, address, value, or what to do"
+            aria-label="Search"
+            placeholder="Service, machine, address, key, value or action"
             role="combobox"
             aria-expanded="true"
             aria-controls="hits"
@@ -115,10 +151,10 @@ export function CommandPalette(): JSX.Element {
             Close
           </button>
         </div>
-        <Hits searchText={searchText} isWhole={isWhole} groups={groups} chosen={chosen} onOpen={open} />
+        <Hits searchText={searchText} isComplete={isComplete} groups={groups} chosen={chosen} onOpen={open} />
         <footer class="muted">
           <span role="status">{error === "" ? summary : `${error}.`}</span>
-          <span class="medium">↑ ↓ choose, Enter opens, Esc closes</span>
+          <span class="medium">↑ ↓ select, Enter open, Esc close</span>
         </footer>
       </div>
     </>
@@ -128,22 +164,18 @@ export function CommandPalette(): JSX.Element {
 interface HitsOptions {
   readonly searchText: string;
   /** All keys were searched. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   readonly groups: readonly Group[];
   readonly chosen: number;
   readonly onOpen: (hit: Hit) => void;
 }
 
-function Hits({ searchText, isWhole, groups, chosen, onOpen }: HitsOptions): JSX.Element {
+function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): JSX.Element {
   let place = -1;
   return (
     <div id="hits" class="hits" role="listbox" aria-label="Results">
       {groups.length === 0 && searchText !== "" && (
-        <p class="hit">
-          {isWhole
-            ? `No key has “${searchText}” in its name or value, and nothing else has it in its name.`
-            : "Nothing yet. The search goes on."}
-        </p>
+        <p class="hit">{isComplete ? `No results for “${searchText}”.` : "No results yet. Still searching."}</p>
       )}
       {groups.map(({ title, hits }) => (
         <div key={title} role="group" aria-label={title}>
@@ -171,17 +203,18 @@ function Hits({ searchText, isWhole, groups, chosen, onOpen }: HitsOptions): JSX
   );
 }
 
-/** Only for who begins to type it: each service would offer it otherwise. */
+/** Offered only once the user starts typing "maintenance" or "drain": otherwise every service would list it. */
 function maintenanceHits(services: readonly Service[], words: readonly string[]): readonly Hit[] {
-  if (!words.some((word) => word.length > 2 && "maintenance".startsWith(word))) return [];
+  if (!words.some((word) => word.length > 2 && ["maintenance", "drain"].some((one) => one.startsWith(word)))) return [];
   return services.map(({ name, state, instances }) => ({
     text: `${state === "maintenance" ? "End" : "Start"} maintenance of ${name}…`,
     note: plural(instances, "instance"),
+    keywords: "drain",
     open: to("service", { name, ask: "maintenance" }),
   }));
 }
 
-/** Machines by name or address. One without an agent is known by the address of its services. */
+/** Machines by name or address. A node without an agent is found by the address of its services. */
 function machineHits(
   machines: readonly Machine[],
   instances: FoundInstances["instances"],
@@ -196,28 +229,32 @@ function machineHits(
     ...machines
       .filter(({ name, address }) => has(name, words) || address.startsWith(searchText))
       .toSorted((a, b) => Number(isExact(b)) - Number(isExact(a)))
-      .map(({ name, address, state }) => ({ text: `${name}, ${address}`, note: state, open: to("machine", { name }) })),
+      .map(({ name, address, state }) => ({
+        text: `${name}, ${address}`,
+        note: stateLabel({ state }),
+        open: to("machine", { name }),
+      })),
     ...[...hosts]
       .filter((address) => address.startsWith(searchText) && !known.has(address))
-      .map((address) => ({ text: address, note: "all that runs there", open: to("machine", { name: address }) })),
+      .map((address) => ({ text: address, note: "instances at this address", open: to("machine", { name: address }) })),
   ];
 }
 
-interface AllHits extends Pick<HitsOptions, "groups" | "isWhole"> {
+interface AllHits extends Pick<HitsOptions, "groups" | "isComplete"> {
   readonly summary: JSX.Element | string;
 }
 
 function useHits(searchText: string): AllHits {
   const words = searchText.toLowerCase().split(/\s+/).filter(Boolean);
-  const isDialogOpen = words.length > 0;
+  const hasQuery = words.length > 0;
   const services = useLive({ name: "services ", kind: "services", load: async (left) => readServices([], left) }).data;
   const machines = useLive({ name: "machines", kind: "cluster", load: readMachines }).data;
   const instances = useLive({
     name: `find ${searchText}`,
     kind: "services",
-    load: async (left) => (isDialogOpen ? findInstances(searchText, left) : undefined),
+    load: async (left) => (hasQuery ? findInstances(searchText, left) : undefined),
   }).data;
-  // Without keys the other results stay.
+  // If the key search fails, the other results stay.
   const keys = useFullSearch("", searchText).found;
   const undo = actions.value.map((action): Hit => ({
     text: `Undo: ${action.text.toLowerCase()} ${action.name}`,
@@ -227,15 +264,17 @@ function useHits(searchText: string): AllHits {
       removeAction(action);
     },
   }));
-  const acts = [...undo, ...DO, ...maintenanceHits(services ?? [], words)].filter(({ text }) => has(text, words));
-  const serviceHits = (services ?? []).filter(({ name }) => isDialogOpen && has(name, words));
+  const actionHits = [...undo, ...ACTIONS, ...maintenanceHits(services ?? [], words)].filter(
+    ({ text, keywords = "" }) => has(`${text} ${keywords}`, words),
+  );
+  const serviceHits = (services ?? []).filter(({ name }) => hasQuery && has(name, words));
   const groups: readonly Group[] = [
     {
       title: "Services",
       hits: serviceHits.slice(0, EACH_MAX).map(({ name, state, passing, instances: all }) => ({
         text: name,
-        note: `${passing} of ${all} pass`,
-        status: { down: "critical", hurt: "warning" }[state] ?? state,
+        note: `${passing} of ${all} passing`,
+        status: { down: "critical", hurt: "warning", warning: "notice" }[state] ?? state,
         open: to("service", { name }),
       })),
     },
@@ -250,9 +289,9 @@ function useHits(searchText: string): AllHits {
     },
     {
       title: "Machines",
-      hits: isDialogOpen ? machineHits(machines ?? [], instances?.instances ?? [], searchText).slice(0, EACH_MAX) : [],
+      hits: hasQuery ? machineHits(machines ?? [], instances?.instances ?? [], searchText).slice(0, EACH_MAX) : [],
     },
-    { title: "Do", hits: acts.slice(0, isDialogOpen ? EACH_MAX : 12) },
+    { title: "Actions", hits: actionHits.slice(0, hasQuery ? EACH_MAX : 12) },
     {
       title: "Keys",
       hits: (keys?.rows ?? []).slice(0, 2 * EACH_MAX).map(({ key, text, found_in: where }) => ({
@@ -264,12 +303,12 @@ function useHits(searchText: string): AllHits {
   ];
   return {
     groups: groups.filter(({ hits }) => hits.length > 0),
-    summary: isDialogOpen ? <Searched keys={keys} /> : "",
-    isWhole: keys !== undefined && keys.searched === keys.total,
+    summary: hasQuery ? <Searched keys={keys} /> : "",
+    isComplete: keys !== undefined && keys.searched === keys.total,
   };
 }
 
-/** How much was searched: without that, "nothing" would say too much. */
+/** How many keys were searched: without that, "no results" could be misleading. */
 function Searched({ keys }: { readonly keys: Found | undefined }): JSX.Element {
   if (keys === undefined) return <>Searching keys</>;
   const { searched, total, by_name: names, by_value: values } = keys;

@@ -5,7 +5,7 @@ function get(path: string, more: RequestInit = {}): Response {
   return pageAnswer(new Request(`http://localhost${path}`, more), path);
 }
 
-test("every path below /ui/ gives the page, whose files are there", async () => {
+test("every path below /ui/ serves the HTML page, whose assets exist", async () => {
   const page = await get("/ui/services").text();
   expect(page).toBe(await get("/ui/").text());
   const files = [...page.matchAll(/(?:src|href)="(\/ui\/[^"]+)"/g)].map(([, path = ""]) => path);
@@ -21,7 +21,7 @@ test("every path below /ui/ gives the page, whose files are there", async () => 
   }
 });
 
-test("nothing inline is in the page, and its policy allows nothing inline", async () => {
+test("the page has no inline content, and its policy allows none", async () => {
   const response = get("/ui/");
   const policy = response.headers.get("content-security-policy") ?? "";
   expect(policy).toContain("script-src 'self';");
@@ -40,7 +40,7 @@ test("the first view takes less than 50 KB", async () => {
   expect(size).toBeLessThan(50_000);
 });
 
-test("the page takes GET alone, and a file of another release is not found", () => {
+test("only GET is allowed, and a file of another release is not found", () => {
   expect(get("/ui/", { method: "POST" }).status).toBe(405);
   expect(get("/ui/page-0000.js").status).toBe(404);
 });

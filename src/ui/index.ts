@@ -5,7 +5,7 @@ const FILES: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map(
 );
 const PAGE = "page.html";
 
-/** Nothing inline, nothing from elsewhere, and no text can become markup or a script. */
+/** Forbids inline and third-party content, and turning text into markup or scripts. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -25,23 +25,20 @@ const TYPES: Readonly<Record<string, string>> = {
   js: "text/javascript; charset=utf-8",
 };
 
-/**
- * The file behind a path below `/ui/`. Every path that names no file is a view of the page, which reads the address
- * itself.
- */
+/** Serves a path below `/ui/`. A path that names no file gets the HTML page, which routes in the browser. */
 export function pageAnswer(request: Request, pathname: string): Response {
   if (request.method !== "GET" && request.method !== "HEAD")
     return new Response(null, { status: 405, headers: { Allow: "GET, HEAD" } });
   const name = pathname.slice("/ui/".length);
   const file = FILES.get(name);
-  if (file === undefined && /\.(css|js)$/.test(name)) return new Response("There is no such file", { status: 404 });
+  if (file === undefined && /\.(css|js)$/.test(name)) return new Response("File not found", { status: 404 });
   const isPage = file === undefined || name === PAGE;
   const bytes = file ?? FILES.get(PAGE) ?? new Uint8Array(0);
   const isCompressed = /\bgzip\b/.test(request.headers.get("accept-encoding") ?? "");
   return new Response(isCompressed ? bytes : Bun.gunzipSync(bytes), {
     headers: {
       "Content-Type": TYPES[isPage ? "html" : (name.split(".").at(-1) ?? "")] ?? "application/octet-stream",
-      // The names of all other files change with their content.
+      // All other files have a content hash in their name.
       "Cache-Control": isPage ? "no-cache" : "max-age=31536000, immutable",
       "Content-Security-Policy": POLICY,
       "Cross-Origin-Opener-Policy": "same-origin",

@@ -7,9 +7,9 @@ import { isPaletteOpen, bufferKey } from "./state/command-palette.ts";
 import { go, page, query, to } from "./router.ts";
 
 const STORAGE_KEY = "konsul-letters";
-const isHelpShown = signal(false);
-const isUndoAsked = signal(false);
-/** Screen readers and voice control use letters themselves: they can be turned off. */
+export const isHelpShown = signal(false);
+const isUndoOpen = signal(false);
+/** Single-letter shortcuts can be disabled: screen readers and voice control need those keys. */
 const hasLetterShortcuts = signal(localStorage.getItem(STORAGE_KEY) !== "off");
 
 const PAGES: Readonly<Record<string, string>> = {
@@ -24,9 +24,9 @@ const PAGES: Readonly<Record<string, string>> = {
   b: "backups",
 };
 
-const KEYS = [
-  ["Ctrl K", "find or do"],
-  ["/", "search"],
+const SHORTCUTS = [
+  ["Ctrl K", "search everything"],
+  ["/", "filter this page"],
   ["j k", "next, previous"],
   ["Enter", "open"],
   ["u", "up"],
@@ -39,13 +39,13 @@ const KEYS = [
   ["g m", "machines"],
   ["g h", "history"],
   ["g b", "backups"],
-  ["g l", "locks"],
+  ["g l", "sessions"],
   ["g a", "access"],
   ["z", "undo your last action"],
-  ["?", "these keys"],
+  ["?", "keyboard shortcuts"],
 ] as const;
 
-let before = "";
+let previousKey = "";
 
 export function startKeyboard(): void {
   document.addEventListener("keydown", (event) => {
@@ -62,7 +62,7 @@ function isField(target: EventTarget | null): boolean {
   return target instanceof HTMLElement && target.matches("input:not([type=checkbox]), textarea, select");
 }
 
-/** Never decides a conflict: it moves the focus to the choices. */
+/** Never resolves a conflict: it only moves the focus to the choices. */
 function save(event: KeyboardEvent): void {
   const choices = document.querySelector<HTMLElement>("[data-choices] button");
   const button = document.querySelector<HTMLElement>("[data-save]");
@@ -81,15 +81,15 @@ function letter(event: KeyboardEvent): void {
   const { key } = event;
   if (key === "?") isHelpShown.value = !isHelpShown.value;
   if (!hasLetterShortcuts.value) return;
-  const target = before === "g" ? PAGES[key] : undefined;
-  before = key;
+  const target = previousKey === "g" ? PAGES[key] : undefined;
+  previousKey = key;
   if (target !== undefined) {
-    before = "";
+    previousKey = "";
     go(to(target));
   } else if (key === "/") press(event, () => document.querySelector<HTMLElement>("main input[type=search]")?.focus());
   else if (key === "e") press(event, () => document.querySelector<HTMLElement>("[data-edit]")?.click());
-  else if (key === "z") isUndoAsked.value = actions.value.length > 0;
-  else if (key === "u") go(above());
+  else if (key === "z") isUndoOpen.value = actions.value.length > 0;
+  else if (key === "u") go(parentPage());
   else if (key === "j" || key === "k") press(event, () => moveTo(key === "j" ? 1 : -1));
 }
 
@@ -98,14 +98,14 @@ function press(event: KeyboardEvent, act: () => void): void {
   act();
 }
 
-/** The page above this one. */
-function above(): string {
+/** The URL of the parent page. */
+function parentPage(): string {
   if (page.value === "service") return to("services");
   if (page.value === "machine") return to("machines");
   const name =
     page.value === "key" ? (query.value.get("name") ?? "") : (query.value.get("prefix") ?? "").replace(/\/$/, "");
-  const isFolder = page.value === "kv" || page.value === "key" || page.value === "new-key";
-  return isFolder && name !== "" ? to("kv", { prefix: name.slice(0, name.lastIndexOf("/") + 1) }) : to("");
+  const isKeyPage = page.value === "kv" || page.value === "key" || page.value === "new-key";
+  return isKeyPage && name !== "" ? to("kv", { prefix: name.slice(0, name.lastIndexOf("/") + 1) }) : to("");
 }
 
 function moveTo(step: 1 | -1): void {
@@ -113,7 +113,7 @@ function moveTo(step: 1 | -1): void {
     (row) => row.offsetParent !== null,
   );
   const here = rows.findIndex((row) => row === document.activeElement);
-  // Without a focus the first row that is in sight is meant, not one that is drawn above it.
+  // If no row has the focus, start at the first visible row, not at one that is rendered above the viewport.
   const first = Math.max(
     0,
     rows.findIndex((row) => row.getBoundingClientRect().top > 48),
@@ -121,21 +121,21 @@ function moveTo(step: 1 | -1): void {
   rows[here === -1 ? first : Math.max(0, Math.min(rows.length - 1, here + step))]?.focus();
 }
 
-/** Opens with the letter for it, and asks: the reader may look at something else by now. */
+/** Opened by `z`. It asks first, because the user may have moved on to another page. */
 export function UndoDialog(): JSX.Element | null {
   const [last] = actions.value;
-  if (!isUndoAsked.value || last === undefined) return null;
+  if (!isUndoOpen.value || last === undefined) return null;
   return (
     <aside class="bottom-panel" aria-label="Undo">
       <ConfirmDialog
         confirmLabel="Undo"
         onConfirm={async () => {
           await last.undo();
-          // First, or the question would go on to the action before.
-          isUndoAsked.value = false;
+          // Close first, or the dialog would offer the previous action.
+          isUndoOpen.value = false;
           removeAction(last);
         }}
-        onClose={() => (isUndoAsked.value = false)}
+        onClose={() => (isUndoOpen.value = false)}
       >
         {last.text} {last.name} at {clock(last.at, true)}
       </ConfirmDialog>
@@ -150,8 +150,8 @@ export function KeyboardHelp(): JSX.Element | null {
     localStorage.setItem(STORAGE_KEY, hasLetterShortcuts.value ? "on" : "off");
   };
   return (
-    <aside class="bottom-panel" aria-label="Keyboard">
-      {KEYS.map(([keys, does]) => (
+    <aside class="bottom-panel" aria-label="Keyboard shortcuts">
+      {SHORTCUTS.map(([keys, does]) => (
         <span key={keys}>
           {keys.split(" ").map((key) => (
             <kbd key={key}>{key}</kbd>
@@ -160,7 +160,7 @@ export function KeyboardHelp(): JSX.Element | null {
         </span>
       ))}
       <button type="button" class="text-button" onClick={change}>
-        Turn letters {hasLetterShortcuts.value ? "off" : "on"}
+        {hasLetterShortcuts.value ? "Disable" : "Enable"} single-letter shortcuts
       </button>
     </aside>
   );

@@ -7,54 +7,56 @@ import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation } from "./state/token.ts";
 import { mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
-import { attention, lastResponseAt, unreachableSince } from "./state/poll.ts";
+import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
 
 const CommandPalette = lazy(async () => (await import("./command-palette.tsx")).CommandPalette, true);
 
-/** Pages that stand in the head, each with the views below it. */
-const TABS: readonly TabOf[] = [
+/** The navigation tabs, each with the pages that belong to it. */
+const TABS: readonly TabOptions[] = [
   { name: "", label: "Overview", views: [""] },
   { name: "services", label: "Services", views: ["services", "service"] },
-  { name: "machines", label: "Machines", views: ["machines", "machine", "replace"], isLate: true },
-  { name: "kv", label: "Keys", views: ["kv", "key", "new-key", "sessions"] },
-  { name: "history", label: "History", views: ["history", "backups"] },
-  { name: "access", label: "Access", views: ["access"], isLate: true },
+  { name: "machines", label: "Machines", views: ["machines", "machine", "replace"], isOverflow: true },
+  { name: "kv", label: "Keys", views: ["kv", "key", "new-key"] },
+  { name: "sessions", label: "Sessions", views: ["sessions"], isOverflow: true },
+  { name: "history", label: "History", views: ["history"] },
+  { name: "backups", label: "Backups", views: ["backups"], isOverflow: true },
+  { name: "access", label: "Access", views: ["access"], isOverflow: true },
 ];
 
-interface TabOf {
+interface TabOptions {
   readonly name: string;
   readonly label: string;
   readonly views: readonly string[];
-  /** On a phone it waits behind "More…". */
-  readonly isLate?: boolean;
+  /** On a phone it is in the "More…" menu. */
+  readonly isOverflow?: boolean;
 }
 
-function isHere({ views }: TabOf): boolean {
+function isCurrent({ views }: TabOptions): boolean {
   return views.some((view) => view === page.value);
 }
 
-/** Of the page of access, its own token is part for each reader. */
-function isShown({ name }: TabOf): boolean {
+/** Every user may open Access, to see their own token. */
+function isShown({ name }: TabOptions): boolean {
   return mayView(name === "access" && impersonation.value === undefined ? [] : (RESOURCES_BY_PAGE.get(name) ?? []));
 }
 
-function Tab({ tab, isLate = false }: { readonly tab: TabOf; readonly isLate?: boolean }): JSX.Element {
-  const ill = tab.name === "services" ? failing.value : { count: 0, isDown: false };
+function Tab({ tab, isOverflow = false }: { readonly tab: TabOptions; readonly isOverflow?: boolean }): JSX.Element {
+  const unhealthy = tab.name === "services" ? failing.value : { count: 0, isDown: false };
   return (
     <a
       href={to(tab.name)}
-      class={`tab fixed-width ${isLate ? "late" : ""}`}
-      data-label={`${tab.label} ${ill.count || ""}`}
-      {...(isHere(tab) ? { "aria-current": "page" } : {})}
+      class={`tab fixed-width ${isOverflow ? "late" : ""}`}
+      data-label={`${tab.label} ${unhealthy.count || ""}`}
+      {...(isCurrent(tab) ? { "aria-current": "page" } : {})}
     >
       <span>
         {tab.label}
-        {ill.count > 0 && (
-          <b class={`count ${ill.isDown ? "red" : ""}`}>
-            {ill.count}
-            <span class="sr-only"> not well</span>
+        {unhealthy.count > 0 && (
+          <b class={`count ${unhealthy.isDown ? "red" : ""}`}>
+            {unhealthy.count}
+            <span class="sr-only"> unhealthy</span>
           </b>
         )}
       </span>
@@ -62,26 +64,26 @@ function Tab({ tab, isLate = false }: { readonly tab: TabOf; readonly isLate?: b
   );
 }
 
-/** Services that are down or hurt. */
+/** Services that are down or degraded. */
 const failing = computed(() => {
-  const states = (attention.value?.items ?? []).map(({ state }) => state);
-  return { count: states.filter((one) => one === "down" || one === "hurt").length, isDown: states.includes("down") };
+  const { down, hurt } = serviceCounts.value;
+  return { count: down + hurt, isDown: down > 0 };
 });
 
 function Tabs(): JSX.Element {
   const tabs = TABS.filter(isShown);
-  const late = tabs.filter(({ isLate }) => isLate === true);
-  const hidden = late.find(isHere);
+  const overflow = tabs.filter(({ isOverflow }) => isOverflow === true);
+  const hidden = overflow.find(isCurrent);
   return (
     <nav class="tabs" aria-label="Pages">
       {tabs.map((tab) => (
-        <Tab key={tab.name} tab={tab} isLate={tab.isLate === true} />
+        <Tab key={tab.name} tab={tab} isOverflow={tab.isOverflow === true} />
       ))}
-      {late.length > 0 && (
+      {overflow.length > 0 && (
         <details class="more" key={page.value}>
           <summary class={`tab ${hidden === undefined ? "" : "open"}`}>{hidden?.label ?? "More…"}</summary>
           <div>
-            {late.map((tab) => (
+            {overflow.map((tab) => (
               <Tab key={tab.name} tab={tab} />
             ))}
           </div>
@@ -91,10 +93,12 @@ function Tabs(): JSX.Element {
   );
 }
 
-/** Without a time until the server has told one: the reader's clock may be wrong. */
+/** Shows no time until the server has reported one: the browser's clock may be wrong. */
 function clockText(): string {
-  if (lastResponseAt.value === 0) return unreachableSince.value === 0 ? zone() : "Stopped";
-  return unreachableSince.value === 0 ? `${clock(lastResponseAt.value)} ${zone()}` : `Stopped ${clock(unreachableSince.value)}`;
+  if (lastResponseAt.value === 0) return unreachableSince.value === 0 ? zone() : "Disconnected";
+  return unreachableSince.value === 0
+    ? `${clock(lastResponseAt.value)} ${zone()}`
+    : `Last update ${clock(unreachableSince.value)}`;
 }
 
 function Clock(): JSX.Element {
@@ -102,7 +106,7 @@ function Clock(): JSX.Element {
     <button
       type="button"
       class={`text-button clock ${page.value === "" ? "" : "medium"}`}
-      title={`Show ${isUtc.value ? "the time of this machine" : "UTC"}`}
+      title={`Show ${isUtc.value ? "local time" : "UTC"}`}
       onClick={toggleTimeZone}
     >
       {clockText()}
@@ -115,54 +119,54 @@ function stopImpersonating(): void {
   go(to("access"));
 }
 
-/** Everything around a view. `children` is the view. */
+/** The header, banners and overlays around a page. */
 export function Layout({
-  isOpen,
+  isLoggedIn,
   children,
 }: {
-  readonly isOpen: boolean;
+  readonly isLoggedIn: boolean;
   readonly children: ComponentChildren;
 }): JSX.Element {
   const { level, short, text } = verdict.value;
-  const isBandShown = isOpen && page.value !== "" && level === "unknown" && text !== "";
+  const isBannerShown = isLoggedIn && page.value !== "" && level === "unknown" && text !== "";
   return (
     <>
       <header class="top">
         <a class="brand" href={to("")}>
           <b>Konsul</b> <span class="muted truncate">{attention.value?.cluster ?? ""}</span>
         </a>
-        {isOpen && <Tabs />}
-        {isOpen && page.value !== "" && short !== "" && mayView(RESOURCES_BY_PAGE.get("") ?? []) && (
+        {isLoggedIn && <Tabs />}
+        {isLoggedIn && page.value !== "" && short !== "" && mayView(RESOURCES_BY_PAGE.get("") ?? []) && (
           <a class={`verdict ${level}`} href={to("")}>
             <StatusIcon of={level} />
-            {short}
+            <span class="truncate">{short}</span>
           </a>
         )}
-        {isOpen && (
+        {isLoggedIn && (
           <button type="button" class="find" onClick={() => (isPaletteOpen.value = true)}>
-            CommandPalette<span class="medium spaced"> or do…</span>
+            Search
             <kbd class="wide">Ctrl K</kbd>
           </button>
         )}
-        {isOpen && <Clock />}
+        {isLoggedIn && <Clock />}
       </header>
       {impersonation.value !== undefined && (
-        <aside class="banner as" aria-label="Another token">
+        <aside class="banner as" aria-label="Viewing as another token">
           <span>
-            You see the page as <b>{impersonation.value.name}</b> would. You cannot change anything here.
+            Viewing as <b>{impersonation.value.name}</b>. This view is read-only.
           </span>{" "}
           <button type="button" class="text-button" onClick={stopImpersonating}>
             Back to {impersonation.value.own}
           </button>
         </aside>
       )}
-      {isBandShown && (
-        <aside class="banner" aria-label="State of the cluster">
+      {isBannerShown && (
+        <aside class="banner" aria-label="Cluster status">
           {text}
         </aside>
       )}
       <main tabIndex={-1}>{children}</main>
-      {isOpen && isPaletteOpen.value && <CommandPalette />}
+      {isLoggedIn && isPaletteOpen.value && <CommandPalette />}
       <KeyboardHelp />
       <UndoDialog />
     </>

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line import/no-unassigned-import -- the first request leaves while the rest of the page starts
+// oxlint-disable-next-line import/no-unassigned-import -- sends the first request while the other modules load
 import "./state/first-poll.ts";
 import { render } from "preact";
 import { App, pageTitle, redirectToPermittedPage } from "./app.tsx";

@@ -2,8 +2,8 @@ import { computed, signal } from "@preact/signals";
 
 export const BASE = "/ui/";
 
-/** Addresses of earlier releases lead to the new places. */
-function present(url: URL): URL {
+/** Redirects URLs of earlier releases. */
+function withoutLegacyPath(url: URL): URL {
   if (url.pathname !== `${BASE}changes`) return url;
   const moved = new URL(`${BASE}history${url.search}`, url);
   moved.searchParams.set("every", "1");
@@ -11,12 +11,12 @@ function present(url: URL): URL {
   return moved;
 }
 
-/** Where the reader is. Everything that a user named stands in the query: a path would lose `..` and empty segments. */
-const place = signal(present(new URL(location.href)));
-export const page = computed(() => place.value.pathname.slice(BASE.length).replace(/\/$/, ""));
-export const query = computed(() => place.value.searchParams);
+/** The current URL. User-chosen names are in the query: a path would lose `..` and empty segments. */
+const currentUrl = signal(withoutLegacyPath(new URL(location.href)));
+export const page = computed(() => currentUrl.value.pathname.slice(BASE.length).replace(/\/$/, ""));
+export const query = computed(() => currentUrl.value.searchParams);
 
-/** The address of a page, with the parameters that are not empty. */
+/** The URL of a page. Empty parameters are omitted. */
 export function to(name: string, parameters: Readonly<Record<string, string | undefined>> = {}): string {
   const parts = Object.entries(parameters).flatMap(([key, value]) =>
     value === undefined || value === "" ? [] : [`${key}=${encodeURIComponent(value).replaceAll("%2F", "/")}`],
@@ -24,7 +24,7 @@ export function to(name: string, parameters: Readonly<Record<string, string | un
   return `${BASE}${name}${parts.length === 0 ? "" : `?${parts.join("&")}`}`;
 }
 
-/** How far each entry of the history was scrolled. */
+/** The scroll position of each entry of the browser history. */
 const scrolled = new Map<string, number>();
 let entry = entryId(history.state);
 
@@ -44,13 +44,13 @@ export function go(address: string): void {
   show(0);
 }
 
-/** As `go`, and going back does not lead to the address of now. */
+/** Like `go`, but replaces the current history entry. */
 export function redirect(address: string): void {
   history.replaceState(history.state, "", address);
-  place.value = new URL(location.href);
+  currentUrl.value = new URL(location.href);
 }
 
-/** Changes parameters where the reader is, such as a filter: going back does not pass each letter. */
+/** Changes query parameters, such as a filter, without adding a history entry for each keystroke. */
 export function updateQuery(parameters: Readonly<Record<string, string>>): void {
   const url = new URL(location.href);
   for (const [key, value] of Object.entries(parameters)) {
@@ -59,13 +59,13 @@ export function updateQuery(parameters: Readonly<Record<string, string>>): void 
   }
   url.search = url.search.replaceAll("%2F", "/");
   history.replaceState(history.state, "", url);
-  place.value = url;
+  currentUrl.value = url;
 }
 
 function show(top: number): void {
-  const isOtherPage = location.pathname !== place.peek().pathname;
-  place.value = present(new URL(location.href));
-  // The view must be drawn first. After going back its data are in memory.
+  const isOtherPage = location.pathname !== currentUrl.peek().pathname;
+  currentUrl.value = withoutLegacyPath(new URL(location.href));
+  // The view must render first. After going back, its data is cached.
   requestAnimationFrame(() => {
     if (isOtherPage) document.querySelector("main")?.focus({ preventScroll: true });
     scrollTo(0, top);

@@ -41,13 +41,13 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.goto(`${node.url}/ui/access`);
     await page.getByLabel("Token").fill(root);
     await page.keyboard.press("Enter");
-    const open = page.getByRole("button", { name: "New token…" });
+    const open = page.getByRole("button", { name: "Token from a policy…" });
     await open.click();
     await page.getByRole("button", { name: "Cancel" }).click();
     await open.click();
     await page.getByLabel("Name", { exact: true }).fill("night shift");
     await page.getByLabel("Policy", { exact: true }).selectOption("global-management");
-    await page.getByRole("button", { name: "Make the token" }).click();
+    await page.getByRole("button", { name: "Create", exact: true }).click();
     const secret = (await page.locator(".dialog code").textContent()) ?? "";
     const own = await node.call("GET /acl/tokens/self", undefined, { "x-konsul-token": secret });
     expect(own.body).toMatchObject({ description: "night shift" });
@@ -73,8 +73,8 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.keyboard.press("Enter");
     for (const path of ["key?name=c/d", "kv?prefix=c/", "service?name=web", "sessions", "backups"]) {
       await page.goto(`${node.url}/ui/${path}`);
-      await sees(page, "may only read here");
-      const changing = /Edit|Delete|New key|Import|Maintenance|End…|Restore|Save/;
+      await sees(page, "has read-only access");
+      const changing = /Edit|Delete|New key|Import|Maintenance|Destroy…|Restore|Download backup/;
       expect([path, await page.getByRole("button", { name: changing }).count()]).toEqual([path, 0]);
       expect([path, await page.getByRole("link", { name: "New key" }).count()]).toEqual([path, 0]);
     }
@@ -92,7 +92,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.getByLabel("Name", { exact: true }).fill("night");
     const rules = page.getByLabel("Rules");
     await rules.fill('{"resource": "kv", "prefix": "night/", "capabilities": ["fly"]}');
-    const save = page.getByRole("button", { name: "Save the policy" });
+    const save = page.getByRole("button", { name: "Save policy" });
     await save.click();
     await page.getByRole("alert").waitFor();
     await rules.fill('{"resource": "kv", "exact": "", "capabilities": ["read"]}');
@@ -102,7 +102,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     expect(await rules.inputValue()).toBe('{"resource":"kv","exact":"","capabilities":["read"]}');
     await rules.fill('{"resource":"kv","prefix":"night/","capabilities":["read","write"]}');
     await save.click();
-    await sees(page, "night/…");
+    await sees(page, "night/*");
     const { body } = await node.call("GET /acl/policies/night", undefined, { "x-konsul-token": root });
     expect(body.rules).toEqual([{ resource: "kv", prefix: "night/", capabilities: ["read", "write"] }]);
   });
@@ -132,7 +132,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     expect((await node.call("GET /kv/b?raw", undefined, admin)).text).toBe("1");
   });
 
-  test("one sentence makes a token, and the page shows itself as that token sees it", async () => {
+  test("a new token needs an explicit scope, and the UI can be viewed as that token", async () => {
     const agent = await startAgent({ "acl.enabled": true });
     const secret = (await agent.call("POST /acl/bootstrap")).body.secret;
     const admin = { "x-konsul-token": secret };
@@ -142,21 +142,31 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.goto(`${agent.url}/ui/access`);
     await page.getByLabel("Token").fill(secret);
     await page.keyboard.press("Enter");
-    await page.getByLabel("Let", { exact: true }).fill("build");
-    await page.getByLabel("below").fill("config/web/");
+    await page.getByLabel("Token name").fill("build");
+    const create = page.getByRole("button", { name: "Create token" });
+    for (const prefix of ["", "  "]) {
+      await page.getByLabel("Prefix").fill(prefix);
+      await create.click();
+      await sees(page, "Enter a prefix, or choose all keys");
+    }
+    expect((await agent.call("GET /acl/tokens", undefined, admin)).text).not.toContain("build");
+    await page.getByLabel("Scope").selectOption("all keys");
+    await sees(page, "The token may read all keys");
+    await page.getByLabel("Scope").selectOption("keys with a prefix");
+    await page.getByLabel("Prefix").fill("config/web/");
     await page.getByRole("status").getByText("config/web/port").waitFor();
-    await sees(page, "see other keys");
-    await page.getByRole("button", { name: "Let it" }).click();
-    await sees(page, "The token of build. It is shown only now.");
+    await sees(page, "1 other key");
+    await create.click();
+    await sees(page, "Token build created");
     await page.getByRole("button", { name: "Done" }).click();
-    await page.getByRole("button", { name: "See as build" }).click();
-    await sees(page, /You see the page as/);
-    await sees(page, "1 key at any depth");
+    await page.getByRole("button", { name: "View as build" }).click();
+    await sees(page, /Viewing as/);
+    await sees(page, "1 key in total");
     await page.keyboard.press("g");
     await page.keyboard.press("a");
-    await sees(page, "Your token may not see the others");
+    await sees(page, "Your token may not list tokens");
     await page.getByRole("button", { name: /^Back to/ }).click();
-    await page.getByRole("button", { name: "See as build" }).waitFor();
+    await page.getByRole("button", { name: "View as build" }).waitFor();
   });
 
   test("a list follows the rights of its token", async () => {
@@ -172,8 +182,8 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.goto(`${node.url}/ui/kv`);
     await page.getByLabel("Token").fill(secret);
     await page.keyboard.press("Enter");
-    await sees(page, "1 key at any depth");
+    await sees(page, "1 key in total");
     await allow("grow/", "more/");
-    await sees(page, "2 keys at any depth");
+    await sees(page, "2 keys in total");
   });
 });

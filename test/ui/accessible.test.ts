@@ -7,21 +7,21 @@ import { closeBrowser, BROWSER, openTab, sees } from "./browser.ts";
 /** Each page, with a text that is there once it has its data. */
 const PAGES = [
   ["", "Needs attention"],
-  ["services", "Not passing"],
+  ["services", "no disk"],
   ["service?name=web", "no disk"],
-  ["kv", "2 keys at any depth"],
+  ["kv", "2 keys in total"],
   ["kv?q=port", "1 by name"],
   ["key?name=config/web.yaml", "YAML"],
   ["new-key", "Not saved yet"],
   ["history?since=2026-01-01T00:00:00Z", "keys differ"],
   ["changes", "config/web.yaml"],
-  ["machines", "No machine has an agent yet"],
-  ["machine?name=127.10.0.1", "Runs here"],
+  ["machines", "No client agents yet"],
+  ["machine?name=127.10.0.1", "no disk"],
   ["key?name=gone", "This was its last value"],
-  ["replace?id=nobody", "No server is called nobody"],
+  ["replace?id=nobody", "Server nobody not found"],
   ["sessions", "deploy"],
   ["access", "Policies"],
-  ["backups", "Save a backup"],
+  ["backups", "Download backup"],
 ] as const;
 
 describe.if(requires(BROWSER))("the page for people who cannot see it, or not well", () => {
@@ -54,7 +54,7 @@ describe.if(requires(BROWSER))("the page for people who cannot see it, or not we
     test(`axe finds nothing, and all fits, at ${look.width} pixels, ${look.isDark ? "dark" : "light"}`, async () => {
       const page = await openTab(look);
       await page.goto(`${node.url}/ui/`);
-      await sees(page, "wants a token");
+      await sees(page, "Log in to");
       const found = [["login", await faults()]];
       await page.getByLabel("Token").fill(secret);
       await page.keyboard.press("Enter");

@@ -17,19 +17,19 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     const page = await openTab();
     await page.goto(node.url);
     expect(page.url()).toBe(`${node.url}/ui/`);
-    await sees(page, "When that server stops, the cluster stops.");
+    await sees(page, "If it stops, the cluster stops.");
     await page.getByRole("link", { name: "Services" }).click();
-    await sees(page, "No service is registered yet");
+    await sees(page, "No services yet");
     await page.getByRole("link", { name: "Keys" }).click();
-    await sees(page, "There is no key yet");
+    await sees(page, "No keys yet");
     const buffer = Buffer.from('[{ "key": "web/port", "flags": 0, "value": "ODA=" }]');
     await page.locator("input[type=file]").setInputFiles({ name: "consul.json", mimeType: "text/plain", buffer });
-    await sees(page, /written by Consul, adds 1 key/);
+    await sees(page, /a Consul export, adds 1 key/);
     await page.getByRole("button", { name: "Import", exact: true }).click();
-    await sees(page, "1 key at any depth");
+    await sees(page, "1 key in total");
     await page.getByRole("button", { name: "Locked" }).click();
     await page.getByRole("link", { name: "All sessions" }).click();
-    await sees(page, "No session is open");
+    await sees(page, "No sessions");
   });
 
   test("a time is in UTC, and after a click on the clock by the reader's own", async () => {
@@ -60,7 +60,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     // The first question for the time gets no answer. Nothing may be told by the reader's clock meanwhile.
     await page.route("**/cluster/attention*", (route) => route.abort(), { times: 1 });
     await page.goto(`${node.url}/ui/key?name=a`);
-    await sees(page, "Changed at");
+    await sees(page, "Modified at");
     const stopped = /\d\d:\d\d/.exec((await page.locator(".clock").textContent()) ?? "")?.[0];
     expect([undefined, early, clock()]).toContain(stopped);
     for (const place of [".clock", ".description"]) await page.locator(place, { hasText: /\d\d:\d\d/ }).waitFor();
@@ -75,12 +75,12 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await followers[0].call("PUT /kv/a", "1");
     const page = await openTab();
     await page.goto(`${followers[0].url}/ui/`);
-    await sees(page, /can lose 1 more server/);
+    await sees(page, /failure tolerance 1/);
     await leader.stop();
     // The tab's title shows the problem, too.
     await until("the title shows the outage", async () => (await page.title()).startsWith("■ "));
     await page
-      .locator("th", { hasText: /no answer/ })
+      .locator("th", { hasText: /unreachable/ })
       .first()
       .waitFor({ state: "attached" });
     await page.getByRole("link", { name: "Keys" }).click();
@@ -116,12 +116,12 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await page.goto(`${node.url}/ui/kv`);
     await sees(page, "first");
     await node.stop();
-    await sees(page, /does not answer/);
-    await sees(page, /The page tries again every second/);
+    await sees(page, /is not responding/);
+    await sees(page, /Retrying every second/);
     await sees(page, "first");
     const again = await startAgent({ port });
     await again.call("PUT /kv/a", "second");
     await sees(page, "second");
-    await page.getByText(/does not answer/).waitFor({ state: "detached" });
+    await page.getByText(/is not responding/).waitFor({ state: "detached" });
   });
 });

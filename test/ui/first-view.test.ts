@@ -56,7 +56,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     await head.getByText("Konsul", { exact: true }).waitFor();
     const early = await head.elementHandle();
     isSeen.resolve();
-    await sees(page, "When that server stops, the cluster stops.");
+    await sees(page, "If it stops, the cluster stops.");
     expect(await head.evaluate((element, old) => element === old, early)).toBe(true);
   });
 
@@ -140,7 +140,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     });
     await page.getByRole("button", { name: "Delete…" }).click();
     await page.getByRole("button", { name: "Delete", exact: true }).click();
-    await sees(page, "There is no key yet");
+    await sees(page, "No keys yet");
     // Younger than the tab's own change.
     expect(Math.min(...ages)).toBeLessThan(5000);
   });
@@ -177,7 +177,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     const asked: string[] = [];
     page.on("request", (request) => asked.push(request.url().slice(node.url.length)));
     await page.goto(`${node.url}/ui/`);
-    await sees(page, /^Since you last looked/);
+    await sees(page, /^Since your last visit/);
     const count = (): number => asked.filter((path) => path.includes("differences")).length;
     const before = count();
     for (const value of ["2", "3"]) {

@@ -29,11 +29,11 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     for (const key of ["b", "c"]) await node.call(`PUT /kv/all/${key}`, "2");
     const page = await openTab();
     await page.goto(`${node.url}/ui/history?since=${since}&q=all/`);
-    await page.getByRole("button", { name: "Put all 3 keys back…" }).click();
+    await page.getByRole("button", { name: "Revert all 3 keys…" }).click();
     await sees(page, /Result: 1 created, 1 changed, 1 deleted/);
     expect(await under("all/")).toEqual(["all/b 2 -", "all/c 2 -"]);
-    await page.getByRole("button", { name: "Put 3 keys back" }).click();
-    await sees(page, "Nothing differs");
+    await page.getByRole("button", { name: "Revert 3 keys" }).click();
+    await sees(page, "No differences");
     expect(await under("all/")).toEqual(["all/a 1 -", "all/b 1 -"]);
     await page.getByRole("button", { name: "Undo" }).click();
     await sees(page, /^Undone at/);
@@ -83,7 +83,8 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     ];
     await page.route(/versions/, async (route) => route.fulfill({ json: { versions, more: false, complete: false } }));
     await page.goto(`${node.url}/ui/key?name=stable`);
-    for (const text of [/before 1 May 2020/, "unknown time", "Older versions are not known."]) await sees(page, text);
+    for (const text of [/before 1 May 2020/, "unknown time", "Older versions are not retained."])
+      await sees(page, text);
   });
 
   test("the address takes a time in the browser's zone, and names the cause of a wrong one", async () => {

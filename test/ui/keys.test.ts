@@ -19,13 +19,13 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     node.call(`PUT /kv?key=${encodeURIComponent(key)}`, value);
   const valueOf = async (key: string) => (await node.call(`GET /kv?raw&key=${encodeURIComponent(key)}`)).text;
 
-  test("a search finds names at any depth and values, and is part of the address", async () => {
+  test("a search finds names in total and values, and is part of the address", async () => {
     await put("find/a/b/c/timeout", "5s");
     await put("find/d", "the longest timeout of all");
     await put("find/e", "nothing");
     const page = await openTab();
     await page.goto(`${node.url}/ui/kv?prefix=find/`);
-    await sees(page, "3 keys at any depth");
+    await sees(page, "3 keys in total");
     await page.getByRole("searchbox").fill("TIMEOUT");
     await sees(page, "1 by name, 1 by value");
     expect(await page.locator(".keys li").count()).toBe(2);
@@ -45,7 +45,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await put("live/a", "after");
     await put("live/b", "new");
     await sees(page, "after");
-    await sees(page, "2 keys at any depth");
+    await sees(page, "2 keys in total");
   });
 
   test("an address of the earlier list of changes shows every change", async () => {
@@ -91,7 +91,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const field = page.locator("textarea");
     await field.fill("a: 1\nb: [2\nc: 3");
     await sees(page, "Your change: 1 line");
-    await sees(page, /This is no valid YAML, line \d/);
+    await sees(page, /Invalid YAML, line \d/);
     await field.fill("a: 1\nb: 22\nc: 3");
     await page.getByRole("button", { name: "Save", exact: true }).click();
     await sees(page, /^Saved at/);
@@ -172,15 +172,15 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await browser.send("Animation.enable");
     await browser.send("Animation.setPlaybackRate", { playbackRate: 0 });
     await page.keyboard.press("Control+s");
-    await sees(page, "They touch the same lines.");
+    await sees(page, "The changes conflict.");
     expect(await valueOf("race/a")).toBe("theirs");
     // A tap that was meant for "Save", which stood here before, does nothing.
     const mine = page.getByRole("button", { name: "Save only mine…" });
     await mine.click({ force: true });
-    expect(await page.getByRole("button", { name: "Overwrite it" }).count()).toBe(0);
+    expect(await page.getByRole("button", { name: "Overwrite" }).count()).toBe(0);
     await browser.send("Animation.setPlaybackRate", { playbackRate: 1 });
     await mine.click();
-    await page.getByRole("button", { name: "Overwrite it" }).click();
+    await page.getByRole("button", { name: "Overwrite" }).click();
     await sees(page, /^Saved at/);
     expect(await valueOf("race/a")).toBe("mine");
   });
@@ -193,7 +193,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.locator("textarea").fill("2");
     await node.call("DELETE /kv/gone/a");
     await sees(page, "This key was deleted while you were editing");
-    await page.getByRole("button", { name: "Create it again" }).click();
+    await page.getByRole("button", { name: "Recreate key" }).click();
     await sees(page, /^Saved at/);
     expect(await valueOf("gone/a")).toBe("2");
   });
@@ -207,7 +207,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.getByPlaceholder("Value").click({ position: { x: 100, y: 90 } });
     await page.keyboard.type("text");
     await page.getByRole("button", { name: "Save" }).click();
-    await sees(page, "This key exists already, and nothing was changed.");
+    await sees(page, "This key already exists. Nothing was changed.");
     expect(await valueOf("new/taken")).toBe("old");
     await page.locator("#name").fill("new/free");
     await page.getByRole("button", { name: "Save" }).click();
@@ -221,9 +221,9 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=versions/a`);
     await page.locator(".versions a").nth(1).click();
-    await sees(page, "Putting it back changes 1 line");
-    await page.getByRole("button", { name: "Put this back" }).click();
-    await sees(page, /^Put back at/);
+    await sees(page, "Reverting changes 1 line");
+    await page.getByRole("button", { name: "Revert to this version" }).click();
+    await sees(page, /^Reverted at/);
     expect(await valueOf("versions/a")).toBe("a: 1\nb: 2\nc: 3");
     await page.getByRole("button", { name: "Undo" }).click();
     await sees(page, /^Undone at/);
@@ -236,11 +236,11 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=versions/b`);
     await page.locator(".versions a").nth(1).click();
-    await sees(page, "Putting it back changes 1 line");
+    await sees(page, "Reverting changes 1 line");
     await put("versions/b", "one\n2\n3\n4\nfive");
-    await sees(page, "This key changed while you were reading");
-    await page.getByRole("button", { name: "Keep this, put the rest back" }).click();
-    await sees(page, /^Put back at/);
+    await sees(page, "This key changed while you were viewing it");
+    await page.getByRole("button", { name: "Revert, but keep this change" }).click();
+    await sees(page, /^Reverted at/);
     expect(await valueOf("versions/b")).toBe("1\n2\n3\n4\nfive");
   });
 
@@ -254,8 +254,8 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const other = await openTab();
     await other.goto(`${node.url}/ui/key?name=versions/c`);
     await sees(other, "This was its last value");
-    await other.getByRole("button", { name: "Put it back" }).click();
-    await sees(other, /^Put back at/);
+    await other.getByRole("button", { name: "Restore key" }).click();
+    await sees(other, /^Reverted at/);
     expect(await valueOf("versions/c")).toBe("the value");
   });
 
@@ -264,9 +264,9 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await put("binary/a.bin", bytes);
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=binary/a.bin`);
-    await sees(page, "The value is not text");
+    await sees(page, "The value is binary");
     const download = page.waitForEvent("download");
-    await page.getByRole("button", { name: "Save as a file" }).click();
+    await page.getByRole("button", { name: "Download" }).click();
     expect(await Bun.file(await (await download).path()).bytes()).toEqual(bytes);
     const buffer = Buffer.from([1, 255]);
     await page.locator("input[type=file]").setInputFiles({ name: "b", mimeType: "application/octet-stream", buffer });
@@ -285,10 +285,10 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const file = await (await download).path();
     await page.getByRole("button", { name: "Delete…" }).click();
     await page.getByRole("button", { name: "Delete", exact: true }).click();
-    await sees(page, "1 key at any depth");
+    await sees(page, "1 key in total");
     await put("many/a", "other");
     await page.locator("input[type=file]").setInputFiles(file);
-    await sees(page, /adds 1 key and changes 1\. 0 are the same already/);
+    await sees(page, /adds 1 key and changes 1\. 0 are unchanged/);
     const isSeen = Promise.withResolvers<void>();
     await page.route("**/kv/txn", async (route) => {
       await isSeen.promise;
@@ -300,7 +300,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.close({ runBeforeUnload: true });
     await (await question).dismiss();
     isSeen.resolve();
-    await sees(page, "3 keys at any depth");
+    await sees(page, "3 keys in total");
     expect([await valueOf("many/a"), await valueOf("many/c")]).toEqual(["value a", "value c"]);
   });
 
@@ -315,7 +315,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect(await valueOf("undo/a")).toContain("not_found");
     await page.getByRole("button", { name: "Undo" }).click();
     await sees(page, /^Undone at/);
-    await sees(page, "2 keys at any depth");
+    await sees(page, "2 keys in total");
     expect(await valueOf("undo/a")).toBe("value a");
     await page.getByRole("button", { name: "Close" }).click();
     const buffer = Buffer.from('{"undo/a":"new","undo/c":"new"}');
@@ -337,11 +337,11 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
       expect.stringContaining("not_found"),
       "value a",
     ]);
-    await page.getByRole("link", { name: "Show it" }).click();
-    await sees(page, "2 keys at any depth");
+    await page.getByRole("link", { name: "Open" }).click();
+    await sees(page, "2 keys in total");
     await page.keyboard.press("z");
     await page.getByRole("complementary", { name: "Undo" }).getByRole("button", { name: "Undo" }).click();
-    await sees(page, "There is no key in this folder");
+    await sees(page, "No keys with this prefix");
     expect(await valueOf("undo/a")).toBe("value a");
   });
 
@@ -351,10 +351,10 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=copy/a`);
     await page.getByRole("button", { name: "Move or copy…" }).click();
-    await page.getByLabel("Keep the old one").check();
+    await page.getByLabel("Keep the original").check();
     await page.getByLabel("New name").fill("copy/b");
     await page.getByRole("button", { name: "Copy", exact: true }).last().click();
-    await sees(page, "0 of 1 keys were copied, then: copy/b is there already.");
+    await sees(page, "0 of 1 keys were copied, then: copy/b already exists.");
     expect(await valueOf("copy/b")).toBe("theirs");
     await page.getByLabel("New name").fill("copy/c");
     await page.getByRole("button", { name: "Copy", exact: true }).last().click();
@@ -376,7 +376,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     await page.getByRole("button", { name: "Locked" }).click();
     await sees(page, "deploy");
     expect(await page.locator("main table a.code, main table td.code a").allTextContents()).toEqual(["few/lock"]);
-    await page.getByRole("button", { name: "Ending" }).click();
+    await page.getByRole("button", { name: "Expiring" }).click();
     await page.getByRole("link", { name: /soon/ }).waitFor();
     expect(await page.locator(".keys li a").evaluateAll((rows) => rows.map((row) => row.title))).toEqual([
       "few/soon",
@@ -384,11 +384,11 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     ]);
     await page.getByRole("link", { name: /soon/ }).click();
     // Late in the evening it ends "on" the next day.
-    const end = page.getByText(/Ends .*, in \d+ (h|min)/);
+    const end = page.getByText(/Expires .*, in \d+ (h|min)/);
     await end.waitFor();
-    await page.getByRole("button", { name: "Keep longer…" }).click();
-    await page.getByLabel("How long").selectOption("for good");
-    await page.getByRole("button", { name: "Keep it" }).click();
+    await page.getByRole("button", { name: "Change TTL…" }).click();
+    await page.getByLabel("TTL").selectOption("No expiry");
+    await page.getByRole("button", { name: "Set TTL" }).click();
     await end.waitFor({ state: "detached" });
     const { body } = await node.call("GET /kv/few/soon");
     expect([body.value, body.expires]).toEqual(["still here", undefined]);
@@ -408,7 +408,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     });
     await page.goto(`${node.url}/ui/kv?prefix=rest/&q=needle`);
     await sees(page, "1 of 2 keys were searched");
-    await page.getByRole("button", { name: "Search the rest" }).click();
+    await page.getByRole("button", { name: "Continue search" }).click();
     await sees(page, "0 by name, 2 by value");
     expect(await page.locator(".keys li").count()).toBe(2);
   });

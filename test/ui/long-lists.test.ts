@@ -105,10 +105,10 @@ describe.if(requires(BROWSER))("long lists in the browser", () => {
     await Promise.all(Array.from({ length: 300 }, open));
     const page = await openTab();
     await page.goto(`${node.url}/ui/sessions`);
-    const first = page.getByRole("button", { name: /^End session/ }).first();
-    const name = (await first.getAttribute("aria-label"))?.replace("End session ", "") ?? "";
+    const first = page.getByRole("button", { name: /^Destroy session/ }).first();
+    const name = (await first.getAttribute("aria-label"))?.replace("Destroy session ", "") ?? "";
     await first.click();
-    await sees(page, `End session ${name}?`);
+    await sees(page, `Destroy session ${name}?`);
     await page.evaluate(() => document.activeElement instanceof HTMLElement && document.activeElement.blur());
     await jumpTo(page, 0.9);
     await page.getByText(name, { exact: true }).first().waitFor({ state: "detached" });

@@ -54,7 +54,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
   test("the keyboard leads to a service, and back to the place where one was", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/`);
-    await sees(page, "mail: its instance is critical");
+    await sees(page, "mail is down: its instance is critical");
     await page.keyboard.press("g");
     await page.keyboard.press("s");
     await sees(page, "All 3");
@@ -79,7 +79,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
       await node.call(`PUT /health/check/service:${id}`, { status: "critical", output: "no disk" });
     const page = await openTab();
     await page.goto(`${node.url}/ui/services?q=order`);
-    await sees(page, "Hurt 1");
+    await sees(page, "Degraded 1");
     expect(await page.locator("main [data-row]").allTextContents()).toEqual(["order-b", "order-a"]);
   });
 
@@ -95,7 +95,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
       return document.activeElement?.getAttribute("aria-label");
     });
     expect(focused).toBe("Reason");
-    await sees(page, "Clients get no instance until you end it.");
+    await sees(page, "web will have no usable instance.");
     await page.keyboard.press("Escape");
     await button.waitFor();
     expect(await button.evaluate((element) => element === document.activeElement)).toBe(true);
@@ -107,11 +107,11 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await page.getByRole("button", { name: "Maintenance of web" }).click();
     await page.getByLabel("Reason").fill("new disk");
     await page.keyboard.press("Enter");
-    await sees(page, "Its only instance does not pass");
+    await sees(page, "Unavailable: no usable instance");
     await sees(page, "new disk");
     await page.getByRole("button", { name: "End maintenance of web" }).click();
     await page.getByRole("button", { name: "End maintenance", exact: true }).click();
-    await sees(page, "Its instance passes");
+    await sees(page, "Healthy. 1 instance: 1 passing.");
   });
 
   test("a whole service is taken out, and back in", async () => {
@@ -121,10 +121,10 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await page.goto(`${node.url}/ui/service?name=search`);
     await page.getByRole("button", { name: "Start maintenance…" }).click();
     await page.keyboard.press("Enter");
-    await sees(page, "None of its 2 instances passes");
+    await sees(page, "2 instances: 2 in maintenance");
     await page.getByRole("button", { name: "End maintenance…" }).click();
     await page.getByRole("button", { name: "End maintenance", exact: true }).click();
-    await sees(page, "All 2 instances pass");
+    await sees(page, "2 instances: 2 passing");
   });
 
   test("a service that fails and one that registers show without reloading", async () => {
@@ -142,7 +142,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await page.goto(`${node.url}/ui/`);
     await sees(page, "no disk");
     await page.keyboard.press("Control+k");
-    const field = page.getByRole("combobox", { name: "Find or do" });
+    const field = page.getByRole("combobox", { name: "Search" });
     await field.waitFor();
     await sees(page, "New key…");
     await page.keyboard.type("mail");
@@ -150,7 +150,18 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await page.waitForURL("**/ui/service?name=mail");
     await sees(page, "no disk");
     await page.keyboard.press("Control+k");
-    await field.waitFor();
+    for (const [word, action] of [
+      ["rollback", "Revert keys"],
+      ["drain", "Show machines"],
+      ["acl", "New token"],
+      ["snapshot", "backup"],
+      ["nodes", "Show machines"],
+      ["help", "Keyboard shortcuts"],
+    ]) {
+      await field.fill(word);
+      await page.getByRole("option", { name: "New key…" }).waitFor({ state: "detached" });
+      await page.getByRole("option", { name: action }).waitFor();
+    }
     await page.keyboard.press("Escape");
     await field.waitFor({ state: "detached" });
   });

@@ -8,14 +8,14 @@ const TOKEN = object({
   expires_at: or(nullable(text), null),
 });
 const TOKENS = object({ tokens: list(TOKEN) });
-const MADE = object({ accessor_id: text, secret: text });
+const CREATED = object({ accessor_id: text, secret: text });
 export type Token = ReturnType<typeof TOKEN>;
 
 export async function readTokens(signal: AbortSignal): Promise<readonly Token[]> {
   return (await requestJson("/acl/tokens", TOKENS, { signal })).tokens;
 }
 
-/** The token of this tab. @throws Problem `conflict` where access control is off */
+/** This tab's token. @throws RequestError `conflict` if ACLs are disabled */
 export async function readOwnToken(signal: AbortSignal): Promise<Token> {
   return requestJson("/acl/tokens/self", TOKEN, { signal });
 }
@@ -23,14 +23,14 @@ export async function readOwnToken(signal: AbortSignal): Promise<Token> {
 export interface NewToken {
   readonly description: string;
   readonly policies: readonly string[];
-  /** Empty: it never ends. */
+  /** Empty: it never expires. */
   readonly ttl: string;
 }
 
-/** The secret of the new token. It is told this once. */
+/** Returns the secret, which the server reveals only once. */
 export async function createToken({ description, policies, ttl }: NewToken): Promise<string> {
   const json = { description, policies, ...(ttl === "" ? {} : { ttl }) };
-  return (await requestJson("/acl/tokens", MADE, { method: "POST", json })).secret;
+  return (await requestJson("/acl/tokens", CREATED, { method: "POST", json })).secret;
 }
 
 export async function deleteToken(accessor: string): Promise<void> {
@@ -39,7 +39,7 @@ export async function deleteToken(accessor: string): Promise<void> {
 
 const RULE = object({
   resource: text,
-  // One of these is there. An empty one is not the same as a missing one.
+  // At most one of these is set. An empty one differs from a missing one.
   exact: or(nullable(text), null),
   prefix: or(nullable(text), null),
   glob: or(nullable(text), null),
@@ -54,7 +54,7 @@ export interface PolicyToWrite {
 }
 export type Policy = ReturnType<typeof POLICIES>["policies"][number];
 
-/** Takes the place of the policy of the same name. The server checks the rules. */
+/** Creates or replaces a policy. The server validates the rules. */
 export async function writePolicy({ name, description, rules }: PolicyToWrite): Promise<void> {
   await send(`/acl/policies/${encodeURIComponent(name)}`, { method: "PUT", json: { description, rules } });
 }
@@ -66,9 +66,13 @@ const PREVIEW = object({
 });
 type Preview = ReturnType<typeof PREVIEW>;
 
-/** What rules would open now, which are given as JSON. Nothing is changed. */
+/** What the rules, given as JSON, would give access to now. Changes nothing. */
 export async function previewRules(rules: string, signal: AbortSignal): Promise<Preview> {
-  return requestJson("/acl/preview", PREVIEW, { method: "POST", json: { rules: JSON.parse(rules) as unknown }, signal });
+  return requestJson("/acl/preview", PREVIEW, {
+    method: "POST",
+    json: { rules: JSON.parse(rules) as unknown },
+    signal,
+  });
 }
 
 export async function readPolicies(signal: AbortSignal): Promise<readonly Policy[]> {

@@ -10,7 +10,7 @@ export async function readBackups(signal: AbortSignal): Promise<readonly Backup[
   return (await requestJson("/cluster/backups", BACKUPS, { signal })).backups;
 }
 
-/** A backup may be large, and a cluster that is asked for one busy. */
+/** A backup can be large, and the cluster busy. */
 const TIMEOUT_MS = 3_600_000;
 
 export async function takeBackup(): Promise<Blob> {
@@ -32,7 +32,7 @@ const CHECKED = object({
 });
 export type CheckedBackup = ReturnType<typeof CHECKED>;
 
-/** Reads the whole backup on the server and changes nothing. @throws Problem with the damage */
+/** Validates the backup on the server without restoring it. @throws RequestError if it is damaged */
 export async function checkBackup(file: File): Promise<CheckedBackup> {
   return requestJson("/snapshot?check", CHECKED, { method: "PUT", body: file, timeoutMs: TIMEOUT_MS });
 }

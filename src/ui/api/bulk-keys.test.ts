@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "bun:test";
 
-// The token of the tab is in the storage of the browser.
+// The request module reads the token from the browser's storage.
 const store = new Map<string, string>();
 const storage = { getItem: (name: string) => store.get(name) ?? null };
 beforeAll(() => void Object.assign(globalThis, { sessionStorage: storage }));
@@ -30,7 +30,7 @@ test("an export of Consul has its values in base64", async () => {
   });
 });
 
-test("an object of names and texts is taken, too, on one line or on several", async () => {
+test("an object of names and values is accepted, on one line or on several", async () => {
   const entries = [{ key: "a/b", value: "1", flags: "0" }];
   for (const file of ['{\n  "a/b": "1"\n}', '{"a/b":"1"}'])
     expect(await read(file)).toEqual({ isConsul: false, entries });
@@ -46,6 +46,6 @@ test("a file is read as editors save it", async () => {
     expect(textIn(new Uint8Array(bytes).buffer)).toBe("é");
 });
 
-test.each(["", "no json", "[1]", '{"key":"a","flags":-1}', '{"a":{"b":1}}'])("%p is refused", async (content) => {
+test.each(["", "no json", "[1]", '{"key":"a","flags":-1}', '{"a":{"b":1}}'])("%p is rejected", async (content) => {
   expect(await read(content).catch((cause) => cause)).toBeInstanceOf(Error);
 });

@@ -3,7 +3,7 @@ import { changeKeys, type Change, type Content, type UndoFunction } from "./key-
 import { flag, list, map, nullable, number, object, or, text } from "./decode.ts";
 import { RequestError, send, withQuery } from "./request.ts";
 
-/** A key as `konsul kv export` writes it, one object of JSON a line, and `konsul kv import` reads it. */
+/** A key in the JSON Lines format of `konsul kv export` and `konsul kv import`. */
 export interface Entry extends Content {
   readonly key: string;
 }
@@ -19,7 +19,7 @@ type Lifetime = { readonly key: string } & {
   readonly [Name in keyof typeof LIFETIME]: ReturnType<(typeof LIFETIME)[Name]>;
 };
 
-/** The key, if a copy of it would outlive its holder or its TTL; else none. */
+/** Lists the key as skipped if a copy of it would outlive its session, lease or TTL. */
 function skippedOf({ key, ttl, expires, session, leased }: Lifetime): Skipped[] {
   if (session !== "" || leased) return [{ key, reason: session === "" ? "leased" : "locked" }];
   return expires !== undefined && ttl === undefined ? [{ key, reason: "unknown_ttl" }] : [];
@@ -29,7 +29,7 @@ function isPortable(one: Lifetime): boolean {
   return skippedOf(one).length === 0;
 }
 
-/** A result, and the keys that it leaves out. */
+/** A result with the keys that were skipped. */
 type WithSkipped<Result> = Result & { readonly skipped: readonly Skipped[] };
 
 const ENTRIES = object({
@@ -48,12 +48,12 @@ const ENTRIES = object({
 });
 type Read = ReturnType<typeof ENTRIES>["entries"][number];
 
-/** Within a text of JSON each quotation mark has a backslash before it, so that this finds the fields alone. */
+/** Parses JSON with `flags` as strings. Quotation marks inside a JSON string are escaped, so only the fields match. */
 function withTextFlags(json: string): unknown {
   return JSON.parse(json.replaceAll(/"flags": ?(\d+)/g, '"flags":"$1"'));
 }
 
-/** All keys as they were at one moment. */
+/** All keys under the prefix, at one index. */
 async function readAll(prefix: string): Promise<readonly Read[]> {
   const all: Read[] = [];
   let at = 0;
@@ -66,7 +66,7 @@ async function readAll(prefix: string): Promise<readonly Read[]> {
   return all;
 }
 
-/** Keys of this list, or all below the prefix, in the format of `konsul kv export`. */
+/** The named keys, or all under the prefix, in the format of `konsul kv export`. */
 export async function exportKeys(
   prefix: string,
   names: ReadonlySet<string> | undefined,
@@ -84,9 +84,9 @@ async function readExactly(name: string): Promise<readonly Read[]> {
   return ENTRIES({ entries: [withTextFlags(await response.text())] }, name).entries;
 }
 
-/** Deletes keys that are still as they are read now. The undo does not bring back locks and leased keys. */
+/** Deletes keys with compare-and-set. The undo does not restore locks and leased keys. */
 export async function deleteKeys(names: ReadonlySet<string>): Promise<UndoFunction> {
-  const found = await presentOf([...names]);
+  const found = await readExisting([...names]);
   const changes = [...found.values()].map((was) => ({
     key: was.key,
     index: was.modify_index,
@@ -98,33 +98,39 @@ export async function deleteKeys(names: ReadonlySet<string>): Promise<UndoFuncti
 }
 
 export interface Transfer {
-  /** Both are keys, or both are folders, whose names end with a slash. */
+  /** Two keys, or two prefixes that end with a slash. */
   readonly from: string;
   readonly to: string;
   readonly keepsOld: boolean;
 }
 
-/** Gives a key or all keys of a folder another name. Nothing that is there already is overwritten. */
-export async function transferKeys({ from, to, keepsOld }: Transfer): Promise<WithSkipped<{ readonly undo: UndoFunction }>> {
-  const isFolder = from.endsWith("/");
-  if (isFolder !== to.endsWith("/"))
-    throw new Error(`The new name ${isFolder ? "needs a / at its end" : "is a folder"}`);
-  if (isFolder && to.startsWith(from))
-    throw new Error(to === from ? "That is the old name" : `It would lie within ${from}`);
-  const found = isFolder ? await readAll(from) : await readExactly(from);
+/** Moves or copies a key or a prefix. Never overwrites an existing key. */
+export async function transferKeys({
+  from,
+  to,
+  keepsOld,
+}: Transfer): Promise<WithSkipped<{ readonly undo: UndoFunction }>> {
+  const isPrefix = from.endsWith("/");
+  if (isPrefix !== to.endsWith("/"))
+    throw new Error(`The new name ${isPrefix ? "must end with /" : "must not end with /"}`);
+  if (isPrefix && to.startsWith(from))
+    throw new Error(
+      to === from ? "The new name is the same as the old one" : `The new prefix must not be under ${from}`,
+    );
+  const found = isPrefix ? await readAll(from) : await readExactly(from);
   const skipped = found.flatMap(skippedOf);
   if (skipped.length > 0 && skipped.length === found.length)
-    throw new Error("Locks and keys attached to a lease stay where they are");
+    throw new Error("Locks and keys attached to a lease cannot be moved or copied");
   const changes = found.filter(isPortable).flatMap((one): Change[] => {
-    const made = { key: to + one.key.slice(from.length), index: 0, was: undefined, now: one };
-    const gone = { key: one.key, index: one.modify_index, was: one, now: undefined };
-    return keepsOld ? [made] : [made, gone];
+    const created = { key: to + one.key.slice(from.length), index: 0, was: undefined, now: one };
+    const deleted = { key: one.key, index: one.modify_index, was: one, now: undefined };
+    return keepsOld ? [created] : [created, deleted];
   });
   return { undo: await changeKeys(changes, keepsOld ? "copied" : "moved"), skipped };
 }
 
-/** The present keys by name. A key that does not exist is missing. */
-async function presentOf(names: readonly string[]): Promise<ReadonlyMap<string, Read>> {
+/** The current keys by name, without those that do not exist. */
+async function readExisting(names: readonly string[]): Promise<ReadonlyMap<string, Read>> {
   const found = await Promise.all(
     names.map(async (name) =>
       readExactly(name).catch((cause: unknown) => {
@@ -144,7 +150,7 @@ export interface ImportPlan {
   readonly run: () => Promise<UndoFunction>;
 }
 
-/** Compares the entries of an import with the present keys. Nothing is written before `run`. */
+/** Compares the entries of an import with the current keys. Nothing is written before `run`. */
 export async function planImport(file: ImportFile): Promise<ImportPlan> {
   const now = await currentOf(file.entries);
   const held = file.entries.flatMap(({ key }) => [now.get(key) ?? []].flat().flatMap(skippedOf));
@@ -173,14 +179,14 @@ export async function planImport(file: ImportFile): Promise<ImportPlan> {
   };
 }
 
-/** Few keys are read one by one, many with all their neighbours. */
+/** Reads a few keys one by one, and many by their common prefix. */
 async function currentOf(entries: readonly Entry[]): Promise<ReadonlyMap<string, Read>> {
   const names = entries.map(({ key }) => key);
-  if (names.length <= 20) return presentOf(names);
+  if (names.length <= 20) return readExisting(names);
   const [first = "", last = ""] = [names.toSorted()[0], names.toSorted().at(-1)];
   let common = 0;
   while (common < first.length && first[common] === last[common]) common += 1;
-  // Half of a pair of characters would be no text.
+  // The common prefix may end inside a surrogate pair.
   return new Map(
     (
       await readAll(
@@ -209,8 +215,8 @@ export interface ImportFile {
 }
 
 /**
- * Reads a file of `konsul kv export` or `consul kv export`, or an object of names and texts. @throws Error that names
- * the cause
+ * Parses a file of `konsul kv export` or `consul kv export`, or a JSON object of names and values. @throws Error that
+ * names the cause
  */
 export function readImport(content: string): ImportFile {
   const file = content.replace(/^\uFEFF/, "").trim();
@@ -232,7 +238,7 @@ function isBase64(value: string): boolean {
   return value.length % 4 === 0 && /^[\w+/]*={0,2}$/.test(value) && !value.includes("_");
 }
 
-/** One object a line, or a single one: a key with its value, or names and texts. */
+/** JSON Lines, or a single object: one entry, or a map of names to values. */
 function linesOf(file: string): unknown {
   const lines = file.split(/\r?\n/).filter((line) => line.trim() !== "");
   const isOne = lines.length === 1 || !lines.every(isJson);
@@ -252,7 +258,7 @@ function isJson(line: string): boolean {
   }
 }
 
-/** Editors of Windows may save UTF-16, which begins with a mark. */
+/** Decodes UTF-8, or UTF-16 with a byte order mark, as Windows editors save it. */
 export function textIn(file: ArrayBuffer): string {
   const [first, second] = new Uint8Array(file);
   const isLittle = first === 0xff && second === 0xfe;

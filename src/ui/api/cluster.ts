@@ -2,14 +2,14 @@ import { CHANGE_TIME, flag, list, map, nullable, number, object, or, text, type 
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, withQuery } from "./request.ts";
 
-/** The level, a sentence, and an explanation in which `{since}` stands for the time. */
-const SAYING = { level: text, title: text, text, since: nullable(text) };
+/** A status message of the server. In `text`, `{since}` is a placeholder for the time. */
+const MESSAGE = { level: text, title: text, text, since: nullable(text) };
 
-const VERDICT = object({ ...SAYING, short: text, names: or(list(text), []) });
+const VERDICT = object({ ...MESSAGE, short: text, names: or(list(text), []) });
 export type Verdict = ReturnType<typeof VERDICT>;
 
-/** A change of a key, by its first line that differs. */
-export const KEY_CHANGE = object({
+/** A change of a key, summarised by the first line that differs. */
+const KEY_CHANGE_FIELDS = {
   key: text,
   /** The log index at which it happened. */
   index: number,
@@ -21,25 +21,36 @@ export const KEY_CHANGE = object({
   binary: or(flag, false),
   by_name: or(text, ""),
   by: or(nullable(text), null),
-});
+};
+export const KEY_CHANGE = object(KEY_CHANGE_FIELDS);
 export type KeyChange = ReturnType<typeof KEY_CHANGE>;
 
-/** Changes right before a failure. `service`: its name is in the key. */
-const BEFORE = or(
-  list((value, at) => ({ ...KEY_CHANGE(value, at), ...object({ service: text })(value, at) })),
-  undefined,
-);
-export type EarlierChanges = ReturnType<typeof BEFORE>;
+/** A change of a key around an outage. */
+export const RECENT_CHANGE = object({
+  ...KEY_CHANGE_FIELDS,
+  /** An affected service whose name is in the key. Empty: none. */
+  service: text,
+  /** Lines that begin with `-` or `+`. Undefined: `was` and `now` are the whole values. */
+  diff: or(list(text), undefined),
+  diff_omitted: or(number, 0),
+  /** The key has not changed since. */
+  is_latest: or(flag, true),
+});
+export type RecentChange = ReturnType<typeof RECENT_CHANGE>;
+
+/** The changes in the 30 minutes before a failure. Undefined: they are unknown. */
+const BEFORE = { before: or(list(RECENT_CHANGE), undefined), changes_truncated: or(flag, false) };
 
 const ITEM = object({
-  ...SAYING,
+  ...MESSAGE,
   kind: text,
-  subject: object({ server: or(text, ""), service: or(text, "") }),
-  ends: nullable(text),
+  subject: object({ server: or(text, ""), service: or(text, ""), machine: or(text, "") }),
   command: nullable(text),
-  /** `down`, `hurt` or `warning`; empty: it is no service. */
+  /** `down`, `hurt` (degraded) or `warning`. Empty: it is not about a failing service. */
   state: or(text, ""),
-  before: BEFORE,
+  /** An incident already reports it. */
+  in_incident: or(flag, undefined),
+  ...BEFORE,
 });
 export type AttentionItem = ReturnType<typeof ITEM>;
 
@@ -59,7 +70,7 @@ const INCIDENT = object({
   down: list(SERVICE),
   hurt: list(SERVICE),
   all: number,
-  before: BEFORE,
+  ...BEFORE,
 });
 export type Incident = ReturnType<typeof INCIDENT>;
 
@@ -67,13 +78,15 @@ const ATTENTION = object({
   cluster: text,
   server: text,
   now: text,
-  /** Another one: the state is that of another cluster, or of an earlier time. */
+  /** Changes when the state is that of another cluster, or was restored. */
   lineage: or(text, ""),
-  /** The kinds of which the token may know something; undefined: all. */
+  /** The resources of which the token may read at least a part; undefined: all. */
   open: or(list(text), undefined),
   verdict: VERDICT,
   items: list(ITEM),
   incidents: or(list(INCIDENT), []),
+  /** The number of services in each state. `items` may list fewer. */
+  counts: or(object({ down: number, hurt: number }), undefined),
   /** The log index of the last change of each kind, as this server has applied it. */
   changed: map(number),
 });
@@ -83,7 +96,7 @@ export async function readAttention(): Promise<Attention> {
   return requestJson("/cluster/attention", ATTENTION, { timeoutMs: 3000 });
 }
 
-/** `[kind, from, to]` in milliseconds since 1970; without an end it goes on. */
+/** `[kind, from, to]` in Unix milliseconds; `to` is null while it lasts. */
 export type Interval = readonly [kind: string, from: number, to: number | null];
 
 const interval: Decoder<Interval> = (value, at) => {
@@ -96,7 +109,7 @@ const SERVERS = object({
   servers: list(
     object({
       id: text,
-      /** Of the port for other servers. */
+      /** The peer address. */
       address: or(text, ""),
       http_address: text,
       voter: or(flag, true),
@@ -130,7 +143,7 @@ const pair: Decoder<readonly [index: number, ms: number]> = (value, at) => {
 };
 const TIMES = object({ times: list(pair) });
 
-/** When the log was at which index, ascending. */
+/** Pairs of log index and time, ascending. */
 export async function readTimes(after: number): Promise<readonly (readonly [index: number, ms: number])[]> {
   return (await requestJson(withQuery("/cluster/times", { after }), TIMES)).times;
 }

@@ -5,12 +5,12 @@ const ROWS = object({
   rows: list(object({ name: text, size: nullable(number), tag: or(text, "none"), by: map(number) })),
 });
 
-test("an answer becomes values of known types, without what nobody asked for", () => {
-  const answer = { rows: [{ name: "a", size: null, by: { b: 1 }, more: true }], total: 1 };
-  expect(ROWS(answer, "it")).toEqual({ rows: [{ name: "a", size: null, tag: "none", by: new Map([["b", 1]]) }] });
+test("a response is decoded to known types, without unknown fields", () => {
+  const response = { rows: [{ name: "a", size: null, by: { b: 1 }, more: true }], total: 1 };
+  expect(ROWS(response, "it")).toEqual({ rows: [{ name: "a", size: null, tag: "none", by: new Map([["b", 1]]) }] });
 });
 
-test("another answer is refused with the name of the part that is wrong", () => {
+test("an invalid response is rejected with the name of the invalid part", () => {
   const right = { name: "a", size: 1, by: {} };
   const cases = [
     [[], "it is not an object"],
@@ -20,5 +20,5 @@ test("another answer is refused with the name of the part that is wrong", () => 
     [{ rows: [{ ...right, size: "1" }] }, "size is not a number"],
     [{ rows: [{ ...right, by: { b: "1" } }] }, "b is not a number"],
   ] as const;
-  for (const [answer, message] of cases) expect(() => ROWS(answer, "it")).toThrow(new DecodeError(message));
+  for (const [response, message] of cases) expect(() => ROWS(response, "it")).toThrow(new DecodeError(message));
 });

@@ -1,11 +1,10 @@
 /**
- * Turns a part of an answer into a value of a known type, or throws `DecodeError` with its name `at`. An answer may have
- * 100,000 parts, so that each costs as little as possible: no text is made for a part that is right, and nothing is
- * copied twice.
+ * Validates a part of a response and returns it typed, or throws `DecodeError` with its name `at`. A response can have
+ * 100,000 parts, so no message is built for a valid part, and nothing is copied twice.
  */
 export type Decoder<T> = (value: unknown, at: string) => T;
 
-/** The server answered something else than this page expects: it runs another release. */
+/** The response has an unexpected shape: the server runs another release. */
 export class DecodeError extends Error {
   override readonly name = "WrongShape";
 }
@@ -32,7 +31,7 @@ export function nullable<T>(inner: Decoder<T>): Decoder<T | null> {
   return (value, at) => (value === null ? null : inner(value, at));
 }
 
-/** A field that older servers leave out. */
+/** A field that older servers omit. */
 export function or<T>(inner: Decoder<T>, absent: T): Decoder<T> {
   return (value, at) => (value === undefined ? absent : inner(value, at));
 }
@@ -44,7 +43,7 @@ export function map<T>(inner: Decoder<T>): Decoder<ReadonlyMap<string, T>> {
 type Shape = Readonly<Record<string, Decoder<unknown>>>;
 type Decoded<S extends Shape> = { readonly [K in keyof S]: ReturnType<S[K]> };
 
-/** Fields that the shape does not name are left out. */
+/** Drops fields that the shape does not name. */
 export function object<S extends Shape>(shape: S): Decoder<Decoded<S>> {
   const fields = Object.entries(shape);
   return (value, at) => {

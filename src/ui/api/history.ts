@@ -3,7 +3,7 @@ import { CHANGE_TIME, flag, list, nullable, number, object, or, text, type Decod
 import { requestJson, withQuery } from "./request.ts";
 
 export interface TimeRange {
-  /** As in the address: a date, or a time ago such as `24h`. */
+  /** A date, or a duration ago such as `24h`. */
   readonly since: string;
   /** Undefined: now. */
   readonly until: string | undefined;
@@ -12,7 +12,7 @@ export interface TimeRange {
 const DIFFERENCES = object({ differences: list(KEY_CHANGE), next: or(text, ""), since: number, until: number });
 export type Differences = ReturnType<typeof DIFFERENCES>;
 
-/** Keys that differ between two moments, from a key on. @throws Problem `forgotten` */
+/** Keys that differ between two points in time, starting at the key `from`. @throws RequestError `forgotten` */
 export async function readDifferences(
   { since, until, prefix, from }: TimeRange & { readonly prefix: string; readonly from: string | undefined },
   signal: AbortSignal,
@@ -57,11 +57,11 @@ export type LoggedChange = ReturnType<typeof EVERY>["changes"][number];
 
 export interface ChangeLogQuery extends TimeRange {
   readonly kind: string;
-  /** A part of a name, of a text, or of who did it. */
+  /** A substring of the name, the value or the author. */
   readonly filter: string;
 }
 
-/** Changes of all kinds, newest first. `next`: older ones are up to this index. */
+/** Changes of all kinds, newest first. `next` is the `until` of the next page. */
 export async function readChangeLog(
   { since, until, kind, filter }: ChangeLogQuery,
   signal: AbortSignal,
@@ -77,7 +77,7 @@ const count: Decoder<readonly [at: number, kind: string, count: number]> = (valu
 const COUNTS = object({ counts: list(count), begun: nullable(text) });
 export type Counts = ReturnType<typeof COUNTS>;
 
-/** How many changes there were in ten minutes each. */
+/** The number of changes per ten minutes. */
 export async function readCounts(since: string, signal: AbortSignal): Promise<Counts> {
   return requestJson(withQuery("/changes", { counts: true, since }), COUNTS, { signal });
 }

@@ -1,13 +1,13 @@
 import { list, number, object, or } from "./decode.ts";
 import { requestJson, RequestError, withQuery } from "./request.ts";
 
-/** What a key holds. A value that is no text is in base64. */
+/** A key's value and attributes. A binary value is base64-encoded. */
 export interface Content {
   readonly value?: string | null;
   readonly value_base64?: string;
-  /** Digits: they may be larger than a number of JavaScript holds. */
+  /** A decimal string: flags can exceed the range of a JavaScript number. */
   readonly flags: string;
-  /** Such as `60s`. It starts again when the key is written. */
+  /** Such as `60s`. Writing the key restarts it. */
   readonly ttl?: string | undefined;
 }
 
@@ -19,59 +19,68 @@ export interface Change {
   readonly was: Content | undefined;
   /** Undefined: the key is deleted. */
   readonly now: Content | undefined;
-  /** The undo leaves it out. */
+  /** The change cannot be undone. */
   readonly isFinal?: boolean;
 }
 
-/** Gives all keys back what they had, unless somebody changed them since. */
+/** Reverts the keys, unless they have changed since. */
 export type UndoFunction = () => Promise<unknown>;
 
-/** Each change takes two operations, of which a transaction has room for 128. So two changes that belong together do. */
+/**
+ * A transaction has at most 128 operations, and a change takes two. Even, so that the two changes of a move stay
+ * together.
+ */
 const CHANGES_MAX = 64;
 const CHARACTERS_MAX = 256 * 1024;
 const DONE = object({ modify_index: number });
 const ERRORS = or(list(object({ operation: number })), []);
 
 /**
- * Changes keys that are still as they were, many in one transaction: each is done whole or not at all. `done` names what
- * was done. @throws Problem that says how much was done
+ * Applies compare-and-set changes in batches, each an atomic transaction. `done` is the verb for the error message.
+ * @throws RequestError that says how many were applied
  */
 export async function changeKeys(changes: readonly Change[], done: string): Promise<UndoFunction> {
-  const back: Change[] = [];
+  const inverse: Change[] = [];
   for (let count = 0; count < changes.length;) {
-    const part = partAt(changes, count);
-    const { modify_index: index } = await write(part).catch((cause: unknown) => {
-      throw new RequestError("partial", `${count} of ${changes.length} keys were ${done}, then: ${why(cause, part)}`);
+    const batch = batchAt(changes, count);
+    const { modify_index: index } = await write(batch).catch((cause: unknown) => {
+      throw new RequestError(
+        "partial",
+        `${count} of ${changes.length} keys were ${done}, then: ${failureReason(cause, batch)}`,
+      );
     });
-    for (const { key, was, now, isFinal = false } of part)
-      if (!isFinal) back.push({ key, index: now === undefined ? 0 : index, was: now, now: was });
-    count += part.length;
+    for (const { key, was, now, isFinal = false } of batch)
+      if (!isFinal) inverse.push({ key, index: now === undefined ? 0 : index, was: now, now: was });
+    count += batch.length;
   }
-  return async () => changeKeys(back.toReversed(), "put back");
+  return async () => changeKeys(inverse.toReversed(), "reverted");
 }
 
-/** The changes of one request. A transaction has no TTLs, so a key with one goes alone. */
-function partAt(changes: readonly Change[], from: number): readonly Change[] {
-  const part: Change[] = [];
+/** The next batch. Transactions do not support TTLs, so a key with a TTL is written alone. */
+function batchAt(changes: readonly Change[], from: number): readonly Change[] {
+  const batch: Change[] = [];
   let size = 0;
   for (const change of changes.slice(from, from + CHANGES_MAX)) {
-    if (change.now?.ttl !== undefined) return part.length === 0 ? [change] : part;
-    part.push(change);
+    if (change.now?.ttl !== undefined) return batch.length === 0 ? [change] : batch;
+    batch.push(change);
     size += operationOf(change).length;
     if (size >= CHARACTERS_MAX) break;
   }
-  return part;
+  return batch;
 }
 
-async function write(part: readonly Change[]): Promise<ReturnType<typeof DONE>> {
-  const [first] = part;
+async function write(batch: readonly Change[]): Promise<ReturnType<typeof DONE>> {
+  const [first] = batch;
   if (first?.now?.ttl !== undefined) {
     const { value, value_base64: encoded = "", flags, ttl } = first.now;
     const bytes = value ?? Uint8Array.from(atob(encoded), (byte) => byte.charCodeAt(0));
     const body = new Blob([bytes], { type: "application/octet-stream" });
-    return requestJson(withQuery("/kv", { key: first.key, flags, ttl, cas: first.index }), DONE, { method: "PUT", body });
+    return requestJson(withQuery("/kv", { key: first.key, flags, ttl, cas: first.index }), DONE, {
+      method: "PUT",
+      body,
+    });
   }
-  const operations = part.flatMap((change) => [
+  const operations = batch.flatMap((change) => [
     JSON.stringify({ op: "check-index", key: change.key, index: change.index }),
     operationOf(change),
   ]);
@@ -86,10 +95,10 @@ function operationOf({ key, now }: Change): string {
   return `${JSON.stringify(content).slice(0, -1)},"flags":${flags}}`;
 }
 
-function why(cause: unknown, part: readonly Change[]): string {
+function failureReason(cause: unknown, batch: readonly Change[]): string {
   if (!(cause instanceof RequestError) || !["conflict", "cas_conflict"].includes(cause.code))
     return String(cause instanceof Error ? cause.message : cause);
   const [first] = ERRORS(cause.fields["errors"], "the errors");
-  const change = part[Math.floor((first?.operation ?? 0) / 2)];
-  return `${change?.key ?? "a key"} ${change?.index === 0 ? "is there already" : "has changed meanwhile"}`;
+  const change = batch[Math.floor((first?.operation ?? 0) / 2)];
+  return `${change?.key ?? "a key"} ${change?.index === 0 ? "already exists" : "was changed by someone else"}`;
 }

@@ -5,12 +5,12 @@ import { requestJson, send, withQuery } from "./request.ts";
 const ROW = object({
   key: text,
   size: number,
-  /** The beginning of the value, or the text around a hit. Null: the value is not text. */
+  /** The beginning of the value, or the text around a match. Null: the value is binary. */
   text: nullable(text),
   modify_index: number,
   session: or(text, ""),
   found_in: or(text, ""),
-  /** When it ends by itself, unless somebody renews it. Null: at an unknown time. */
+  /** When the key expires unless it is renewed. Null: at an unknown time. */
   expires: or(nullable(text), undefined),
 });
 export type KeyRow = ReturnType<typeof ROW>;
@@ -25,17 +25,21 @@ export async function readFolders(prefix: string, signal: AbortSignal): Promise<
 const ROWS = object({ total: number, rows: list(ROW) });
 export type KeyRows = ReturnType<typeof ROWS>;
 
-/** Keys at any depth below the prefix, `limit` of them from the place `offset` on. */
+/** `limit` keys under the prefix, starting at `offset`. */
 export async function readRows(
   { prefix, offset, limit }: { readonly prefix: string; readonly offset: number; readonly limit: number },
   signal: AbortSignal,
 ): Promise<KeyRows> {
-  return requestJson(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...maxAge() }), ROWS, { signal });
+  return requestJson(withQuery("/kv/", { prefix, rows: true, offset, limit, readable: true, ...maxAge() }), ROWS, {
+    signal,
+  });
 }
 
-/** Keys that end by themselves, the next one first. */
+/** Keys with a TTL, the next to expire first. */
 export async function readExpiring(prefix: string, signal: AbortSignal): Promise<KeyRows> {
-  return requestJson(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...maxAge() }), ROWS, { signal });
+  return requestJson(withQuery("/kv/", { prefix, ending: true, limit: 1000, readable: true, ...maxAge() }), ROWS, {
+    signal,
+  });
 }
 
 const FOUND = object({
@@ -45,19 +49,28 @@ const FOUND = object({
   searched: number,
   total: number,
   truncated: or((value) => value === true, false),
-  /** The key to go on after. Empty: all were searched. */
+  /** The key after which to continue. Empty: all were searched. */
   next: or(text, ""),
 });
 export type Found = ReturnType<typeof FOUND>;
 
-/** Keys whose name or value holds the text, names first. The search ends after a second. */
-export async function searchKeys(prefix: string, searchText: string, signal: AbortSignal, after?: string): Promise<Found> {
-  return requestJson(withQuery("/kv/", { prefix, search: searchText, limit: 500, after, readable: true, ...maxAge() }), FOUND, {
-    signal,
-  });
+/** Keys whose name or value contains the text, name matches first. The server stops after a second. */
+export async function searchKeys(
+  prefix: string,
+  searchText: string,
+  signal: AbortSignal,
+  after?: string,
+): Promise<Found> {
+  return requestJson(
+    withQuery("/kv/", { prefix, search: searchText, limit: 500, after, readable: true, ...maxAge() }),
+    FOUND,
+    {
+      signal,
+    },
+  );
 }
 
-/** As `searchKeys`, however long it takes. `onPart` gets what is found so far. */
+/** Repeats `searchKeys` until all keys are searched. `onPart` receives the partial results. */
 export async function searchAllKeys(
   prefix: string,
   searchText: string,
@@ -90,25 +103,25 @@ const KEY = object({
 
 export interface Key {
   readonly key: string;
-  /** Null: it is not text. */
+  /** Null: it is binary. */
   readonly value: string | null;
   readonly size: number;
   readonly modify_index: number;
-  /** As digits: they may be larger than a number of JavaScript holds. */
+  /** A decimal string: flags can exceed the range of a JavaScript number. */
   readonly flags: string;
   /** The id of the session that holds a lock on it. Empty: there is no lock. */
   readonly session: string;
-  /** As in a row. */
+  /** As in `KeyRow`. */
   readonly expires: string | null | undefined;
 }
 
-/** `at`: as it was at this index; missing: now. @throws Problem `not_found`, or `forgotten` */
+/** Reads a key, at the index `at` if given. @throws RequestError `not_found` or `forgotten` */
 export async function readKey(name: string, signal?: AbortSignal, at?: number): Promise<Key> {
   const response = await send(withQuery("/kv", { key: name, at }), signal === undefined ? {} : { signal });
   const body = await response.text();
   const { key, value, value_base64: encoded, modify_index, session, expires } = KEY(JSON.parse(body), "the key");
   const size = value === null ? atob(encoded).length : new TextEncoder().encode(value).length;
-  // Within a value each quotation mark has a backslash before it, so that this finds the field alone.
+  // Quotation marks inside a JSON string are escaped, so this matches only the field.
   const flags = /"flags":(\d+)/.exec(body)?.[1] ?? "0";
   return { key, value, size, modify_index, flags, session, expires };
 }
@@ -137,7 +150,7 @@ export async function readVersions(name: string, signal: AbortSignal): Promise<V
       signal,
     },
   );
-  // To take a lock or to give it back changes no value.
+  // Acquiring or releasing a lock changes no value.
   return { versions: versions.filter(({ kind }) => kind === "set" || kind === "delete"), ...rest };
 }
 
@@ -149,25 +162,25 @@ export interface Write {
   readonly flags: string;
   /** The index that the key must still have. 0: the key must not exist. */
   readonly cas: number;
-  /** Such as `1h`: the key ends after this time. Missing: it stays. */
+  /** Such as `1h`. Missing: the key does not expire. */
   readonly ttl?: string | undefined;
 }
 
-/** Stores a value if the key is still as it was read. The index of this change. @throws Problem `cas_conflict` */
+/** A compare-and-set write. Returns the index of the change. @throws RequestError `cas_conflict` */
 export async function writeKey({ name, value, flags, cas, ttl }: Write): Promise<number> {
   const path = withQuery("/kv", { key: name, flags, cas, ttl });
   const body = new Blob([value], { type: "application/octet-stream" });
   return (await requestJson(path, STORED, { method: "PUT", body })).modify_index;
 }
 
-/** The index of this change. @throws Problem `cas_conflict` where the key changed since */
+/** Returns the index of the change. @throws RequestError `cas_conflict` if the key has changed */
 export async function deleteKey(name: string, cas: number): Promise<number> {
   return (await requestJson(withQuery("/kv", { key: name, cas }), STORED, { method: "DELETE" })).modify_index;
 }
 
 /**
- * Gives a key back what it had at the index `to`, if it still has the index `cas`; 0: it does not exist. The index of
- * this change. @throws Problem `cas_conflict`, or `forgotten`
+ * Reverts a key to the index `to`, if its index is still `cas` (0: it does not exist). Returns the index of the change.
+ * @throws RequestError `cas_conflict` or `forgotten`
  */
 export async function revertKey(
   name: string,
@@ -176,7 +189,7 @@ export async function revertKey(
   return (await requestJson(withQuery("/kv", { key: name, revert: to, cas }), STORED, { method: "PUT" })).modify_index;
 }
 
-/** The value as it is, for a file. */
+/** The raw value, for a download. */
 export async function readBytes(name: string): Promise<Blob> {
   return (await send(withQuery("/kv", { key: name, raw: true }))).blob();
 }

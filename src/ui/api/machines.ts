@@ -11,15 +11,41 @@ const FIELDS = {
   version: nullable(text),
   since: nullable(text),
   zone: or(nullable(text), null),
-  /** The reason of its maintenance. Null: it is in none. */
+  /** The reason for its maintenance. Null: it is not in maintenance. */
   maintenance: or(nullable(text), null),
+  /** Services that have no usable instance while this node is in maintenance. */
+  last_instance_of: or(list(text), []),
 };
 const MACHINES = object({
-  machines: list(object({ ...FIELDS, instances: number, services: or(list(text), []) })),
+  machines: list(
+    object({
+      ...FIELDS,
+      instances: number,
+      critical: or(number, 0),
+      warning: or(number, 0),
+      services: or(list(text), []),
+    }),
+  ),
 });
 export type Machine = ReturnType<typeof MACHINES>["machines"][number];
 
-/** Machines with an agent that is no server. */
+const STATE_LABELS: Readonly<Record<string, string>> = {
+  here: "connected",
+  absent: "disconnected",
+  away: "restarting",
+  held: "suspected partition",
+  critical: "unreachable",
+};
+
+export function stateLabel({ state }: Pick<Machine, "state">): string {
+  return STATE_LABELS[state] ?? state;
+}
+
+export function isUnreachable({ state }: Pick<Machine, "state">): boolean {
+  return ["critical", "held", "absent"].includes(state);
+}
+
+/** The hosts of client agents. */
 export async function readMachines(signal: AbortSignal): Promise<readonly Machine[]> {
   return (await requestJson("/machines", MACHINES, { signal })).machines;
 }
@@ -27,21 +53,21 @@ export async function readMachines(signal: AbortSignal): Promise<readonly Machin
 const MACHINE = object({
   ...FIELDS,
   has_agent: flag,
-  /** Of the machine itself. */
+  /** Node-level checks. */
   checks: list(object({ id: text, name: text, status: text, output: text })),
   instances: list((value, at) => ({ ...INSTANCE(value, at), ...object({ service: text })(value, at) })),
   events: EVENTS,
 });
 export type MachineDetail = ReturnType<typeof MACHINE>;
 
-/** A machine by its name or its address, also one without an agent. @throws Problem `not_found` */
+/** A node by name or address, with or without an agent. @throws RequestError `not_found` */
 export async function readMachine(name: string, signal: AbortSignal): Promise<MachineDetail> {
   return requestJson(`/machines/${encodeURIComponent(name)}`, MACHINE, { signal });
 }
 
 const MAINTENANCE = "_node_maintenance";
 
-/** Takes all that runs on a machine out with a reason, or back in without one. */
+/** Starts a node's maintenance with a reason, or ends it without one. */
 export async function setMachineMaintenance(machine: string, reason: string | undefined): Promise<void> {
   const check = {
     CheckID: MAINTENANCE,

@@ -1,64 +1,47 @@
-import { flag, list, nullable, object, text } from "./decode.ts";
+import { RECENT_CHANGE, type RecentChange } from "./cluster.ts";
+import { flag, list, nullable, number, object, or, text } from "./decode.ts";
 import type { TimeRange } from "./history.ts";
 import { requestJson, withQuery } from "./request.ts";
 
+/** All failures with one cause. While it lasts, the lists name the services that are affected now. */
 const OUTAGE = object({
-  service: text,
-  /** `down`: clients got no instance. `hurt`: only some. */
-  state: text,
-  /** Null: before the oldest change that is known. */
-  from: nullable(text),
-  /** Null: it still lasts. */
-  to: nullable(text),
   cause: object({ kind: text, name: text }),
   output: text,
+  /** Null: before the oldest retained change. */
+  from: nullable(text),
+  /** Null: it is ongoing. */
+  to: nullable(text),
+  down: list(text),
+  hurt: list(text),
+  /** Services without a usable instance during a maintenance. */
+  unavailable: list(text),
+  /** The number of affected services, including those that have recovered. */
+  all: number,
+  before: or(list(RECENT_CHANGE), undefined),
+  during: or(list(RECENT_CHANGE), undefined),
+  changes_truncated: or(flag, false),
 });
-/** `is_complete`: none is left out. */
-const OUTAGES = object({ outages: list(OUTAGE), is_complete: flag });
+const OUTAGES = object({ incidents: list(OUTAGE), is_complete: flag });
+
 export type Outage = ReturnType<typeof OUTAGE>;
+export type Outages = ReturnType<typeof OUTAGES>;
 
-/** Times in which services were down or hurt, newest first. @throws Problem `forgotten` */
-export async function readOutages({ since, until }: TimeRange, signal: AbortSignal): Promise<ReturnType<typeof OUTAGES>> {
-  return requestJson(withQuery("/changes", { outages: true, since, until, limit: 1000 }), OUTAGES, { signal });
+interface OutageQuery extends TimeRange {
+  /** Only outages that affected this service. */
+  readonly service?: string;
+  /** Also the changes of keys before and during each outage. */
+  readonly withChanges?: true;
 }
 
-/** Services that failed for one reason at one time. */
-export interface OutageGroup {
-  readonly cause: Outage["cause"];
-  readonly output: string;
-  /** In ms since 1970; -Infinity: before the oldest change. */
-  readonly from: number;
-  /** Infinity: it still lasts. */
-  readonly to: number;
-  readonly down: readonly string[];
-  /** Without those that were also down. */
-  readonly hurt: readonly string[];
+/** The outages in a time range, newest first. @throws RequestError `forgotten` */
+export async function readOutages({ withChanges, ...range }: OutageQuery, signal: AbortSignal): Promise<Outages> {
+  const query = { outages: true, ...range, with_changes: withChanges, limit: 1000 } as const;
+  return requestJson(withQuery("/changes", query), OUTAGES, { signal });
 }
 
-/** A cause may come back later: then it is another group. */
-const TOGETHER_MS = 120_000;
+const CHANGES = object({ changes: list(RECENT_CHANGE) });
 
-/** `outages`: newest first. */
-export function groupOutages(outages: readonly Outage[]): readonly OutageGroup[] {
-  const groups: { key: string; from: number; to: number; rows: Outage[] }[] = [];
-  for (const row of outages) {
-    const key = `${row.cause.kind} ${row.cause.name}`;
-    const from = row.from === null ? -Infinity : Date.parse(row.from);
-    const to = row.to === null ? Infinity : Date.parse(row.to);
-    const group = groups.find((one) => one.key === key && to >= one.from - TOGETHER_MS);
-    if (group === undefined) {
-      groups.push({ key, from, to, rows: [row] });
-      continue;
-    }
-    group.rows.push(row);
-    [group.from, group.to] = [Math.min(group.from, from), Math.max(group.to, to)];
-  }
-  return groups.map(({ from, to, rows }) => {
-    const namesOf = (state: string): ReadonlySet<string> =>
-      new Set(rows.filter((row) => row.state === state).map(({ service }) => service));
-    const down = namesOf("down");
-    const { cause = { kind: "text", name: "" } } = rows[0] ?? {};
-    const output = rows.find((row) => row.output !== "")?.output ?? "";
-    return { cause, output, from, to, down: [...down], hurt: [...namesOf("hurt").difference(down)] };
-  });
+/** The last day's changes of keys that have the service's name in theirs, newest first. */
+export async function readServiceChanges(service: string, signal: AbortSignal): Promise<readonly RecentChange[]> {
+  return (await requestJson(withQuery("/changes", { service, since: "24h" }), CHANGES, { signal })).changes;
 }

@@ -6,11 +6,11 @@ const MAY = object({
   allowed: flag,
   policy: nullable(text),
   rule: nullable(text),
-  /** Longer names that begin so, and with which the token may do it. */
+  /** Longer names with this prefix for which the token has the capability. */
   below: or(list(text), []),
 });
 const PERMISSIONS = object({
-  /** Whether access control is on. Where it is off, everything is allowed. */
+  /** Whether ACLs are enabled. If not, everything is allowed. */
   enabled: flag,
   token: or(nullable(object({ accessor_id: text, description: text })), null),
   may: or(map(MAY), new Map<string, ReturnType<typeof MAY>>()),
@@ -20,13 +20,20 @@ export type Permissions = ReturnType<typeof PERMISSIONS>;
 export interface PermissionQuery {
   readonly resource: "kv" | "service" | "session" | "cluster" | "acl";
   readonly name: string;
-  /** Of another token than the one of this tab. */
+  /** Another token than this tab's. */
   readonly accessor?: string;
 }
 
-/** The rights of a token on one name, each with the rule that decides. */
-export async function readPermissions({ resource, name, accessor }: PermissionQuery, signal?: AbortSignal): Promise<Permissions> {
-  return requestJson(withQuery("/acl/may", { resource, name, accessor }), PERMISSIONS, signal === undefined ? {} : { signal });
+/** A token's permissions on one name, each with the deciding rule. */
+export async function readPermissions(
+  { resource, name, accessor }: PermissionQuery,
+  signal?: AbortSignal,
+): Promise<Permissions> {
+  return requestJson(
+    withQuery("/acl/may", { resource, name, accessor }),
+    PERMISSIONS,
+    signal === undefined ? {} : { signal },
+  );
 }
 
 export function isAllowed(permissions: Permissions, capability: string): boolean {
@@ -34,14 +41,14 @@ export function isAllowed(permissions: Permissions, capability: string): boolean
 }
 
 /**
- * Whether the reader can do it. An unknown right counts as missing, so that no button appears and vanishes. With the
- * eyes of another token, nothing can be changed.
+ * Whether to offer the action. False until the permissions are loaded, so that no button flashes, and while viewing as
+ * another token.
  */
 export function mayDo(permissions: Permissions | undefined, capability: string): boolean {
   return impersonation.value === undefined && permissions !== undefined && isAllowed(permissions, capability);
 }
 
-/** The first longer name with which the reader can do it. Undefined: there is none. */
+/** The first longer name for which the user has the capability, if any. */
 export function allowedSubprefix(permissions: Permissions | undefined, capability: string): string | undefined {
   return impersonation.value === undefined ? permissions?.may.get(capability)?.below[0] : undefined;
 }

@@ -2,7 +2,7 @@ import { recordOwnChange } from "../state/own-changes.ts";
 import { impersonation, token } from "../state/token.ts";
 import { object, or, text, DecodeError, type Decoder } from "./decode.ts";
 
-/** The answer to a request that did not succeed, or `unreachable`: no answer came. */
+/** An error response, or with the code `unreachable`, no response. */
 export class RequestError extends Error {
   override readonly name = "Problem";
   readonly status: number;
@@ -34,12 +34,12 @@ const FAILURE = object({ error: or(text, "internal"), message: or(text, "The ser
 
 const stateIndexes = new WeakMap<AbortSignal, number>();
 
-/** The log index of the state that the last answer to a question with this signal was made from. */
+/** The `X-Konsul-Index` of the last response to a request with this signal. */
 export function stateIndexOf(signal: AbortSignal): number {
   return stateIndexes.get(signal) ?? 0;
 }
 
-/** Sends a request of this tab's token to the server of this page. @throws Problem */
+/** Sends a request with this tab's token to the agent that served the UI. @throws RequestError */
 export async function send(path: string, options: RequestOptions = {}): Promise<Response> {
   const { method = "GET", json, signal, timeoutMs = TIMEOUT_MS } = options;
   const body = json === undefined ? options.body : JSON.stringify(json);
@@ -59,10 +59,10 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
   const response = await pending.catch((cause: unknown) => {
     signal?.throwIfAborted();
     const message =
-      method === "GET" ? "The server does not answer" : "No answer came: the change may or may not have happened";
+      method === "GET" ? "The agent is not responding" : "No response: the change may or may not have been applied";
     throw new RequestError(
       "unreachable",
-      `${message}${cause instanceof Error && cause.name === "TimeoutError" ? ` within ${timeoutMs / 1000} s` : ""}`,
+      `${message}${cause instanceof Error && cause.name === "TimeoutError" ? ` (timeout after ${timeoutMs / 1000} s)` : ""}`,
     );
   });
   if (signal !== undefined) stateIndexes.set(signal, Number(response.headers.get("X-Konsul-Index")));
@@ -70,15 +70,15 @@ export async function send(path: string, options: RequestOptions = {}): Promise<
   throw await errorOf(response);
 }
 
-/** @throws Problem, WrongShape */
+/** @throws RequestError, DecodeError */
 export async function requestJson<T>(path: string, decode: Decoder<T>, options: RequestOptions = {}): Promise<T> {
   const response = await send(path, options);
   const body: unknown = await response.json().catch(() => {
     options.signal?.throwIfAborted();
-    throw new RequestError("unreachable", "The answer broke off");
+    throw new RequestError("unreachable", "The response was interrupted");
   });
   try {
-    return decode(body, "the answer");
+    return decode(body, "the response");
   } catch (cause) {
     throw cause instanceof DecodeError ? new DecodeError(`${path}: ${cause.message}`) : cause;
   }
@@ -86,16 +86,14 @@ export async function requestJson<T>(path: string, decode: Decoder<T>, options: 
 
 async function errorOf(response: Response): Promise<RequestError> {
   const body: unknown = await response.json().catch(() => ({}));
-  const { error, message } = FAILURE(body, "the answer");
+  const { error, message } = FAILURE(body, "the response");
   const fields = typeof body === "object" && body !== null ? Object.fromEntries(Object.entries(body)) : {};
   return new RequestError(error, message, { status: response.status, fields });
 }
 
 type Parameter = string | number | true | undefined | readonly string[];
 
-/**
- * A path with its query. `undefined` is left out, `true` has no value, and a list is there once for each of its texts.
- */
+/** A path with a query. `undefined` is omitted, `true` has no value, and a list repeats the parameter. */
 export function withQuery(path: string, parameters: Readonly<Record<string, Parameter>>): string {
   const parts = Object.entries(parameters).flatMap(([name, value]) => {
     if (value === undefined) return [];
@@ -105,9 +103,9 @@ export function withQuery(path: string, parameters: Readonly<Record<string, Para
   return parts.length === 0 ? path : `${path}?${parts.join("&")}`;
 }
 
-/** Why something failed, for the reader. */
+/** The message to show for an error. */
 export function errorMessage(cause: unknown): string {
   if (cause instanceof RequestError && cause.code === "cas_conflict")
-    return "Somebody has changed it since, so nothing was done";
+    return "The key has changed in the meantime, so nothing was written";
   return cause instanceof Error ? cause.message : String(cause);
 }

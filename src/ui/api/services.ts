@@ -10,7 +10,7 @@ const SERVICES = object({
       instances: number,
       passing: number,
       tags: list(text),
-      /** For its clients: `down`, `hurt`, `warning`, `maintenance` or `passing`. */
+      /** `down`, `hurt` (degraded), `warning`, `maintenance` or `passing`. */
       state: text,
       since: nullable(text),
       output: text,
@@ -20,13 +20,16 @@ const SERVICES = object({
 });
 export type Service = ReturnType<typeof SERVICES>["services"][number];
 
-/** All services, with those of their instances that have each `NAME:VALUE` of `meta`. */
+/** All services, counting only the instances that have each `NAME:VALUE` of `meta`. */
 export async function readServices(meta: readonly string[], signal: AbortSignal): Promise<readonly Service[]> {
-  return (await requestJson(withQuery("/services/", { detail: true, meta, readable: true, ...maxAge() }), SERVICES, { signal }))
-    .services;
+  return (
+    await requestJson(withQuery("/services/", { detail: true, meta, readable: true, ...maxAge() }), SERVICES, {
+      signal,
+    })
+  ).services;
 }
 
-/** Takes an instance out with a reason, or back in without one. */
+/** Starts an instance's maintenance with a reason, or ends it without one. */
 export async function setInstanceMaintenance(
   { service, instance }: { readonly service: string; readonly instance: string },
   reason: string | undefined,
@@ -50,7 +53,7 @@ export const INSTANCE = object({
   id: text,
   address: text,
   port: number,
-  /** On which it runs. */
+  /** The node on which it is registered. */
   machine: or(text, ""),
   tags: list(text),
   meta: map(text),
@@ -62,14 +65,16 @@ export const INSTANCE = object({
   since: nullable(text),
   day: DAY,
 });
-/** Changes of status, newest first. */
+/** Status changes, newest first. */
 export const EVENTS = list(object({ time: text, instance: text, from: text, to: text, output: text }));
 const INSTANCES = object({ name: text, instances: list(INSTANCE), events: EVENTS });
 export type ServiceDetail = ReturnType<typeof INSTANCES>;
 export type Instance = ServiceDetail["instances"][number];
 
 export async function readService(name: string, signal: AbortSignal): Promise<ServiceDetail> {
-  return requestJson(withQuery(`/services/${encodeURIComponent(name)}`, { detail: true, ...maxAge() }), INSTANCES, { signal });
+  return requestJson(withQuery(`/services/${encodeURIComponent(name)}`, { detail: true, ...maxAge() }), INSTANCES, {
+    signal,
+  });
 }
 
 const FOUND = object({
@@ -78,7 +83,7 @@ const FOUND = object({
 });
 export type FoundInstances = ReturnType<typeof FOUND>;
 
-/** Instances of services by a part of their id or address. */
+/** Finds instances by a substring of their ID or address. */
 export async function findInstances(searchText: string, signal: AbortSignal): Promise<FoundInstances> {
   return requestJson(withQuery("/find", { text: searchText, readable: true }), FOUND, { signal });
 }

@@ -14,7 +14,7 @@ import { UndoNotice } from "./undo-notice.tsx";
 import type { Planned } from "./import-export.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
-/** Stands at the end of the window while keys are selected, and after they were deleted. */
+/** A bar at the bottom of the window while keys are selected, and after they were deleted. */
 export function Selection({ prefix }: { readonly prefix: string }): JSX.Element | null {
   const mayDelete = mayDo(usePermissions({ resource: "kv", name: prefix }), "delete");
   const [isDialogOpen, setDialog] = useState(false);
@@ -69,7 +69,7 @@ export function Selection({ prefix }: { readonly prefix: string }): JSX.Element 
           }}
           onClose={() => setDialog(false)}
         >
-          Delete {plural(names.size, "key")}? You can put them back for some days.
+          Delete {plural(names.size, "key")}? You can revert this while history retains them.
         </ConfirmDialog>
       )}
     </div>
@@ -103,23 +103,23 @@ export function ImportDialog({ planned, onClose }: ImportDialogOptions): JSX.Ele
       onClose={onClose}
     >
       {name}
-      {isConsul && ", written by Consul,"} adds {plural(added, "key")} and changes {changed}. {same}{" "}
-      {same === 1 ? "is" : "are"} the same already. {skippedText(plan.skipped)}
+      {isConsul && ", a Consul export,"} adds {plural(added, "key")} and changes {changed}. {same}{" "}
+      {same === 1 ? "is" : "are"} unchanged. {skippedText(plan.skipped)}
     </ConfirmDialog>
   );
 }
 
 interface MoveDialogOptions {
-  /** A key, or a folder with the slash at its end. */
+  /** A key, or a prefix that ends with a slash. */
   readonly from: string;
   readonly onClose: () => void;
 }
 
-/** Gives a key or a folder another name, or makes a copy. */
+/** Moves or copies a key or a prefix. */
 export function MoveDialog({ from, onClose }: MoveDialogOptions): JSX.Element {
   const [to, setTo] = useState(from);
   const [keepsOld, setKeepsOld] = useState(false);
-  const isFolder = from.endsWith("/");
+  const isPrefix = from.endsWith("/");
   return (
     <ConfirmDialog
       confirmLabel={keepsOld ? "Copy" : "Move"}
@@ -135,13 +135,13 @@ export function MoveDialog({ from, onClose }: MoveDialogOptions): JSX.Element {
           />
           <label class="field">
             <input type="checkbox" checked={keepsOld} onChange={(event) => setKeepsOld(event.currentTarget.checked)} />
-            Keep the old one
+            Keep the original
           </label>
         </>
       }
       onConfirm={async () => {
         const { undo, skipped } = await transferKeys({ from, to, keepsOld });
-        const open = isFolder ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
+        const open = isPrefix ? addressOf("kv", { prefix: to }) : addressOf("key", { name: to });
         return recordAction({
           text: `${keepsOld ? "Copied" : "Moved"} to ${to}`,
           name: "",
@@ -153,9 +153,9 @@ export function MoveDialog({ from, onClose }: MoveDialogOptions): JSX.Element {
       onClose={onClose}
     >
       {keepsOld
-        ? `The copy has the same ${isFolder ? "keys" : "value"}.`
-        : "Whoever reads the old name finds nothing there."}{" "}
-      A TTL starts again. Locks and keys attached to a lease are skipped.
+        ? `The copy has the same ${isPrefix ? "keys" : "value"}.`
+        : `The original ${isPrefix ? "keys are" : "key is"} deleted.`}{" "}
+      TTLs restart. Locks and keys attached to a lease are skipped.
     </ConfirmDialog>
   );
 }

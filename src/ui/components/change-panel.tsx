@@ -36,7 +36,7 @@ export interface ChangePanelOptions extends Actions {
   readonly isNew: boolean;
 }
 
-/** Stands beside the text. The difference is always visible, so that saving needs no second step. */
+/** The panel beside the editor. The diff is always visible, so saving needs no confirmation. */
 export function ChangePanel(options: ChangePanelOptions): JSX.Element {
   const { draft, mine, syntaxError, outcome, isNew, onSave, onClose } = options;
   const lines = linesOf(mine);
@@ -49,25 +49,23 @@ export function ChangePanel(options: ChangePanelOptions): JSX.Element {
           <>
             <h2>Saved at {clock(outcome.ms, true)}</h2>
             <p>
-              Index <GroupedNumber of={outcome.index} />. Go on editing, or close.
+              Index <GroupedNumber of={outcome.index} />. Continue editing, or close.
             </p>
           </>
         ) : outcome.kind === "undone" && lines === 0 ? (
           <h2>Undone at {clock(outcome.ms, true)}</h2>
         ) : (
-          <h2>
-            {isNew ? "Not saved yet" : lines === 0 ? "Nothing changed yet" : `Your change: ${plural(lines, "line")}`}
-          </h2>
+          <h2>{isNew ? "Not saved yet" : lines === 0 ? "No changes yet" : `Your change: ${plural(lines, "line")}`}</h2>
         )}
       </div>
       {saved !== undefined && <Hunks of={saved.lines} whose="mine" />}
       {lines === 0 && !["saved", "undone"].includes(outcome.kind) && (
-        <p>{isNew ? "The value may be empty." : "What you change shows here before you save it."}</p>
+        <p>{isNew ? "The value may be empty." : "The diff of your changes appears here."}</p>
       )}
       {syntaxError !== undefined && (
         <p class="with-icon">
           <StatusIcon of="warning" />
-          This is no valid {syntaxError.syntax}
+          Invalid {syntaxError.syntax}
           {syntaxError.found.line === undefined ? "" : `, line ${syntaxError.found.line}`}: {syntaxError.found.message}.
         </p>
       )}
@@ -111,13 +109,13 @@ function Panel({ children }: { readonly children: ComponentChildren }): JSX.Elem
 export interface ConflictOptions extends Actions {
   readonly draft: Draft;
   readonly mine: readonly Hunk[];
-  /** The key as it is now; undefined: it was deleted. */
+  /** The current key; undefined: it was deleted. */
   readonly latest: Key | undefined;
 }
 
 /**
- * The key changed during the edit. Nothing is decided here: both changes are shown, and the choices. What overwrites
- * the other change asks first. Give it a key of that change, so that no answer counts for the next one.
+ * Shown when the key changed during the edit, with both diffs and the choices. Overwriting needs a confirmation. Give
+ * it the other change's index as its `key`, so that a confirmation never applies to a later change.
  */
 export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptions): JSX.Element {
   const [isDialogOpen, setDialog] = useState(false);
@@ -139,20 +137,18 @@ export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptio
               <GroupedNumber of={latest.modify_index} />.{" "}
             </>
           )}
-          Nothing is lost: your text is still here.
+          Your edit is still here.
         </p>
       </div>
       {theirs !== undefined && <Hunks of={difference(base.value, theirs)} whose="theirs" />}
-      {latest !== undefined && theirs === undefined && <p>Its new value is not text.</p>}
+      {latest !== undefined && theirs === undefined && <p>Its new value is binary.</p>}
       <h2>Your change</h2>
       <Hunks of={mine} whose="mine" />
-      {theirs !== undefined && (
-        <p>{both === undefined ? "They touch the same lines." : "They touch different lines."}</p>
-      )}
+      {theirs !== undefined && <p>{both === undefined ? "The changes conflict." : "The changes can be merged."}</p>}
       <div class="actions" data-choices>
         {both !== undefined && (
           <button type="button" class="primary" onClick={() => onSave(both)}>
-            Save both changes
+            Merge and save
           </button>
         )}
         <button
@@ -160,15 +156,19 @@ export function Conflict({ draft, mine, latest, onSave, onClose }: ConflictOptio
 
           onClick={() => (latest === undefined ? onSave(text) : setDialog(true))}
         >
-          {latest === undefined ? "Create it again" : "Save only mine…"}
+          {latest === undefined ? "Recreate key" : "Save only mine…"}
         </button>
         <button type="button" onClick={onClose}>
           Discard mine
         </button>
       </div>
       {isDialogOpen && (
-        <ConfirmDialog confirmLabel="Overwrite it" onConfirm={async () => Promise.resolve(onSave(text))} onClose={() => setDialog(false)}>
-          The other change is lost then. It stays in Versions.
+        <ConfirmDialog
+          confirmLabel="Overwrite"
+          onConfirm={async () => Promise.resolve(onSave(text))}
+          onClose={() => setDialog(false)}
+        >
+          This overwrites the other change. It remains in the key's versions.
         </ConfirmDialog>
       )}
     </Panel>

@@ -9,14 +9,14 @@ export interface ConfirmDialogOptions {
   readonly children: ComponentChildren;
   /** The label of the button, a verb. */
   readonly confirmLabel: string;
-  /** Fields that belong to the answer. */
+  /** Input fields. */
   readonly fields?: ComponentChildren;
-  /** An action that it returns stays in place of the question, with its way back. */
+  /** If it returns an action, an undo notice replaces the dialog. */
   readonly onConfirm: () => Promise<Action | void>;
   readonly onClose: () => void;
 }
 
-/** The button that was pressed last. The browser itself forgets it as soon as it is hidden. */
+/** The last clicked button. The browser drops its focus as soon as it is hidden. */
 let pressed: HTMLElement | null = null;
 addEventListener(
   "click",
@@ -27,10 +27,16 @@ addEventListener(
 );
 
 /**
- * Opens below the button that raised it and names the consequences. The rest of the page stays visible. Meanwhile that
- * button may be hidden, but has to stay: it gets the focus back.
+ * An inline confirmation below the button that opened it. That button may be hidden meanwhile, but must stay mounted:
+ * it gets the focus back.
  */
-export function ConfirmDialog({ children, confirmLabel, fields, onConfirm, onClose }: ConfirmDialogOptions): JSX.Element {
+export function ConfirmDialog({
+  children,
+  confirmLabel,
+  fields,
+  onConfirm,
+  onClose,
+}: ConfirmDialogOptions): JSX.Element {
   const box = useRef<HTMLFormElement>(null);
   const [error, setError] = useState("");
   const [isBusy, setBusy] = useState(false);
@@ -39,20 +45,20 @@ export function ConfirmDialog({ children, confirmLabel, fields, onConfirm, onClo
   useLayoutEffect(() => {
     box.current?.querySelector<HTMLElement>("input, textarea, button")?.focus({ preventScroll: true });
     return () => {
-      // Out of sight until the page is drawn without the question.
+      // The button is hidden until the page has rendered without the dialog.
       queueMicrotask(() => opener?.focus({ preventScroll: true }));
     };
   }, []);
   useEffect(() => {
-    // Only now it is known where a question at the end of the window stands: that one is in sight already.
+    // Only now is the position of a sticky dialog known. One that is visible needs no scrolling.
     if ((box.current?.getBoundingClientRect().bottom ?? 0) > innerHeight)
       box.current?.scrollIntoView({ block: "nearest" });
   }, []);
-  const answer = async (event: Event): Promise<void> => {
+  const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     setBusy(true);
-    // An import that ends with the page would be half done.
-    addEventListener("beforeunload", stay);
+    // Closing the tab would leave an import half done.
+    addEventListener("beforeunload", confirmUnload);
     try {
       const action = await onConfirm();
       if (action === undefined) onClose();
@@ -61,7 +67,7 @@ export function ConfirmDialog({ children, confirmLabel, fields, onConfirm, onClo
       setError(errorMessage(cause));
       setBusy(false);
     } finally {
-      removeEventListener("beforeunload", stay);
+      removeEventListener("beforeunload", confirmUnload);
     }
   };
   if (done !== undefined) return <UndoNotice action={done} onClose={onClose} />;
@@ -69,7 +75,7 @@ export function ConfirmDialog({ children, confirmLabel, fields, onConfirm, onClo
     <form
       ref={box}
       class="dialog"
-      onSubmit={(event) => void answer(event)}
+      onSubmit={(event) => void submit(event)}
       onKeyDown={(event) => {
         if (event.key !== "Escape") return;
         event.stopPropagation();
@@ -95,7 +101,6 @@ export function ConfirmDialog({ children, confirmLabel, fields, onConfirm, onClo
   );
 }
 
-/** Lets the browser ask whether to leave the page. */
-function stay(event: Event): void {
+function confirmUnload(event: Event): void {
   event.preventDefault();
 }

@@ -3,8 +3,8 @@ import { useState } from "preact/hooks";
 
 const SHOWN_MS = 1500;
 
-/** The old way, which also works over plain HTTP. */
-function copyByHand(text: string): boolean {
+/** A fallback that also works over plain HTTP. */
+function copyWithExecCommand(text: string): boolean {
   const field = document.createElement("textarea");
   field.value = text;
   field.className = "sr-only";
@@ -18,19 +18,19 @@ function copyByHand(text: string): boolean {
   return isDone;
 }
 
-/** Copies a text. If the browser allows that in no way, the button says how to go on. */
+/** Copies a text to the clipboard. If the browser does not allow it, the button says what to do. */
 export function Copy({ text, isPlain = false }: { readonly text: string; readonly isPlain?: boolean }): JSX.Element {
   const [label, setLabel] = useState("Copy");
-  const say = (next: string): void => {
+  const flash = (next: string): void => {
     setLabel(next);
     setTimeout(() => setLabel("Copy"), SHOWN_MS);
   };
   const copy = async (): Promise<void> => {
     try {
       await navigator.clipboard.writeText(text);
-      say("Copied");
+      flash("Copied");
     } catch {
-      say(copyByHand(text) ? "Copied" : "Select it and press Ctrl C");
+      flash(copyWithExecCommand(text) ? "Copied" : "Select it and press Ctrl C");
     }
   };
   return (
@@ -40,7 +40,7 @@ export function Copy({ text, isPlain = false }: { readonly text: string; readonl
   );
 }
 
-/** A command for the terminal. */
+/** A shell command with a copy button. */
 export function Command({ text }: { readonly text: string }): JSX.Element {
   return (
     <div class="command">

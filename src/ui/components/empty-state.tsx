@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { RequestError } from "../api/request.ts";
 import { to } from "../router.ts";
 
-/** Stands in place of an empty list and names the next step. */
+/** Shown instead of an empty list, with the next step. */
 export function EmptyState({
   title,
   children,
@@ -21,7 +21,7 @@ export function EmptyState({
 
 const LOADING_DELAY_MS = 300;
 
-/** Stands in place of data that have not come: nothing at first, then the word, or the reason why they do not come. */
+/** Shown instead of missing data: nothing at first, then "Loading", or the error. */
 export function Placeholder({ error }: { readonly error: Error | undefined }): JSX.Element | null {
   const [isLate, setLate] = useState(false);
   useEffect(() => {
@@ -30,24 +30,24 @@ export function Placeholder({ error }: { readonly error: Error | undefined }): J
   }, []);
   if (error instanceof RequestError && error.status === 403) {
     return (
-      <EmptyState title="Your token may not read this">
+      <EmptyState title="Permission denied">
         <p>
-          {error.message}. <a href={to("access")}>See what it may do</a>
+          {error.message}. <a href={to("access")}>View your permissions</a>
         </p>
       </EmptyState>
     );
   }
   if (error instanceof RequestError && error.status === 410) {
     return (
-      <EmptyState title="History does not go back so far">
-        <p>{error.message}. A backup can show what was before.</p>
+      <EmptyState title="This time is outside the history retention">
+        <p>{error.message}. Older data may be in a backup.</p>
       </EmptyState>
     );
   }
   if (error !== undefined) {
     return (
-      <EmptyState title="This cannot be shown now">
-        <p>{error.message}. The page tries again every second.</p>
+      <EmptyState title="Failed to load">
+        <p>{error.message}. Retrying.</p>
       </EmptyState>
     );
   }

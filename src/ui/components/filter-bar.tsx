@@ -4,14 +4,14 @@ import { query, updateQuery } from "../router.ts";
 export interface FilterBarOptions {
   readonly label: string;
   readonly placeholder: string;
-  /** Counts that filter by the parameter `status`. */
+  /** Buttons that set the query parameter `status`. */
   readonly options?: readonly { readonly value: string; readonly label: string }[];
   /** The number of results, for screen readers. */
   readonly summary?: string;
   readonly children?: ComponentChildren;
 }
 
-/** A search field and counts that filter. Both are part of the address, so that a link shows the same. */
+/** A search field and status filters. Both are in the URL, so that a link shows the same view. */
 export function FilterBar({ label, placeholder, options = [], summary = "", children }: FilterBarOptions): JSX.Element {
   const status = query.value.get("status") ?? "";
   return (

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { changedPart, type Hunk } from "../text/diff.ts";
 
-/** More lines would not be read, and would hold up each key that is pressed. */
+/** More lines would slow down each keystroke. */
 const LINES_MAX = 200;
 
-/** Removed and added lines with their numbers. The colour tells the author of the change, the sign its kind. */
+/** Removed and added lines with their numbers. The colour shows whose change it is. */
 export function Hunks({
   of: hunks,
   whose,
@@ -32,7 +32,7 @@ export function Hunks({
   );
 }
 
-/** White space that all lines begin with takes room and says nothing. */
+/** The common indentation, which is not shown. */
 function indentOf(texts: readonly string[]): number {
   const widths = texts.filter((text) => text.trim() !== "").map((text) => text.length - text.trimStart().length);
   return widths.length === 0 ? 0 : Math.min(...widths);

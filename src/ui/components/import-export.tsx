@@ -9,21 +9,21 @@ export function ExportButton({ prefix }: { readonly prefix: string }): JSX.Eleme
   const [label, setLabel] = useState("Export");
   const [note, setNote] = useState("");
   const save = async (): Promise<void> => {
-    setLabel("Reading…");
+    setLabel("Exporting…");
     try {
-      // The first view needs none of it.
+      // Not part of the first view's bundle.
       const { exportKeys } = await import("../api/bulk-keys.ts");
       const { file, skipped } = await exportKeys(prefix, undefined);
       setNote(skippedText(skipped));
       download(file, `${prefix.split("/").findLast(Boolean) ?? "keys"}.jsonl`);
       setLabel("Export");
     } catch (cause) {
-      setLabel(`Not exported: ${errorMessage(cause)}`);
+      setLabel(`Export failed: ${errorMessage(cause)}`);
     }
   };
   return (
     <>
-      <button type="button" disabled={label === "Reading…"} onClick={() => void save()}>
+      <button type="button" disabled={label === "Exporting…"} onClick={() => void save()}>
         {label}
       </button>
       {note !== "" && <span role="status">{note}</span>}
@@ -50,7 +50,7 @@ export function ImportButton({ onPlan }: { readonly onPlan: (planned: Planned | 
     } catch (cause) {
       onPlan(new Error(`${file.name} cannot be imported: ${errorMessage(cause)}`));
     }
-    // The same file can be chosen again, once it was mended.
+    // Allows choosing the same file again, after fixing it.
     if (field.current !== null) field.current.value = "";
   };
   return (
@@ -58,7 +58,7 @@ export function ImportButton({ onPlan }: { readonly onPlan: (planned: Planned | 
       <button type="button" onClick={() => field.current?.click()}>
         Import…
       </button>
-      <input ref={field} type="file" hidden aria-label="File with keys" onChange={() => void read()} />
+      <input ref={field} type="file" hidden aria-label="File to import" onChange={() => void read()} />
     </>
   );
 }

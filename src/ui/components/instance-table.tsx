@@ -5,7 +5,7 @@ import type { Check, Instance } from "../api/services.ts";
 import { to } from "../router.ts";
 import { Time, when } from "../text/times.tsx";
 import { Timeline, TimelineHeader } from "./timeline.tsx";
-import { hasOwnMaintenance, Maintenance } from "./maintenance.tsx";
+import { hasOwnMaintenance, isUsable, Maintenance } from "./maintenance.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { ReadOnly } from "./read-only.tsx";
 import { VirtualRows } from "./virtual-rows.tsx";
@@ -24,18 +24,22 @@ interface NamedInstance extends Instance {
 interface InstanceTableOptions {
   readonly title: string;
   readonly instances: readonly NamedInstance[];
-  /** The machine on which all of them run. Missing: they are those of one service. */
+  /** The machine of all instances. Missing: they are those of one service. */
   readonly machine?: string;
-  /** Undefined: not known yet. */
+  /** With `machine`: the services that have no usable instance on another node. */
+  readonly lastOf?: readonly string[];
+  /** Undefined while loading. */
   readonly permissions: Permissions | undefined;
   readonly reload: () => void;
 }
 
-/** The instances of a service, or on a machine, with what their checks said. */
-export function InstanceTable({ title, instances, machine, permissions, reload }: InstanceTableOptions): JSX.Element {
+/** The instances of a service or a machine, with the output of their failing checks. */
+export function InstanceTable(options: InstanceTableOptions): JSX.Element {
+  const { title, instances, machine, lastOf, permissions, reload } = options;
+  const usable = Map.groupBy(instances.filter(isUsable), ({ service }) => service);
   const isMaintainable = mayDo(permissions, "register");
-  const isPlaced = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
-  const columns = { wide: isPlaced ? 7 : 6, medium: 5, narrow: 2 }[width.value];
+  const hasMachineColumn = machine === undefined && instances.some((one) => !["", one.address].includes(one.machine));
+  const columns = { wide: hasMachineColumn ? 7 : 6, medium: 5, narrow: 2 }[width.value];
   return (
     <section>
       <header>
@@ -49,8 +53,8 @@ export function InstanceTable({ title, instances, machine, permissions, reload }
           <tr>
             <th class="w-12">Instance</th>
             <th class="w-10 medium">Address</th>
-            {isPlaced && <th class="w-6 wide">Machine</th>}
-            <TimelineHeader class="wide" isSeen={instances.some(({ day }) => day.length > 0)} />
+            {hasMachineColumn && <th class="w-6 wide">Machine</th>}
+            <TimelineHeader class="wide" hasData={instances.some(({ day }) => day.length > 0)} />
             <th class="w-8 medium">Status</th>
             <th class="w-5 right medium">Since</th>
             <th class="w-8">
@@ -58,13 +62,21 @@ export function InstanceTable({ title, instances, machine, permissions, reload }
             </th>
           </tr>
         </thead>
-        {[0, TOLD_MAX].map((from) => (
-          <VirtualRows key={from} of={from === 0 ? instances.slice(0, TOLD_MAX) : instances.slice(from)} nameOf={nameOf}>
+        {[0, DETAILED_MAX].map((from) => (
+          <VirtualRows
+            key={from}
+            of={from === 0 ? instances.slice(0, DETAILED_MAX) : instances.slice(from)}
+            nameOf={nameOf}
+          >
             {(instance, { row, isOneLine }) => (
               <InstanceRows
-                {...{ instance, reload, isMaintainable, isOneLine, isPlaced, columns }}
+                {...{ instance, reload, isMaintainable, isOneLine, hasMachineColumn, columns }}
                 isOnMachine={machine !== undefined}
-                isAlone={machine === undefined && instances.length === 1}
+                isLast={
+                  isUsable(instance) &&
+                  usable.get(instance.service)?.length === 1 &&
+                  (lastOf?.includes(instance.service) ?? true)
+                }
                 row={from + row}
               />
             )}
@@ -75,8 +87,8 @@ export function InstanceTable({ title, instances, machine, permissions, reload }
   );
 }
 
-/** So many of the worst instances show what their checks said. Below them only visible rows are drawn. */
-const TOLD_MAX = 100;
+/** This many of the worst instances show their check output. The rest of the table is virtualised. */
+const DETAILED_MAX = 100;
 
 function nameOf({ service, id }: NamedInstance): string {
   return `${service}\0${id}`;
@@ -86,42 +98,45 @@ interface InstanceRowsOptions {
   readonly row: number;
   readonly isOneLine: boolean;
   readonly instance: NamedInstance;
-  /** Other rows are of other services. */
+  /** The table lists the instances of a machine, of several services. */
   readonly isOnMachine: boolean;
-  /** There is a column for the machine. */
-  readonly isPlaced: boolean;
-  /** Columns that are shown: a cell across more of them would add empty ones. */
+  readonly hasMachineColumn: boolean;
+  /** The number of visible columns: a larger `colSpan` would add empty ones. */
   readonly columns: number;
-  /** The service has no other. */
-  readonly isAlone: boolean;
+  /** It is the only usable instance of its service. */
+  readonly isLast: boolean;
   readonly isMaintainable: boolean;
   readonly reload: () => void;
 }
 
 function InstanceRows(options: InstanceRowsOptions): JSX.Element {
-  const { instance, row, isAlone, isOneLine, isMaintainable, isOnMachine, isPlaced, columns, reload } = options;
-  /** The instance that the question is about. */
-  const [asked, setDialog] = useState("");
+  const { instance, row, isLast, isOneLine, isMaintainable, isOnMachine, hasMachineColumn, columns, reload } = options;
+  /** The instance whose dialog is open. */
+  const [dialogFor, setDialog] = useState("");
   const { service, id, address, port, machine, status, day, checks } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
   const isInMaintenance = status === "maintenance";
   const place = port === 0 ? address : `${address}:${port}`;
-  const isDialogOpen = asked === nameOf(instance);
+  const isDialogOpen = dialogFor === nameOf(instance);
   const failing = isOneLine ? [] : checks.filter((check) => check.status !== "passing" && check.output !== "");
   return (
     <>
       <tr class={isOneLine ? "one-line" : ""} aria-rowindex={row}>
         <th class="with-icon">
-          <StatusIcon of={status} />
+          <StatusIcon of={status === "warning" ? "notice" : status} />
           {isOnMachine ? <ServiceLink instance={instance} /> : id}
           <span class="narrow-detail">
             {status}
-            {since !== undefined && ` since ${when(since)}`}, <span class="code">{place}</span>
+            {since !== undefined && ` since ${when(since)}`} <span class="code block">{place}</span>
           </span>
         </th>
         <td class="code medium">{place}</td>
-        {isPlaced && <td class="wide">{<a href={to("machine", { name: machine })}>{machine}</a>}</td>}
-        <Timeline intervals={day} summary={since === undefined ? status : `${status} since ${when(since)}`} class="wide" />
+        {hasMachineColumn && <td class="wide">{<a href={to("machine", { name: machine })}>{machine}</a>}</td>}
+        <Timeline
+          intervals={day}
+          summary={since === undefined ? status : `${status} since ${when(since)}`}
+          class="wide"
+        />
         <td class="medium">{status}</td>
         <td class="right medium">
           <Time of={since} />
@@ -146,7 +161,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
             <Maintenance
               {...{ service, isInMaintenance, reload }}
               instances={[id]}
-              isWhole={isAlone}
+              isLast={isLast}
               onClose={() => setDialog("")}
             />
           </td>
@@ -174,17 +189,17 @@ function ServiceLink({ instance: { service, id } }: { readonly instance: NamedIn
 const LINES_SHOWN = 7;
 
 export function Output({ check: { name, output } }: { readonly check: Pick<Check, "name" | "output"> }): JSX.Element {
-  const [isWhole, setWhole] = useState(false);
+  const [isExpanded, setExpanded] = useState(false);
   const lines = output.split("\n");
   const isLong = lines.length > LINES_SHOWN + 2;
   return (
     <>
       <pre class="output" aria-label={`Output of the check ${name}`}>
-        {isLong && !isWhole ? lines.slice(0, LINES_SHOWN).join("\n") : output}
+        {isLong && !isExpanded ? lines.slice(0, LINES_SHOWN).join("\n") : output}
       </pre>
       {isLong && (
-        <button type="button" class="text-button" onClick={() => setWhole(!isWhole)}>
-          {isWhole ? "Show less" : `Show all ${lines.length} lines`}
+        <button type="button" class="text-button" onClick={() => setExpanded(!isExpanded)}>
+          {isExpanded ? "Show less" : `Show all ${lines.length} lines`}
         </button>
       )}
     </>

@@ -10,7 +10,7 @@ import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 type Sides = Pick<KeyChange, "was" | "now" | "lines" | "binary" | "erased">;
 
-/** The name of a key as a link, its folder softer than its own name. */
+/** A link to a key, with its prefix muted. */
 export function KeyLink({ name }: { readonly name: string }): JSX.Element {
   const cut = name.lastIndexOf("/", name.length - 2) + 1;
   return (
@@ -23,20 +23,20 @@ export function KeyLink({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-/** What a value was, and what it is. */
+/** A change in one line: the old and the new value. */
 export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { readonly of: Sides }): JSX.Element {
-  // An erased value comes as an empty one.
+  // An erased value arrives as an empty one.
   const empty = erased ? "erased" : "empty";
   if (now === null) {
     return (
       <>
         <span class="muted code">{was === "" ? empty : was}</span>
-        <span class="muted"> → </span>gone
+        <span class="muted"> → </span>deleted
       </>
     );
   }
-  if (binary) return <>other bytes</>;
-  if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines`}</>;
+  if (binary) return <>binary value changed</>;
+  if (lines > 1) return <>{was === null ? `new, ${lines} lines` : `${lines} lines changed`}</>;
   return (
     <>
       {was === null ? <span class="muted">new:</span> : <span class="muted code">{was === "" ? empty : was}</span>}
@@ -50,60 +50,58 @@ export function ChangeSummary({ of: { was, now, lines, binary, erased } }: { rea
 const SHORT_MAX = 16;
 
 interface RevertOptions {
-  /** The button is the first choice. */
-  readonly isMain?: boolean;
-  /** The log index to go back to. Missing: the one before the change. */
+  /** The index to revert to. Default: the one before the change. */
   readonly to?: number;
 }
 
-/** The button that gives a key back what it had before a change, and the question below it. */
+/** A button that reverts a change, and its confirmation dialog. */
 export function useRevert(
   change: KeyChange,
-  { isMain = false, to: moment = change.index - 1 }: RevertOptions = {},
-): { readonly button: JSX.Element | null; readonly question: JSX.Element | null } {
+  { to: target = change.index - 1 }: RevertOptions = {},
+): { readonly button: JSX.Element | null; readonly dialog: JSX.Element | null } {
   const [isDialogOpen, setDialog] = useState(false);
   const { key: name, was, now, lines, index } = change;
   const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX;
-  const label = isShort ? `Put ${was} back…` : "Put back…";
-  const what = isShort ? <span class="code">{was}</span> : "its old value";
+
+  const what = isShort ? <span class="code">{was}</span> : "its previous value";
   const key = <span class="code">{name}</span>;
   return {
     button:
       mayWrite && !(change.erased && was === "") ? (
         <button
           type="button"
-          class={isMain ? "" : "text-button"}
+          class="text-button"
           hidden={isDialogOpen}
-          aria-label={`${label} ${name}`}
+          aria-label={`Revert ${name}`}
           onClick={() => setDialog(true)}
         >
-          {label}
+          Revert…
         </button>
       ) : null,
-    question: isDialogOpen ? (
+    dialog: isDialogOpen ? (
       <ConfirmDialog
-        confirmLabel="Put it back"
+        confirmLabel="Revert"
         onConfirm={async () => {
-          const done = await revertKey(name, { to: moment, cas: now === null ? 0 : index });
-          return recordKeyAction("Put back", { name, index: done, isDeleted: was === null });
+          const done = await revertKey(name, { to: target, cas: now === null ? 0 : index });
+          return recordKeyAction("Reverted", { name, index: done, isDeleted: was === null });
         }}
         onClose={() => setDialog(false)}
       >
         {was === null ? (
-          <>Delete {key}, which did not exist then?</>
+          <>Delete {key}, which did not exist before?</>
         ) : (
           <>
-            Put {what} back into {key}?
+            Revert {key} to {what}?
           </>
         )}{" "}
-        If somebody has changed it since, nothing happens.
+        If the key has changed again since, nothing is written.
       </ConfirmDialog>
     ) : null,
   };
 }
 
-/** The name of a key. It wraps behind a slash rather than within a word. */
+/** A key name that wraps after a slash rather than within a word. */
 export function Path({ of: name }: { readonly of: string }): JSX.Element {
   return (
     <>

@@ -12,10 +12,9 @@ import { ChangePanel, Conflict, type Outcome } from "./change-panel.tsx";
 import { TextEditor } from "./text-editor.tsx";
 
 export interface KeyEditorOptions {
-  /** Under which the draft is kept. */
   readonly name: string;
   readonly draft: Draft;
-  /** The key as it is now. Undefined: there is none. */
+  /** The current key; undefined: it does not exist. */
   readonly latest: Key | undefined;
   /** Reads the key again. */
   readonly reload: () => void;
@@ -29,7 +28,7 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
   const syntax = syntaxOf(name, base.value);
   const syntaxError = useSyntaxCheck(text, syntax);
   const isChanged = isChangedByOthers(draft, latest);
-  // Another client wrote the same value, or the answer to a save was lost. Neither needs a decision.
+  // Another client wrote the same value, or the response to a save was lost. Neither is a conflict.
   const isSame = latest !== undefined && latest.modify_index > base.index && latest.value === text;
   useEffect(() => {
     if (!isSame) return;
@@ -45,21 +44,21 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
       const index = await writeKey({ name, value, flags, cas });
       saveDraft(name, { text: value, base: { value, index, flags } });
       const action = recordKeyAction("Saved", { name, index, isDeleted: false });
-      // After a quick second save the key as it is now may not have been read again.
+      // After a quick second save, `latest` may not have been reloaded yet.
       const before = latest !== undefined && latest.modify_index > base.index ? latest.value : base.value;
-      const undo = (): void => void takeBack(action, { value: before ?? "", index, flags });
-      const hasWayBack = latest !== undefined && before !== null;
-      const change = hasWayBack ? { change: { lines: difference(before, value), undo } } : {};
+      const undo = (): void => void undoSave(action, { value: before ?? "", index, flags });
+      const isUndoable = latest !== undefined && before !== null;
+      const change = isUndoable ? { change: { lines: difference(before, value), undo } } : {};
       setOutcome({ kind: "saved", ms: serverTime(), index, ...change });
     } catch (cause) {
-      // The answer to a conflict is the key as it is now, which the reload brings.
+      // The reload fetches the current key, which shows the conflict.
       const isConflict = cause instanceof RequestError && cause.code === "cas_conflict";
       setOutcome(isConflict ? { kind: "none" } : { kind: "failed", message: errorMessage(cause) });
     }
     reload();
   };
   /** `before`: the value before the change with this index. */
-  const takeBack = async (action: Action, before: Draft["base"]): Promise<void> => {
+  const undoSave = async (action: Action, before: Draft["base"]): Promise<void> => {
     try {
       const index = await revertKey(name, { to: before.index - 1, cas: before.index });
       removeAction(action);
@@ -97,10 +96,7 @@ export function KeyEditor({ name, draft, latest, reload }: KeyEditorOptions): JS
   );
 }
 
-/**
- * Their change counts when it gave another value than both the one that the edit began from and the one that it leads
- * to.
- */
+/** Another client's change is a conflict if its value differs from both the draft and the draft's base. */
 function isChangedByOthers({ text, base }: Draft, latest: Key | undefined): boolean {
   if (latest === undefined) return true;
   return latest.modify_index > base.index && latest.value !== base.value && latest.value !== text;
@@ -112,15 +108,15 @@ const DEBOUNCE_MS = 250;
 export function useSyntaxCheck(text: string, syntax: Syntax): SyntaxProblem | undefined {
   const [syntaxError, setFault] = useState<SyntaxProblem | undefined>(undefined);
   useEffect(() => {
-    let isOver = false;
+    let isCancelled = false;
     const check = async (): Promise<void> => {
-      // Where the reader of YAML cannot be loaded there is no check.
+      // If the YAML parser cannot be loaded, there is no check.
       const found = await checkSyntax(text, syntax).catch(() => undefined);
-      if (!isOver) setFault(found);
+      if (!isCancelled) setFault(found);
     };
     const timer = setTimeout(() => void check(), DEBOUNCE_MS);
     return () => {
-      isOver = true;
+      isCancelled = true;
       clearTimeout(timer);
     };
   }, [text, syntax]);

@@ -2,7 +2,7 @@ import { signal } from "@preact/signals";
 import type { JSX, RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { readRows, type KeyRow, type KeyRows } from "../api/keys.ts";
-import { known, useLive, type Live, type LiveSource } from "../state/live.ts";
+import { cached, useLive, type Live, type LiveSource } from "../state/live.ts";
 import { selectedKeys, isSelected, setSelected } from "../state/selected-keys.ts";
 import { useRowKeys, useScrollAnchor, useVisibleRange, width } from "./virtual-list.ts";
 import { to } from "../router.ts";
@@ -10,7 +10,7 @@ import { bytes } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 import { IndexTime } from "./index-time.tsx";
 
-/** Rows that are asked for together. */
+/** Rows per request. */
 const CHUNK = 100;
 
 export interface KeyFilterOptions {
@@ -19,7 +19,7 @@ export interface KeyFilterOptions {
   readonly searchText: string;
 }
 
-export function KeyListHeader({ last = "Changed" }: { readonly last?: string }): JSX.Element {
+export function KeyListHeader({ last = "Modified" }: { readonly last?: string }): JSX.Element {
   return (
     <div class="keys-head" aria-hidden="true">
       <div class="key-columns">
@@ -36,7 +36,7 @@ function rowHeight(): number {
   return width.value === "narrow" ? 3.5 : 2;
 }
 
-/** Rows that are all known, such as those of a search. */
+/** A list whose rows are all loaded, such as search results. */
 export function FoundKeys({
   rows,
   prefix,
@@ -61,7 +61,7 @@ export function FoundKeys({
 
 interface LinesOptions {
   readonly list: RefObject<HTMLUListElement | null>;
-  /** Undefined: the row is not read yet. */
+  /** Undefined: the row is not loaded yet. */
   readonly rows: readonly (KeyRow | undefined)[];
   readonly prefix: string;
   readonly searchText: string;
@@ -85,21 +85,21 @@ function listClass(): string {
   return `keys ${selectedKeys.value.size > 0 ? "picking" : ""}`;
 }
 
-/** How many keys each prefix has, as the last answer said. */
+/** The number of keys under each prefix, from the last response. */
 const totals = signal<ReadonlyMap<string, number>>(new Map());
 
 export function totalOf(prefix: string): number | undefined {
   return totals.value.get(prefix);
 }
 
-/** All keys below a prefix at any depth. Only rows that are seen are drawn, and asked for. */
+/** All keys under a prefix. Only visible rows are requested and rendered. */
 export function AllKeys({ prefix, total }: { readonly prefix: string; readonly total: number }): JSX.Element {
   const list = useRef<HTMLUListElement>(null);
   const { first, end, height } = useVisibleRange(list, total, rowHeight());
   const [from, until] = [Math.floor(first / CHUNK), Math.ceil(end / CHUNK)];
   const chunks = Array.from({ length: Math.max(0, until - from) }, (_, place) => from + place);
   const rows = chunks.flatMap((chunk) => {
-    const read = known(rowsOf(prefix, chunk))?.rows ?? [];
+    const read = cached(rowsOf(prefix, chunk))?.rows ?? [];
     return Array.from({ length: CHUNK }, (_, place) => read[place]);
   });
   useScrollAnchor(
@@ -119,7 +119,7 @@ export function AllKeys({ prefix, total }: { readonly prefix: string; readonly t
   );
 }
 
-/** Reads the rows of one chunk, for as long as it is there. */
+/** Keeps one chunk loaded while it is mounted. */
 function Chunk({ prefix, chunk }: { readonly prefix: string; readonly chunk: number }): null {
   useRows(prefix, chunk);
   return null;
@@ -133,7 +133,7 @@ function rowsOf(prefix: string, chunk: number): LiveSource<KeyRows> {
   };
 }
 
-/** The rows of one chunk. The first one tells as well whether there is any key. */
+/** The rows of one chunk, and the total number of keys. */
 export function useRows(prefix: string, chunk: number): Live<KeyRows> {
   const found = useLive(rowsOf(prefix, chunk));
   const total = found.data?.total;
@@ -144,7 +144,7 @@ export function useRows(prefix: string, chunk: number): Live<KeyRows> {
   return found;
 }
 
-/** The text, with the searched words marked. */
+/** The text with the search match highlighted. */
 function Marked({ text, searchText }: { readonly text: string; readonly searchText: string }): JSX.Element {
   const at = searchText === "" ? -1 : text.toLowerCase().indexOf(searchText.toLowerCase());
   if (at === -1) return <>{text}</>;
@@ -159,9 +159,9 @@ function Marked({ text, searchText }: { readonly text: string; readonly searchTe
 }
 
 export interface KeyRowOptions {
-  /** Undefined: it is not read yet. */
+  /** Undefined: it is not loaded yet. */
   readonly row: KeyRow | undefined;
-  /** Its folder is known from the heading and not repeated. */
+  /** The heading shows the prefix, so rows omit it. */
   readonly prefix: string;
   readonly searchText: string;
 }
@@ -173,10 +173,10 @@ export function KeyLine({ row: read, prefix, searchText }: KeyRowOptions): JSX.E
   if (row === undefined) return <li />;
   const { key, size, text, modify_index: index, session, expires } = row;
   const rest = key.slice(prefix.length) || key;
-  // A key may end in a slash: its last part is then the part before it.
+  // A key may end in a slash: its last segment is then the one before it.
   const cut = rest.lastIndexOf("/", rest.length - 2) + 1;
   return (
-    // After a jump the elements wait, out of sight, for the rows that they will show.
+    // After a jump, the elements stay hidden until their rows are loaded.
     <li class={read === undefined ? "unread" : isSelected(key) ? "picked" : ""}>
       <input
         type="checkbox"

@@ -5,17 +5,21 @@ import { plural } from "../text/numbers.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 interface MaintenanceDialogOptions {
-  /** It is in maintenance now, and the question is about its end. */
+  /** The dialog ends the maintenance instead of starting it. */
   readonly isInMaintenance: boolean;
-  /** What will follow. */
+  /** The consequences. */
   readonly children: ComponentChildren;
-  /** Starts the maintenance for a reason, or ends it without one. */
+  /** Starts the maintenance with a reason, or ends it without one. */
   readonly write: (reason: string | undefined) => Promise<void>;
   readonly onClose: () => void;
 }
 
-/** Asks for a reason, and starts or ends a maintenance. */
-export function MaintenanceDialog({ isInMaintenance, children, write, onClose }: MaintenanceDialogOptions): JSX.Element {
+export function MaintenanceDialog({
+  isInMaintenance,
+  children,
+  write,
+  onClose,
+}: MaintenanceDialogOptions): JSX.Element {
   const [reason, setReason] = useState("");
   return (
     <ConfirmDialog
@@ -24,7 +28,7 @@ export function MaintenanceDialog({ isInMaintenance, children, write, onClose }:
         !isInMaintenance && (
           <input
             aria-label="Reason"
-            placeholder="Reason, for others"
+            placeholder="Reason"
             value={reason}
             onInput={(event) => setReason(event.currentTarget.value)}
           />
@@ -38,24 +42,36 @@ export function MaintenanceDialog({ isInMaintenance, children, write, onClose }:
   );
 }
 
-/** Whether the instance itself was taken out, and not only the machine on which it runs. */
+/** Whether the instance itself is in maintenance, and not only its node. */
 export function hasOwnMaintenance({ checks }: Pick<Instance, "checks">): boolean {
   return checks.some(({ name }) => name.startsWith("_service_maintenance:"));
 }
 
+/** Whether service discovery returns the instance. */
+export function isUsable({ status }: Pick<Instance, "status">): boolean {
+  return status === "passing" || status === "warning";
+}
+
 export interface MaintenanceOptions {
   readonly service: string;
-  /** The ids of one instance, or of all that change. */
+  /** The IDs of the affected instances. */
   readonly instances: readonly string[];
-  /** The service has no others. */
-  readonly isWhole: boolean;
+  /** The service has no other usable instance. */
+  readonly isLast: boolean;
   readonly isInMaintenance: boolean;
   readonly reload: () => void;
   readonly onClose: () => void;
 }
 
-/** The maintenance of instances of one service. */
-export function Maintenance({ service, instances, isWhole, isInMaintenance, reload, onClose }: MaintenanceOptions): JSX.Element {
+/** Starts or ends the maintenance of instances of one service. */
+export function Maintenance({
+  service,
+  instances,
+  isLast,
+  isInMaintenance,
+  reload,
+  onClose,
+}: MaintenanceOptions): JSX.Element {
   const write = async (reason: string | undefined): Promise<void> => {
     try {
       for (const instance of instances) await setInstanceMaintenance({ service, instance }, reason);
@@ -65,18 +81,18 @@ export function Maintenance({ service, instances, isWhole, isInMaintenance, relo
   };
   const [first = ""] = instances;
   const isOne = instances.length === 1;
-  const whom = isOne ? <b>{first}</b> : plural(instances.length, "instance");
+  const target = isOne ? <b>{first}</b> : plural(instances.length, "instance");
   return (
     <MaintenanceDialog {...{ isInMaintenance, write, onClose }}>
       {isInMaintenance ? (
         <>
-          End the maintenance of {whom}? Clients get {isOne ? "it" : "them"} again as soon as {isOne ? "its" : "their"}{" "}
-          checks pass.
+          End the maintenance of {target}? {isOne ? "It returns" : "They return"} to service discovery as soon as{" "}
+          {isOne ? "its" : "their"} checks pass.
         </>
       ) : (
         <>
-          Start maintenance of {whom}? Clients get {isWhole ? "no instance" : "only the other instances"} until you end
-          it.
+          Start maintenance of {target}? {isOne ? "It is" : "They are"} removed from service discovery until you end it.
+          {isLast && <b class="red"> {service} will have no usable instance.</b>}
         </>
       )}
     </MaintenanceDialog>

@@ -1,59 +1,55 @@
 import type { JSX } from "preact";
-import type { OutageGroup } from "../api/outages.ts";
-import { to as addressOf } from "../router.ts";
-import { plural } from "../text/numbers.tsx";
+import type { Outage } from "../api/outages.ts";
+import { causeText } from "../text/causes.ts";
 import { duration, Time } from "../text/times.tsx";
+import { RecentChanges } from "./recent-changes.tsx";
+import { ServiceNames } from "./service-names.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 
-/** So many services are named. More are counted. */
-const NAMED_MAX = 3;
+export function outageKey({ cause, from, down, hurt }: Outage): string {
+  return `${cause.kind} ${cause.name} ${from ?? ""} ${down[0] ?? hurt[0] ?? ""}`;
+}
 
-/** Failures with one cause are one item: who was down, for how long, and why. */
-export function OutageItem({ of: { cause, output, from, to, down, hurt } }: { readonly of: OutageGroup }): JSX.Element {
-  const isOver = to !== Infinity;
-  const what = cause.kind === "machine" ? `${cause.name} was silent` : output;
-  const isNamed = cause.kind !== "address" || output.includes(cause.name);
+/** One outage as a list item: its cause, its time, the affected services, and the changes of keys around it. */
+export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element {
+  const { cause, output, from, to, down, hurt, unavailable, all, before = [], during = [] } = outage;
+  const recovered = all - down.length - hurt.length - unavailable.length;
+  const isTruncated = outage.changes_truncated;
   return (
     <li class="with-icon">
-      <StatusIcon of={down.length > 0 ? "critical" : "warning"} />
-      <b>
-        {down.length > 0 && <Who names={down} are={isOver ? ["was down", "were down"] : ["is down", "are down"]} />}
-        {down.length > 0 && hurt.length > 0 && ", "}
-        {hurt.length > 0 && <Who names={hurt} are={isOver ? ["was hurt", "were hurt"] : ["is hurt", "are hurt"]} />}
-      </b>
-      <span class="muted">
-        {Number.isFinite(from) ? <Time of={from} before={isOver ? "" : "since "} /> : "since before the oldest change"}
-        {isOver && Number.isFinite(from) && `, for ${duration(to - from)}`}
-        {isOver && !Number.isFinite(from) && <Time of={to} before=" until " />}
-      </span>
-      {(what !== "" || !isNamed) && (
-        <p>
-          {!isNamed && `Waited for ${cause.name}. `}
-          {what}
-        </p>
-      )}
+      <StatusIcon of={down.length > 0 ? "critical" : hurt.length > 0 ? "warning" : "maintenance"} />
+      <b>{causeText(cause, to !== null)}</b>
+      <Period from={from} to={to} />
+      {cause.kind === "address" && <p>{output}</p>}
+      {cause.kind === "maintenance" && output !== "" && <p>Reason: {output}</p>}
+      <ServiceNames state="down" names={down} />
+      <ServiceNames state="unavailable" names={unavailable} />
+      <ServiceNames state="degraded" names={hurt} expandedMax={3} />
+      {recovered > 0 && <p>{recovered} more no longer affected.</p>}
+      <RecentChanges title="Changes before the outage" changes={before} since={from} isTruncated={isTruncated} />
+      <RecentChanges
+        title="Changes during the outage"
+        changes={during}
+        since={from}
+        isTruncated={isTruncated && before.length === 0}
+      />
     </li>
   );
 }
 
-interface WhoOptions {
-  readonly names: readonly string[];
-  readonly are: readonly [one: string, plural: string];
-}
-
-function Who({ names, are: [is, are] }: WhoOptions): JSX.Element {
-  if (names.length > NAMED_MAX) return <>{`${plural(names.length, "service")} ${are}`}</>;
+function Period({ from, to }: Pick<Outage, "from" | "to">): JSX.Element {
+  const start = from === null ? "before the oldest retained change" : <Time of={Date.parse(from)} hasSeconds />;
   return (
-    <>
-      {names.map((name, place) => (
-        <span key={name}>
-          {place > 0 && (place === names.length - 1 ? " and " : ", ")}
-          <a href={addressOf("service", { name })} data-row>
-            {name}
-          </a>
-        </span>
-      ))}{" "}
-      {names.length === 1 ? is : are}
-    </>
+    <span class="muted period">
+      {to === null ? (
+        <>ongoing since {start}</>
+      ) : from === null ? (
+        <Time of={Date.parse(to)} before="until " hasSeconds />
+      ) : (
+        <>
+          {start}, for {duration(Date.parse(to) - Date.parse(from))}
+        </>
+      )}
+    </span>
   );
 }

@@ -1,6 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
 
-/** Figures that change slowly: a name and a value each. */
 export function PropertyList({
   of: rows,
 }: {

@@ -3,7 +3,7 @@ import type { Permissions, PermissionQuery } from "../api/permissions.ts";
 import { to } from "../router.ts";
 import { impersonation } from "../state/token.ts";
 
-/** Stands where the buttons would be, and leads to the reason. */
+/** Shown instead of the buttons, with a link to the reason. */
 export function ReadOnly({
   permissions,
   of: { resource, name },
@@ -11,7 +11,7 @@ export function ReadOnly({
   readonly permissions: Permissions;
   readonly of: PermissionQuery;
 }): JSX.Element | null {
-  // What another token may do is not what the reader may.
+  // The banner already says that the view is read-only.
   if (impersonation.value !== undefined) return null;
   const token = permissions.token?.description ?? "";
   return (
@@ -23,7 +23,7 @@ export function ReadOnly({
           Token <b>{token}</b>
         </>
       )}{" "}
-      may only read here.{" "}
+      has read-only access.{" "}
       <a class="link" href={to("access", { resource, name, may: "write" })}>
         Why?
       </a>

@@ -3,7 +3,7 @@ import type { ServiceDetail } from "../api/services.ts";
 import { Time } from "../text/times.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 
-/** What became of instances, with the first line of the check that said so. */
+/** Status changes of instances, with the first line of the check output. */
 export function StatusChanges({ events }: Pick<ServiceDetail, "events">): JSX.Element {
   return (
     <ul class="items">

@@ -7,20 +7,20 @@ export interface TextEditorOptions {
   readonly label: string;
   readonly text: string;
   readonly syntax: Syntax;
-  /** Numbers of lines that differ from the stored value, and of the one with a fault; from 1. */
+  /** The lines that differ from the stored value, numbered from 1 like `errorLine`. */
   readonly changed: ReadonlySet<number>;
   readonly errorLine: number | undefined;
   readonly onInput: (text: string) => void;
 }
 
-/** Whether a field can be as large as its text by itself. If not, the same text below it makes the room. */
+/** Whether a textarea can size itself to its content. If not, a hidden copy of the text does that. */
 const IS_GROWING = CSS.supports("field-sizing", "content");
 
-/** A field over the same text in colours. */
+/** A textarea over a highlighted copy of its text. */
 export function TextEditor(options: TextEditorOptions): JSX.Element {
   const { label, text, syntax, changed, errorLine, onInput } = options;
   const field = useRef<HTMLTextAreaElement>(null);
-  // At once: the next key that is pressed belongs to the text.
+  // A layout effect, so that the next keystroke goes into the text.
   useLayoutEffect(() => {
     field.current?.focus({ preventScroll: true });
     field.current?.setSelectionRange(0, 0);
@@ -52,7 +52,7 @@ export function TextEditor(options: TextEditorOptions): JSX.Element {
   );
 }
 
-/** The same text to read. */
+/** The read-only counterpart. */
 export function TextReader({ text, syntax }: { readonly text: string; readonly syntax: Syntax }): JSX.Element {
   return (
     <div class="value">
@@ -68,10 +68,14 @@ export function TextReader({ text, syntax }: { readonly text: string; readonly s
   );
 }
 
-function LineNumbers({ text, changed, errorLine }: Pick<TextEditorOptions, "text" | "changed" | "faulty">): JSX.Element {
+function LineNumbers({
+  text,
+  changed,
+  errorLine,
+}: Pick<TextEditorOptions, "text" | "changed" | "errorLine">): JSX.Element {
   const count = text.split("\n").length;
   const marked = [...new Set([...changed, ...(errorLine === undefined ? [] : [errorLine])])].toSorted((a, b) => a - b);
-  // One text for all numbers between two marks: a part for each of 50,000 lines would hold up each key that is pressed.
+  // One text node for all numbers between two marks: 50,000 elements would slow down each keystroke.
   return (
     <div class="lines" aria-hidden="true">
       {marked.map((line, place) => (
@@ -86,7 +90,7 @@ function LineNumbers({ text, changed, errorLine }: Pick<TextEditorOptions, "text
   );
 }
 
-/** Those from the first one up to the second, each with the end of its line. */
+/** The numbers from `from` to before `to`, one per line. */
 function numbers(from: number, to: number): string {
   return Array.from({ length: Math.max(0, to - from) }, (_, at) => `${from + at}\n`).join("");
 }

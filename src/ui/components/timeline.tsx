@@ -6,12 +6,12 @@ import { clock, isUtc } from "../text/times.tsx";
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const SPAN = 1440;
-/** The word "now" takes the place of so many minutes in the narrowest column. */
+/** The label "now" covers this many minutes in the narrowest column. */
 const NOW_MINUTES = 330;
-/** A shorter event would not be seen. */
+/** A shorter interval would be invisible. */
 const MINUTES_MIN = 7;
 
-/** The full hours 0, 6, 12 and 18 of the last day as places between 0 and 1440. */
+/** The hours 0, 6, 12 and 18 of the last day, as positions from 0 to 1440. */
 function hours(until: number): readonly { readonly at: number; readonly text: string }[] {
   const offset = isUtc.value ? 0 : -new Date(until).getTimezoneOffset() * MINUTE_MS;
   const last = Math.floor((until + offset) / (6 * HOUR_MS)) * 6 * HOUR_MS - offset;
@@ -22,12 +22,12 @@ function hours(until: number): readonly { readonly at: number; readonly text: st
 
 interface TimelineOptions {
   readonly intervals: readonly Interval[];
-  /** The same in words. */
+  /** The text alternative. */
   readonly summary: string;
   readonly class?: string;
 }
 
-/** The last 24 hours as a line. Where nothing was seen, nothing is drawn. */
+/** A table cell with the last 24 hours. Times without data stay blank. */
 export function Timeline({ intervals, summary, class: more = "" }: TimelineOptions): JSX.Element {
   if (intervals.length === 0) return <td class={more} />;
   const today = serverTime();
@@ -50,12 +50,12 @@ export function Timeline({ intervals, summary, class: more = "" }: TimelineOptio
 export interface TimelineHeaderOptions {
   readonly class?: string;
   /** Whether any row has something to draw. */
-  readonly isSeen: boolean;
+  readonly hasData: boolean;
 }
 
-/** The head of a column of days. */
-export function TimelineHeader({ class: more = "", isSeen }: TimelineHeaderOptions): JSX.Element {
-  if (!isSeen) return <td class={more} />;
+/** The header of a timeline column. */
+export function TimelineHeader({ class: more = "", hasData }: TimelineHeaderOptions): JSX.Element {
+  if (!hasData) return <td class={more} />;
   const marks = hours(serverTime()).filter(({ at }) => at > 40 && at < SPAN - NOW_MINUTES);
   return (
     <th class={`timeline ${more}`}>

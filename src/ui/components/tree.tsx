@@ -6,26 +6,26 @@ import { GroupedNumber } from "../text/numbers.tsx";
 import { width } from "./virtual-list.ts";
 
 export interface TreeOptions {
-  /** The open folder. Its parents and its content are shown. */
+  /** The expanded prefix. Its ancestors and children are shown. */
   readonly open: string;
-  /** The key or folder that the reader looks at. */
+  /** The current key or prefix. */
   readonly here: string;
 }
 
-/** Folders with their number of keys, and the keys beside the one that is open. */
+/** The tree of prefixes with their key counts, and the siblings of the current key. */
 export function Tree(options: TreeOptions): JSX.Element {
   const isWide = width.value !== "narrow";
   return (
-    <nav class="tree" aria-label="Folders">
+    <nav class="tree" aria-label="Prefixes">
       <details open={isWide} key={String(isWide)}>
-        <summary>Folders</summary>
+        <summary>Prefixes</summary>
         <Level prefix="" {...options} />
       </details>
     </nav>
   );
 }
 
-/** Brings the link into the middle of a tree that is longer than the window. */
+/** Scrolls the link to the middle of a tree that is taller than the window. */
 function reveal(link: HTMLElement | null): void {
   const tree = link?.closest<HTMLElement>(".tree");
   if (link === null || tree === null || tree === undefined) return;
@@ -34,8 +34,8 @@ function reveal(link: HTMLElement | null): void {
   tree.scrollTop = link.offsetTop - tree.clientHeight / 2;
 }
 
-/** What the link to the place needs where the reader is. */
-const HERE = { "aria-current": "true", ref: reveal } as const;
+/** Attributes of the link to the current key or prefix. */
+const CURRENT = { "aria-current": "true", ref: reveal } as const;
 
 function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }): JSX.Element | null {
   const { data } = useLive({
@@ -49,7 +49,7 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
     <ul>
       {data.folders.map(({ prefix: at, keys }) => (
         <li key={at}>
-          <a href={to("kv", { prefix: at })} {...(at === here ? HERE : {})}>
+          <a href={to("kv", { prefix: at })} {...(at === here ? CURRENT : {})}>
             <span>{at.slice(prefix.length)}</span>
             <span class="muted">
               <GroupedNumber of={keys} />
@@ -60,7 +60,7 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
       ))}
       {names.map((name) => (
         <li key={name}>
-          <a href={to("key", { name })} {...(name === here ? HERE : {})}>
+          <a href={to("key", { name })} {...(name === here ? CURRENT : {})}>
             <span>{name.slice(prefix.length)}</span>
           </a>
         </li>
@@ -69,11 +69,11 @@ function Level({ prefix, open, here }: TreeOptions & { readonly prefix: string }
   );
 }
 
-/** Each folder on the way to a key as a link. */
+/** A key or prefix, with a link for each ancestor. */
 export function Breadcrumbs({ name }: { readonly name: string }): JSX.Element {
   const parts = name.split("/");
-  const isFolder = parts.at(-1) === "";
-  const last = isFolder ? parts.length - 2 : parts.length - 1;
+  const isPrefix = parts.at(-1) === "";
+  const last = isPrefix ? parts.length - 2 : parts.length - 1;
   return (
     <>
       {parts.slice(0, last).map((part, place) => (
@@ -84,7 +84,7 @@ export function Breadcrumbs({ name }: { readonly name: string }): JSX.Element {
         </span>
       ))}
       {parts[last]}
-      {isFolder && <i>/</i>}
+      {isPrefix && <i>/</i>}
     </>
   );
 }

@@ -4,21 +4,21 @@ import { readBytes, writeKey, type Key } from "../api/keys.ts";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
 
 const TIMES = [
-  ["1h", "for 1 hour"],
-  ["24h", "for 1 day"],
-  ["168h", "for 7 days"],
-  ["", "for good"],
+  ["1h", "1 hour"],
+  ["24h", "1 day"],
+  ["168h", "7 days"],
+  ["", "No expiry"],
 ] as const;
 
-/** Gives a key that ends by itself another time to end, or none. Its value stays. */
+/** Sets or removes the TTL of a key, and keeps its value. */
 export function TtlDialog({ found, onClose }: { readonly found: Key; readonly onClose: () => void }): JSX.Element {
   const [ttl, setTtl] = useState<string>(TIMES[1][0]);
   const { key: name, value, flags, modify_index: cas } = found;
   return (
     <ConfirmDialog
-      confirmLabel="Keep it"
+      confirmLabel="Set TTL"
       fields={
-        <select aria-label="How long" value={ttl} onChange={(event) => setTtl(event.currentTarget.value)}>
+        <select aria-label="TTL" value={ttl} onChange={(event) => setTtl(event.currentTarget.value)}>
           {TIMES.map(([time, label]) => (
             <option key={time} value={time}>
               {label}
@@ -32,7 +32,7 @@ export function TtlDialog({ found, onClose }: { readonly found: Key; readonly on
       }}
       onClose={onClose}
     >
-      Keep this key from now on
+      The new TTL starts now.
     </ConfirmDialog>
   );
 }

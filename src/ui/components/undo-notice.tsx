@@ -5,16 +5,22 @@ import { serverTime } from "../state/server-time.ts";
 import { errorMessage } from "../api/request.ts";
 import { clock } from "../text/times.tsx";
 
-/** Stays where something was done: what, when, and the way back. */
-export function UndoNotice({ action, onClose }: { readonly action: Action; readonly onClose: () => void }): JSX.Element {
-  const [state, setState] = useState({ text: action.text, at: action.at, isOver: false, error: "" });
+/** Reports a completed action where it was started, with an Undo button. */
+export function UndoNotice({
+  action,
+  onClose,
+}: {
+  readonly action: Action;
+  readonly onClose: () => void;
+}): JSX.Element {
+  const [state, setState] = useState({ text: action.text, at: action.at, isUndone: false, error: "" });
   const button = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => button.current?.focus({ preventScroll: true }), []);
   const undo = async (): Promise<void> => {
     try {
       await action.undo();
       removeAction(action);
-      setState({ text: "Undone", at: serverTime(), isOver: true, error: "" });
+      setState({ text: "Undone", at: serverTime(), isUndone: true, error: "" });
     } catch (cause) {
       setState({ ...state, error: errorMessage(cause) });
     }
@@ -25,15 +31,15 @@ export function UndoNotice({ action, onClose }: { readonly action: Action; reado
         <b>
           {state.text} at {clock(state.at, true)}.
         </b>
-        {!state.isOver && (action.note ?? "") !== "" && ` ${action.note}`}
+        {!state.isUndone && (action.note ?? "") !== "" && ` ${action.note}`}
       </p>
       <div class="actions">
-        <button ref={button} type="button" onClick={() => (state.isOver ? onClose() : void undo())}>
-          {state.isOver ? "Close" : "Undo"}
+        <button ref={button} type="button" onClick={() => (state.isUndone ? onClose() : void undo())}>
+          {state.isUndone ? "Close" : "Undo"}
         </button>
-        {!state.isOver && action.open !== undefined && (
+        {!state.isUndone && action.open !== undefined && (
           <a class="button" href={action.open}>
-            Show it
+            Open
           </a>
         )}
       </div>

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { difference } from "../text/diff.ts";
 import { plural } from "../text/numbers.tsx";
 
-/** Equal lines around a change. */
+/** Lines of context around a change. */
 const AROUND = 2;
 
 interface Row {
@@ -11,7 +11,7 @@ interface Row {
   readonly text: string;
 }
 
-/** One text with all that another one changes in it. Long equal parts are folded. */
+/** A unified diff. Long unchanged parts are collapsed. */
 export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: string }): JSX.Element {
   const lines = now.split("\n");
   const rows: (Row | number)[] = [];
@@ -37,7 +37,7 @@ export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: 
     <div class="diff">
       {rows.map((row, place) =>
         typeof row === "number" ? (
-          <p key={place}>{plural(row, "equal line")}</p>
+          <p key={place}>{plural(row, "unchanged line")}</p>
         ) : (
           <div key={place} class={row.sign === "+" ? "now" : row.sign === "−" ? "was" : ""}>
             <span>{row.line || ""}</span>

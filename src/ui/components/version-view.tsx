@@ -18,20 +18,20 @@ export interface VersionViewOptions {
   readonly name: string;
   readonly version: Version | undefined;
   readonly index: number;
-  /** The key as it is now; undefined: it is deleted. */
+  /** The current key; undefined: it is deleted. */
   readonly latest: Key | undefined;
   readonly mayWrite: boolean;
   readonly onDone: (action: Action) => void;
 }
 
-/** What it would change to put an old version back, and the button that does it. */
+/** An old version of a key, its diff against the current value, and the button that reverts to it. */
 export function VersionView({ name, version, index, latest, mayWrite, onDone }: VersionViewOptions): JSX.Element {
   const { data: old, error } = useLive({
     name: `key ${index} ${name}`,
     kind: "past",
     load: async (left) => readKey(name, left, index),
   });
-  /** The key as it was when the reader opened this version. */
+  /** The key as it was when the user opened this version. */
   const [seen] = useState(latest);
   const [failure, setFailure] = useState("");
   if (error !== undefined && version?.erased === true && version.now === "")
@@ -42,7 +42,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
     setFailure("");
     const attempt = async (): Promise<void> => {
       const done = await write();
-      onDone(recordKeyAction("Put back", { name, index: done, isDeleted: false }));
+      onDone(recordKeyAction("Reverted", { name, index: done, isDeleted: false }));
       go(to("key", { name }));
     };
     attempt().catch((cause: unknown) => setFailure(errorMessage(cause)));
@@ -54,10 +54,10 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   return (
     <>
       <p class="description">
-        As it was from {version === undefined ? "then" : changeTime(version)} on
+        {version === undefined ? `Version at index ${index}` : `Version from ${changeTime(version)}`}
         {version !== undefined && version.by_name !== "" && `, saved by ${version.by_name}`}.
       </p>
-      {isChanged && <Changed before={before} now={now} />}
+      {isChanged && <ConcurrentChange before={before} now={now} />}
       <div class="actions">
         {mayWrite && both !== undefined && (
           <button
@@ -66,17 +66,21 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
               finish(async () => writeKey({ name, value: both, flags: old.flags, cas: latest?.modify_index ?? 0 }))
             }
           >
-            Keep this, put the rest back
+            Revert, but keep this change
           </button>
         )}
         {mayWrite && (lines > 0 || latest === undefined) && (
           <button type="button" class={isChanged ? "" : "primary"} onClick={all}>
-            {isChanged ? `Put all ${plural(lines, "line")} back` : latest === undefined ? "Put it back" : "Put this back"}
+            {isChanged
+              ? `Revert ${plural(lines, "line")}`
+              : latest === undefined
+                ? "Restore key"
+                : "Revert to this version"}
           </button>
         )}
         {latest !== undefined && (
           <a class="button" href={to("key", { name })}>
-            {isChanged ? "Leave it" : "Back to now"}
+            {isChanged ? "Cancel" : "Current version"}
           </a>
         )}
         {failure !== "" && (
@@ -85,38 +89,38 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
           </span>
         )}
       </div>
-      <Then name={name} then={then} now={latest === undefined ? undefined : now} />
+      <VersionDiff name={name} then={then} now={latest === undefined ? undefined : now} />
     </>
   );
 }
 
-/** Somebody else's change, made while the reader looked at an old version. */
-function Changed({ before, now }: { readonly before: string; readonly now: string }): JSX.Element {
+/** Another client's change, made while the user was viewing an old version. */
+function ConcurrentChange({ before, now }: { readonly before: string; readonly now: string }): JSX.Element {
   return (
     <div class="note" role="alert">
-      <h2>This key changed while you were reading</h2>
-      <p>Nothing has been put back yet. This is what changed:</p>
+      <h2>This key changed while you were viewing it</h2>
+      <p>Nothing has been reverted yet. The change:</p>
       <Hunks of={difference(before, now)} whose="theirs" />
     </div>
   );
 }
 
-interface ThenOptions {
+interface VersionDiffOptions {
   readonly name: string;
-  /** Null: it is no text. */
+  /** Null: it is binary. */
   readonly then: string | null;
   /** Undefined: the key is deleted. */
   readonly now: string | undefined;
 }
 
-function Then({ name, then, now }: ThenOptions): JSX.Element {
-  if (then === null) return <EmptyState title="This version is not text" />;
+function VersionDiff({ name, then, now }: VersionDiffOptions): JSX.Element {
+  if (then === null) return <EmptyState title="This version is binary" />;
   if (now === undefined) return <TextReader text={then} syntax={syntaxOf(name, then)} />;
   const lines = linesOf(difference(now, then));
   return (
     <>
       <h2 class="changes-what">
-        {lines === 0 ? "It is the same as now" : `Putting it back changes ${plural(lines, "line")}`}
+        {lines === 0 ? "Identical to the current version" : `Reverting changes ${plural(lines, "line")}`}
       </h2>
       <UnifiedDiff was={now} now={then} />
     </>

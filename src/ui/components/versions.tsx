@@ -12,11 +12,11 @@ export function useVersions(name: string): Live<Versions> {
 
 export interface VersionListOptions extends Versions {
   readonly name: string;
-  /** The index of the one that is shown; undefined: the present one. */
+  /** The index of the shown version; undefined: the current one. */
   readonly shown: number | undefined;
 }
 
-/** Stands beside the value: who changed what, and when. On a phone it is one line that opens. */
+/** The versions of a key, beside its value. On a phone it is collapsed. */
 export function VersionList({
   name,
   versions,
@@ -48,7 +48,7 @@ export function VersionList({
                 href={to("key", { name, at: place === 0 ? undefined : String(index) })}
                 {...(isShown ? { "aria-current": "true" } : {})}
               >
-                <span>{place === 0 && version.now !== null ? `Now, since ${at}` : at}</span>
+                <span>{place === 0 && version.now !== null ? `Current, since ${at}` : at}</span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
                   {/* What preceded a version from before the history is not known: it was not "new". */}
@@ -59,8 +59,8 @@ export function VersionList({
           );
         })}
       </ol>
-      {hasMore && <p class="muted">Older ones are in History.</p>}
-      {!hasMore && !isComplete && <p class="muted">Older versions are not known.</p>}
+      {hasMore && <p class="muted">Older versions are in History.</p>}
+      {!hasMore && !isComplete && <p class="muted">Older versions are not retained.</p>}
     </details>
   );
 }

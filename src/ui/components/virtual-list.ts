@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 const narrow = matchMedia("(max-width: 759px)");
 const medium = matchMedia("(max-width: 1279px)");
 
-/** How wide the window is: a phone, a small screen, or more. Some lists have other rows there. */
+/** The current breakpoint. Some lists have other rows on narrow screens. */
 export const width = signal(widthNow());
 
 function widthNow(): "narrow" | "medium" | "wide" {
@@ -14,25 +14,25 @@ function widthNow(): "narrow" | "medium" | "wide" {
 
 for (const query of [narrow, medium]) query.addEventListener("change", () => (width.value = widthNow()));
 
-/** Rows beyond each edge that are drawn as well, so that the keyboard finds the next one. */
-const BEYOND = 12;
+/** Rows that are rendered beyond each edge, so that keyboard navigation finds the next one. */
+const OVERSCAN = 12;
 
-export interface Visible {
+export interface VisibleRange {
   readonly first: number;
-  /** Behind the last one. */
+  /** Exclusive. */
   readonly end: number;
   /** Of one row, in pixels. */
   readonly height: number;
 }
 
-/** Which of `count` rows of one height are drawn. `list` begins where row 0 does. */
+/** Which of `count` rows of equal height to render. `list` begins at row 0. */
 // oxlint-disable-next-line max-params -- the last one is seldom given
 export function useVisibleRange(
   list: RefObject<HTMLElement | null>,
   count: number,
   heightRem: number,
-  beyond = BEYOND,
-): Visible {
+  overscan = OVERSCAN,
+): VisibleRange {
   const [{ first, end }, setRange] = useState({ first: 0, end: Math.min(count, 60) });
   const height = heightRem * rem();
   useLayoutEffect(() => {
@@ -41,13 +41,13 @@ export function useVisibleRange(
       const seen = Math.ceil(innerHeight / height) + 1;
       const from = Math.max(0, Math.min(count - seen, Math.floor(-top / height)));
       setRange((old) => {
-        // Half of the rows beyond an edge may be used up before any are drawn anew.
+        // Half of the overscan may be used up before the range moves.
         const isEnough =
-          old.first <= Math.max(0, from - beyond / 2) && old.end >= Math.min(count, from + seen + beyond / 2);
-        if (isEnough && old.end - old.first <= seen + 2 * beyond) return old;
-        // As many everywhere, so that a jump needs no new rows.
-        const start = Math.max(0, Math.min(count - seen - 2 * beyond, from - beyond));
-        return { first: start, end: Math.min(count, start + seen + 2 * beyond) };
+          old.first <= Math.max(0, from - overscan / 2) && old.end >= Math.min(count, from + seen + overscan / 2);
+        if (isEnough && old.end - old.first <= seen + 2 * overscan) return old;
+        // The same number of rows everywhere, so that a jump creates no elements.
+        const start = Math.max(0, Math.min(count - seen - 2 * overscan, from - overscan));
+        return { first: start, end: Math.min(count, start + seen + 2 * overscan) };
       });
     };
     measure();
@@ -70,13 +70,13 @@ function rem(): number {
 }
 
 /**
- * The keys of the drawn rows, by their names. A row keeps its element while it is drawn, and a new one takes over an
- * element that is free: to change a text takes a fraction of the time that a new element takes. `list` holds the rows.
+ * Preact keys for the rendered rows, by their names. A row keeps its element while it is rendered, and a new row reuses
+ * a free one: changing text is much cheaper than creating elements. `list` contains the rows.
  */
 export function useRowKeys(list: RefObject<HTMLElement | null>, names: readonly string[]): readonly number[] {
   const known = useRef<ReadonlyMap<string, number>>(new Map());
   const made = useRef(0);
-  // With the focus in it an element is not used again: Enter would open another row than the one that was chosen.
+  // No element is reused while the list has the focus: Enter would open another row than the selected one.
   const isFocused = list.current?.contains(document.activeElement) === true;
   const drawn = new Set(names);
   const free = isFocused ? [] : [...known.current].filter(([name]) => !drawn.has(name)).map(([, key]) => key);
@@ -86,13 +86,13 @@ export function useRowKeys(list: RefObject<HTMLElement | null>, names: readonly 
 }
 
 /**
- * Rows that come or go above the window move none that the reader sees. `names` are those of the rows from `first` on;
- * undefined: not read yet. `list` holds them, all of one height in pixels.
+ * Keeps the visible rows in place when rows are added or removed above them. `names` are those of the rows from `first`
+ * on (undefined: not loaded), and `height` is that of a row in pixels.
  */
 export function useScrollAnchor(
   list: RefObject<HTMLElement | null>,
   names: readonly (string | undefined)[],
-  { first, height }: Pick<Visible, "first" | "height">,
+  { first, height }: Pick<VisibleRange, "first" | "height">,
 ): void {
   const top = useRef<{ readonly place: number; readonly name: string | undefined }>({ place: 0, name: undefined });
   useLayoutEffect(() => {

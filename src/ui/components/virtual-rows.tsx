@@ -2,17 +2,17 @@ import { Fragment, type JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { useRowKeys, useVisibleRange, width } from "./virtual-list.ts";
 
-/** Above this only the visible rows of a table are drawn, each one line high. */
+/** Longer tables render only their visible rows, each one line high. */
 const ROWS_DRAWN_MAX = 150;
 
 export interface RowsOptions<T> {
   readonly of: readonly T[];
   readonly nameOf: (item: T) => string;
-  /** Draws a row. What it remembers must name its item, as it may show another one later. */
+  /** Renders a row. Rows are reused for other items, so any state in a row must name its item. */
   readonly children: (item: T, place: { readonly row: number; readonly isOneLine: boolean }) => JSX.Element;
 }
 
-/** The body of a table with a head of one row. */
+/** The body of a table with one header row. */
 export function VirtualRows<T>({ of: items, nameOf, children: draw }: RowsOptions<T>): JSX.Element {
   const body = useRef<HTMLTableSectionElement>(null);
   const isLong = items.length > ROWS_DRAWN_MAX;

@@ -22,9 +22,9 @@ export function Access(): JSX.Element {
     <>
       <h1>Access</h1>
       {isOff ? (
-        <EmptyState title="Access control is off">
+        <EmptyState title="ACLs are disabled">
           <p>
-            Every client may do everything. The setting <code>acl.enabled</code> turns it on, on all servers.
+            Every client has full access. To enable ACLs, set <code>acl.enabled</code> on all servers.
           </p>
         </EmptyState>
       ) : own.data === undefined ? (
@@ -43,28 +43,30 @@ function nameOf({ accessor_id: id, description }: Token): string {
 function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
   const tokens = useLive({ name: "tokens", kind: "acl", load: readTokens });
   const policies = useLive({ name: "policies", kind: "acl", load: readPolicies });
-  const isRefused = tokens.error instanceof RequestError && tokens.error.status === 403;
-  // Whoever asks why a button is not there comes for the answer.
+  const isDenied = tokens.error instanceof RequestError && tokens.error.status === 403;
+  // A user who followed a "Why?" link sees the permission check first.
   const [isWhy] = useState(() => query.value.get("resource") !== null);
-  const question = <PermissionCheck tokens={isRefused ? [] : (tokens.data ?? [])} />;
+  const permissionCheck = <PermissionCheck tokens={isDenied ? [] : (tokens.data ?? [])} />;
   return (
     <>
       <p class="description">
         {token.value === "" ? (
-          "This tab uses no token."
+          "You are using the anonymous token."
         ) : (
           <>
-            This tab uses the token <b>{nameOf(own)}</b>.{" "}
+            Logged in with the token <b>{nameOf(own)}</b>.{" "}
             <button type="button" class="text-button" onClick={() => storeToken("")}>
-              Forget it
+              Log out
             </button>
           </>
         )}
       </p>
-      {(isRefused || isWhy) && question}
-      {isRefused ? (
-        <EmptyState title="Your token may not see the others">
-          <p>To list tokens and policies takes the right to administer access control.</p>
+      {(isDenied || isWhy) && permissionCheck}
+      {isDenied ? (
+        <EmptyState title="Your token may not list tokens">
+          <p>
+            Listing tokens and policies requires the permission <code>acl admin</code>.
+          </p>
         </EmptyState>
       ) : tokens.data === undefined || policies.data === undefined ? (
         <Placeholder error={tokens.error ?? policies.error} />
@@ -72,7 +74,7 @@ function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
         <>
           <section>
             <header>
-              <h2>Let somebody do something</h2>
+              <h2>New token</h2>
             </header>
             <CreateToken
               reload={() => {
@@ -83,7 +85,7 @@ function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
           </section>
           <Tokens tokens={tokens.data} policies={policies.data} own={own} reload={tokens.reload} />
           <Policies policies={policies.data} tokens={tokens.data} reload={policies.reload} />
-          {!isWhy && question}
+          {!isWhy && permissionCheck}
         </>
       )}
     </>
@@ -98,26 +100,26 @@ interface TokensOptions {
 }
 
 function Tokens({ tokens, policies, own, reload }: TokensOptions): JSX.Element {
-  const [isMaking, setMaking] = useState(false);
+  const [isCreating, setCreating] = useState(false);
   // Built-in policies are known from their tokens alone.
   const names = [...new Set([...policies.map(({ name }) => name), ...tokens.flatMap((one) => one.policies)])];
   return (
     <section>
       <header>
         <h2>Tokens</h2>
-        <button type="button" class="text-button" hidden={isMaking} onClick={() => setMaking(true)}>
-          New token…
+        <button type="button" class="text-button" hidden={isCreating} onClick={() => setCreating(true)}>
+          Token from a policy…
         </button>
       </header>
-      {isMaking && <PolicyTokenDialog policies={names} reload={reload} onClose={() => setMaking(false)} />}
+      {isCreating && <PolicyTokenDialog policies={names} reload={reload} onClose={() => setCreating(false)} />}
       <table>
         <thead>
           <tr>
             <th class="w-18">Token</th>
-            <th class="w-8 medium">Id</th>
-            <th>May</th>
-            <th class="w-6 right medium">Ends</th>
-            <th class="w-9">
+            <th class="w-8 medium">Accessor</th>
+            <th>Permissions</th>
+            <th class="w-6 right medium">Expires</th>
+            <th class="w-10">
               <span class="sr-only">Actions</span>
             </th>
           </tr>
@@ -132,8 +134,8 @@ function Tokens({ tokens, policies, own, reload }: TokensOptions): JSX.Element {
   );
 }
 
-/** What a token may do, as a sentence. Policies that are built in are only named. */
-function mayText({ policies: names }: Token, policies: readonly Policy[]): string {
+/** A token's permissions in words. Built-in policies are only named. */
+function permissionsText({ policies: names }: Token, policies: readonly Policy[]): string {
   const texts = names.map((name) => {
     if (name === "global-management") return "everything";
     const policy = policies.find((one) => one.name === name);
@@ -142,7 +144,6 @@ function mayText({ policies: names }: Token, policies: readonly Policy[]): strin
   return texts.length === 0 ? "nothing" : texts.join("; ");
 }
 
-/** Shows the page with the eyes of another token. */
 function impersonate(row: Token, own: Token): void {
   impersonation.value = { accessor: row.accessor_id, name: nameOf(row), own: nameOf(own) };
   go(to("kv"));
@@ -151,36 +152,41 @@ function impersonate(row: Token, own: Token): void {
 interface TokenRowOptions {
   readonly row: Token;
   readonly policies: readonly Policy[];
-  /** The token of the reader. */
+  /** The user's own token. */
   readonly own: Token;
   readonly reload: () => void;
 }
 
 function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element {
-  const { accessor_id: id, expires_at: ends } = row;
+  const { accessor_id: id, expires_at: expires } = row;
   const [isDialogOpen, setDialog] = useState(false);
   return (
     <>
       <tr>
         <th>
           {nameOf(row)}
-          {ends !== null && (
+          {expires !== null && (
             <span class="narrow-detail">
-              <Time of={Date.parse(ends)} before="until " />
+              <Time of={Date.parse(expires)} before="expires " />
             </span>
           )}
         </th>
         <td class="code medium" title={id}>
           {id.slice(0, 8)}
         </td>
-        <td title={row.policies.join(", ")}>{mayText(row, policies)}</td>
-        <td class="right medium">{ends === null ? "never" : <Time of={Date.parse(ends)} />}</td>
+        <td title={row.policies.join(", ")}>{permissionsText(row, policies)}</td>
+        <td class="right medium">{expires === null ? "never" : <Time of={Date.parse(expires)} />}</td>
         <td class="right">
           {id !== own.accessor_id && (
-            <>
-              <button type="button" class="text-button" aria-label={`See as ${nameOf(row)}`} onClick={() => impersonate(row, own)}>
-                See as
-              </button>{" "}
+            <div class="row-actions">
+              <button
+                type="button"
+                class="text-button"
+                aria-label={`View as ${nameOf(row)}`}
+                onClick={() => impersonate(row, own)}
+              >
+                View as
+              </button>
               <button
                 type="button"
                 class="text-button"
@@ -190,7 +196,7 @@ function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element 
               >
                 Delete…
               </button>
-            </>
+            </div>
           )}
         </td>
       </tr>
@@ -205,7 +211,7 @@ function TokenRow({ row, policies, own, reload }: TokenRowOptions): JSX.Element 
               }}
               onClose={() => setDialog(false)}
             >
-              Delete token <b>{nameOf(row)}</b>? Its bearers are refused from then on.
+              Delete token <b>{nameOf(row)}</b>? Requests with this token will be denied.
             </ConfirmDialog>
           </td>
         </tr>

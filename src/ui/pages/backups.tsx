@@ -43,16 +43,18 @@ export function Backups(): JSX.Element {
         <div>
           <h1>Backups</h1>
           <p class="description">
-            {last === undefined ? "No backup is known." : `The last one was taken ${at(Date.parse(last.time))}.`} Konsul
-            keeps no backups: the file goes to the client that asks for it.
+            {last === undefined
+              ? "No backup has been recorded."
+              : `The last backup was taken ${at(Date.parse(last.time))}.`}{" "}
+            Konsul does not store backups: the file goes to the client that requests it.
           </p>
         </div>
         <Actions
           isBusy={busy !== ""}
           onFile={(file) =>
-            attempt("The backup is being checked", async () => setChosen({ file, checked: await checkBackup(file) }))
+            attempt("Validating the backup…", async () => setChosen({ file, checked: await checkBackup(file) }))
           }
-          onSave={() => attempt("The backup is on its way", save)}
+          onSave={() => attempt("Downloading the backup…", save)}
         />
       </div>
       <p class="muted" role="status">
@@ -82,7 +84,7 @@ function Actions({ isBusy, onFile, onSave }: ActionsOptions): JSX.Element {
   const choose = (): void => {
     const file = field.current?.files?.[0];
     if (file !== undefined) onFile(file);
-    // The same file can be chosen again.
+    // Allows choosing the same file again.
     if (field.current !== null) field.current.value = "";
   };
   return (
@@ -95,7 +97,7 @@ function Actions({ isBusy, onFile, onSave }: ActionsOptions): JSX.Element {
       <input ref={field} type="file" hidden aria-label="Backup to restore" onChange={choose} />
       {mayDo(permissions, "backup") ? (
         <button type="button" class="primary" disabled={isBusy} onClick={onSave}>
-          Save a backup
+          Download backup
         </button>
       ) : (
         permissions !== undefined && <ReadOnly permissions={permissions} of={CLUSTER} />
@@ -108,15 +110,15 @@ function BackupTable({ backups }: { readonly backups: readonly Backup[] }): JSX.
   return (
     <section>
       <header>
-        <h2>Taken before</h2>
+        <h2>Previous backups</h2>
       </header>
       <table>
         <thead>
           <tr>
             <th class="w-18">Taken</th>
             <th class="w-6 right">Size</th>
-            <th class="w-8 right medium">Up to index</th>
-            <th>By token</th>
+            <th class="w-8 right medium">Index</th>
+            <th>Token</th>
           </tr>
         </thead>
         <tbody>

@@ -9,7 +9,7 @@ import { useLive } from "../state/live.ts";
 import { errorMessage } from "../api/request.ts";
 import { changeTime, timeOfDay } from "../text/times.tsx";
 
-/** Each change in the chosen time, newest first. */
+/** All changes in the selected time range, newest first. */
 export function ChangeLog(query: ChangeLogQuery): JSX.Element {
   const name = `every ${JSON.stringify(query)}`;
   const { data, error } = useLive({
@@ -40,7 +40,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
         <thead>
           <tr>
             <th class="w-8">Time</th>
-            <th class="w-6 medium">What</th>
+            <th class="w-6 medium">Event</th>
             <th>Name</th>
             <th class="w-18 medium">Change</th>
             <th class="w-8 right medium">By</th>
@@ -55,7 +55,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
       {next !== null && (
         <div class="bar">
           <button type="button" onClick={() => void more()}>
-            Show older ones
+            Load older changes
           </button>
         </div>
       )}
@@ -69,7 +69,8 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
 }
 
 function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
-  const { of, kind, by_name: by } = change;
+  const { of, by_name: by } = change;
+  const kind = change.kind === "back" ? "maintenance ended" : change.kind;
   const what = of === "keys" ? <ChangeSummary of={change} /> : <Text change={change} />;
   return (
     <tr>
@@ -113,22 +114,20 @@ function Text({ change: { was, now, text, of } }: { readonly change: LoggedChang
   return <span class="muted">{of === "cluster" ? "" : text}</span>;
 }
 
-/** `onMore`: missing if all was searched. */
+/** `onMore` is missing if the whole range was searched. */
 function NoChange({ onMore }: { readonly onMore: (() => void) | undefined }): JSX.Element {
   return (
     <EmptyState
-      title={
-        onMore === undefined ? "Nothing like this changed in this time" : "Nothing yet. Older changes are not searched"
-      }
+      title={onMore === undefined ? "No matching changes in this time range" : "No matches among the recent changes"}
     >
       <div class="actions">
         {onMore !== undefined && (
           <button type="button" onClick={onMore}>
-            Search older ones
+            Search older changes
           </button>
         )}
         <button type="button" onClick={() => updateQuery({ q: "", status: "" })}>
-          Show all changes
+          Clear filters
         </button>
       </div>
     </EmptyState>

@@ -1,14 +1,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { createToken, previewRules, writePolicy } from "../api/acl.ts";
+import { errorMessage } from "../api/request.ts";
 import { Command } from "../components/copy.tsx";
 import { to } from "../router.ts";
-import { useLive } from "../state/live.ts";
 import { useDebounced } from "../state/debounce.ts";
-import { errorMessage } from "../api/request.ts";
+import { useLive } from "../state/live.ts";
 import { plural } from "../text/numbers.tsx";
+import { describeRules } from "../text/rules.ts";
 
-const VERBS = [
+const LEVELS = [
   { label: "read", kv: ["read", "list"], service: ["read"] },
   { label: "read and write", kv: ["read", "list", "write"], service: ["read", "register"] },
   {
@@ -17,101 +18,105 @@ const VERBS = [
     service: ["read", "register", "deregister"],
   },
 ] as const;
-const TIMES = [
-  ["12h", "12 hours"],
-  ["720h", "30 days"],
-  ["8760h", "a year"],
-  ["", "ever"],
+
+const SCOPES = [
+  { label: "keys with a prefix", resource: "kv", isAll: false },
+  { label: "all keys", resource: "kv", isAll: true },
+  { label: "services with a prefix", resource: "service", isAll: false },
+  { label: "all services", resource: "service", isAll: true },
 ] as const;
 
-interface Made {
+const TTLS = [
+  { label: "12 hours", ttl: "12h" },
+  { label: "30 days", ttl: "720h" },
+  { label: "1 year", ttl: "8760h" },
+  { label: "never", ttl: "" },
+] as const;
+
+/** One rule of the form. */
+interface Grant {
+  readonly level: (typeof LEVELS)[number];
+  readonly scope: (typeof SCOPES)[number];
+  readonly prefix: string;
+}
+
+const DEFAULT_GRANT: Grant = { level: LEVELS[0], scope: SCOPES[0], prefix: "" };
+
+interface PrefixRule {
+  readonly resource: string;
+  readonly prefix: string;
+  readonly capabilities: readonly string[];
+}
+
+/** Undefined while a prefix is missing: an empty prefix matches every name, which must be an explicit choice. */
+function rulesOf(grants: readonly Grant[]): readonly PrefixRule[] | undefined {
+  if (grants.some(({ scope, prefix }) => !scope.isAll && prefix.trim() === "")) return undefined;
+  return grants.map(({ level, scope: { resource, isAll }, prefix }) => ({
+    resource,
+    prefix: isAll ? "" : prefix.trim(),
+    capabilities: level[resource],
+  }));
+}
+
+interface Created {
   readonly secret: string;
-  readonly address: string;
+  readonly url: string;
 }
 
-/** What the token may do with names that begin alike. */
-interface Part {
-  /** The place of its verb in the list above. */
-  readonly verb: number;
-  readonly what: "kv" | "service";
-  readonly below: string;
-}
-const FIRST: Part = { verb: 1, what: "kv", below: "" };
-
-function ruleOf({ verb, what, below }: Part): object {
-  return { resource: what, prefix: below, capabilities: VERBS[verb]?.[what] ?? [] };
+async function createWithPolicy(description: string, rules: readonly PrefixRule[], ttl: string): Promise<Created> {
+  const suffix = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? "";
+  const name = `${description.replaceAll(/[^\w.-]+/g, "-")}-${suffix}`;
+  await writePolicy({ name, description: `For ${description}`, rules });
+  const secret = await createToken({ description, policies: [name], ttl });
+  const { resource, prefix } = rules[0] ?? {};
+  return { secret, url: location.origin + (resource === "kv" ? to("kv", { prefix }) : to("services", { q: prefix })) };
 }
 
-interface Sentence {
-  readonly who: string;
-  readonly parts: readonly Part[];
-  readonly ttl: string;
-}
-
-async function makeToken({ who, parts, ttl }: Sentence): Promise<Made> {
-  const mark = crypto.getRandomValues(new Uint32Array(1))[0]?.toString(36) ?? "";
-  const name = `${who.replaceAll(/[^\w.-]+/g, "-")}-${mark}`;
-  await writePolicy({ name, description: `For ${who}`, rules: parts.map(ruleOf) });
-  const secret = await createToken({ description: who, policies: [name], ttl });
-  const { what, below } = parts[0] ?? FIRST;
-  const path = what === "kv" ? to("kv", { prefix: below }) : to("services", { q: below });
-  return { secret, address: `${location.origin}${path}` };
-}
-
-/** A token by example: one sentence makes it and its policy, and what the sentence means now stands below. */
+/** Creates a token with a policy of its own, and previews what it gives access to. */
 export function CreateToken({ reload }: { readonly reload: () => void }): JSX.Element {
-  const [who, setWho] = useState("");
-  const [parts, setParts] = useState<readonly Part[]>([FIRST]);
-  const [ttl, setTtl] = useState("720h");
-  const [made, setMade] = useState<Made | undefined>(undefined);
+  const [name, setName] = useState("");
+  const [grants, setGrants] = useState<readonly Grant[]>([DEFAULT_GRANT]);
+  const [expiry, setExpiry] = useState<(typeof TTLS)[number]>(TTLS[1]);
+  const [created, setCreated] = useState<Created | undefined>(undefined);
   const [error, setError] = useState("");
-  const make = async (event: Event): Promise<void> => {
+  const rules = rulesOf(grants);
+  const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     setError("");
     try {
-      setMade(await makeToken({ who, parts, ttl }));
+      if (rules === undefined) throw new Error("Enter a prefix, or choose all keys or all services");
+      setCreated(await createWithPolicy(name, rules, expiry.ttl));
       reload();
     } catch (cause) {
       setError(errorMessage(cause));
     }
   };
-  if (made !== undefined) return <MadeToken who={who} made={made} onClose={() => setMade(undefined)} />;
+  if (created !== undefined) return <CreatedToken name={name} {...created} onClose={() => setCreated(undefined)} />;
   return (
-    <form onSubmit={(event) => void make(event)}>
-      {parts.map((part, place) => (
+    <form onSubmit={(event) => void submit(event)}>
+      <div class="inline-form token-rule">
+        <label for="token-name">Token name</label>
+        <input id="token-name" required value={name} onInput={(event) => setName(event.currentTarget.value)} />
+        <span class="field">
+          <span class="muted">Expires</span>
+          <Select label="Expires" value={expiry} options={TTLS} onChange={setExpiry} />
+        </span>
+      </div>
+      {grants.map((grant, place) => (
         <div class="inline-form token-rule" key={place}>
-          {place === 0 ? (
-            <>
-              <label for="let-who">Let</label>
-              <input
-                id="let-who"
-                required
-                placeholder="build"
-                value={who}
-                onInput={(event) => setWho(event.currentTarget.value)}
-              />
-            </>
-          ) : (
-            <span>and</span>
-          )}
-          <PartFields part={part} id={`let-below-${place}`} onChange={(next) => setParts(parts.with(place, next))} />
-          {place === 0 ? (
-            <>
-              <span>for</span>
-              <Choice label="for" value={ttl} options={TIMES} onChange={setTtl} />
-            </>
-          ) : (
-            <button type="button" class="text-button" onClick={() => setParts(parts.toSpliced(place, 1))}>
-              Leave this out
+          <GrantFields grant={grant} onChange={(next) => setGrants(grants.with(place, next))} />
+          {grants.length > 1 && (
+            <button type="button" class="text-button" onClick={() => setGrants(grants.toSpliced(place, 1))}>
+              Remove rule
             </button>
           )}
         </div>
       ))}
-      <Meaning parts={parts} />
+      {rules !== undefined && <Preview rules={rules} />}
       <div class="bar">
-        <button class="primary">Let it</button>
-        <button type="button" class="text-button" onClick={() => setParts([...parts, { ...FIRST, verb: 0 }])}>
-          And something else, too
+        <button class="primary">Create token</button>
+        <button type="button" class="text-button" onClick={() => setGrants([...grants, DEFAULT_GRANT])}>
+          Add rule
         </button>
       </div>
       {error !== "" && (
@@ -123,122 +128,109 @@ export function CreateToken({ reload }: { readonly reload: () => void }): JSX.El
   );
 }
 
-interface PartFieldsOptions {
-  readonly part: Part;
-  readonly id: string;
-  readonly onChange: (part: Part) => void;
+interface GrantFieldsOptions {
+  readonly grant: Grant;
+  readonly onChange: (grant: Grant) => void;
 }
 
-function PartFields({ part, id, onChange }: PartFieldsOptions): JSX.Element {
+function GrantFields({ grant, onChange }: GrantFieldsOptions): JSX.Element {
   return (
     <>
-      <Choice
-        label="do"
-        value={String(part.verb)}
-        options={VERBS.map(({ label }, place) => [String(place), label])}
-        onChange={(value) => onChange({ ...part, verb: Number(value) })}
-      />
-      <Choice
-        label="with"
-        value={part.what}
-        options={[
-          ["kv", "keys"],
-          ["service", "services"],
-        ]}
-        onChange={(value) => onChange({ ...part, what: value === "kv" ? "kv" : "service" })}
-      />
-      <label for={id}>below</label>
-      <input
-        id={id}
-        class="code"
-        placeholder={part.what === "kv" ? "config/web/" : "web"}
-        spellcheck={false}
-        autocomplete="off"
-        value={part.below}
-        onInput={(event) => onChange({ ...part, below: event.currentTarget.value })}
-      />
+      <span class="muted">Allow to</span>
+      <Select label="Access" value={grant.level} options={LEVELS} onChange={(level) => onChange({ ...grant, level })} />
+      <Select label="Scope" value={grant.scope} options={SCOPES} onChange={(scope) => onChange({ ...grant, scope })} />
+      {!grant.scope.isAll && (
+        <input
+          class="code"
+          aria-label="Prefix"
+          placeholder="Prefix (required)"
+          spellcheck={false}
+          autocomplete="off"
+          value={grant.prefix}
+          onInput={(event) => onChange({ ...grant, prefix: event.currentTarget.value })}
+        />
+      )}
     </>
   );
 }
 
-/** What the sentence opens now, and what stays closed. */
-function Meaning({ parts }: { readonly parts: readonly Part[] }): JSX.Element | null {
-  const searchText = useDebounced(JSON.stringify(parts.map(ruleOf)));
-  const { data } = useLive({
-    name: `preview ${searchText}`,
-    kind: "kv",
-    load: async (left) => previewRules(searchText, left),
-  });
-  const verb = parts.length === 1 ? VERBS[parts[0]?.verb ?? 0]?.label : "read";
-  if (data === undefined) return null;
-  const { keys, services } = data;
-  const shown = keys.folders.reduce((sum, folder) => sum + folder.keys, 0);
+/** The rules in words, and the existing keys and services that they do and do not cover. */
+function Preview({ rules }: { readonly rules: readonly PrefixRule[] }): JSX.Element {
+  const json = useDebounced(JSON.stringify(rules));
+  const { data } = useLive({ name: `preview ${json}`, kind: "kv", load: async (left) => previewRules(json, left) });
+  const listed = data?.keys.folders.reduce((sum, { keys }) => sum + keys, 0) ?? 0;
   return (
-    <div class="token-preview" role="status">
-      <div>
-        <h3>It may {verb}</h3>
-        <ul>
-          {keys.folders.map((folder) => (
-            <li key={folder.prefix}>
-              <span class="code">{folder.prefix}</span>
-              <span>{plural(folder.keys, "key")}</span>
-            </li>
-          ))}
-          {shown < keys.open && <li>{plural(keys.open - shown, "more key")}</li>}
-          {services.open > 0 && <li>{plural(services.open, "service")}</li>}
-          {keys.open + services.open === 0 && <li>nothing that is there yet</li>}
-        </ul>
-      </div>
-      <div>
-        <h3>It may not</h3>
-        <ul>
-          <li>
-            <span>see other keys</span>
-            <span>{plural(keys.total - keys.open, "key")}</span>
-          </li>
-          <li>
-            <span>see other services</span>
-            <span>{plural(services.total - services.open, "service")}</span>
-          </li>
-          <li>see machines, servers and tokens</li>
-        </ul>
-      </div>
+    <div role="status">
+      <p class="answer">
+        The token may <b>{describeRules(rules.map((rule) => ({ ...rule, exact: null, glob: null })))}</b>, including
+        those created later.
+      </p>
+      {data !== undefined && (
+        <div class="token-preview">
+          <div>
+            <h3>Accessible now</h3>
+            <ul>
+              {data.keys.folders.map(({ prefix, keys }) => (
+                <li key={prefix}>
+                  <span class="code">{prefix}</span>
+                  <span>{plural(keys, "key")}</span>
+                </li>
+              ))}
+              {listed < data.keys.open && <li>{plural(data.keys.open - listed, "more key")}</li>}
+              {data.services.open > 0 && <li>{plural(data.services.open, "service")}</li>}
+              {data.keys.open + data.services.open === 0 && <li>nothing yet</li>}
+            </ul>
+          </div>
+          <div>
+            <h3>Not granted</h3>
+            <ul>
+              {data.keys.total > data.keys.open && <li>{plural(data.keys.total - data.keys.open, "other key")}</li>}
+              {data.services.total > data.services.open && (
+                <li>{plural(data.services.total - data.services.open, "other service")}</li>
+              )}
+              <li>machines, servers, sessions and ACLs</li>
+            </ul>
+          </div>
+        </div>
+      )}
     </div>
   );
 }
 
-interface ChoiceOptions {
+interface SelectOptions<Option> {
   readonly label: string;
-  readonly value: string;
-  readonly options: readonly (readonly [value: string, label: string])[];
-  readonly onChange: (value: string) => void;
+  readonly value: Option;
+  readonly options: readonly Option[];
+  readonly onChange: (value: Option) => void;
 }
 
-function Choice({ label, value, options, onChange }: ChoiceOptions): JSX.Element {
+function Select<Option extends { readonly label: string }>(props: SelectOptions<Option>): JSX.Element {
+  const { label, value, options, onChange } = props;
   return (
-    <select aria-label={label} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
-      {options.map(([one, text]) => (
-        <option key={one} value={one}>
-          {text}
-        </option>
+    <select
+      aria-label={label}
+      value={value.label}
+      onChange={(event) => onChange(options[event.currentTarget.selectedIndex] ?? value)}
+    >
+      {options.map((option) => (
+        <option key={option.label}>{option.label}</option>
       ))}
     </select>
   );
 }
 
-interface MadeTokenOptions {
-  readonly who: string;
-  readonly made: Made;
+interface CreatedTokenOptions extends Created {
+  readonly name: string;
   readonly onClose: () => void;
 }
 
-function MadeToken({ who, made, onClose }: MadeTokenOptions): JSX.Element {
+function CreatedToken({ name, secret, url, onClose }: CreatedTokenOptions): JSX.Element {
   return (
     <div class="note" role="status">
-      <h2>The token of {who}. It is shown only now.</h2>
-      <Command text={made.secret} />
-      <p>Send this address with it. It opens at the right place and asks for the token.</p>
-      <Command text={made.address} />
+      <h2>Token {name} created. Its secret is shown only once.</h2>
+      <Command text={secret} />
+      <p>This link opens what the token may access, and asks for the token:</p>
+      <Command text={url} />
       <div class="actions">
         <button type="button" onClick={onClose}>
           Done

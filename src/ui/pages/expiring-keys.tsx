@@ -5,8 +5,7 @@ import { FoundKeys, KeyListHeader, type KeyFilterOptions } from "../components/k
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { useLive } from "../state/live.ts";
 
-
-/** Keys that end by themselves, the next one first. */
+/** Keys with a TTL, the next to expire first. */
 export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Element {
   const { data, error } = useLive({
     name: `ending ${prefix}`,
@@ -17,7 +16,7 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
   const rows = data.rows.filter(({ key }) => key.toLowerCase().includes(searchText.toLowerCase()));
   if (rows.length === 0) {
     return (
-      <EmptyState title={data.total === 0 ? "No key here ends by itself" : `No key that ends has “${searchText}” in its name`}>
+      <EmptyState title={data.total === 0 ? "No expiring keys" : `No expiring key matches “${searchText}”`}>
         <p>A key with a TTL is deleted after that time, unless it is written again.</p>
         <Command text="konsul kv put web/banner hello --ttl 1h" />
       </EmptyState>
@@ -25,7 +24,7 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
   }
   return (
     <>
-      <KeyListHeader last="Ends" />
+      <KeyListHeader last="Expires" />
       <FoundKeys rows={rows} prefix={prefix} searchText={searchText} />
       {data.rows.length < data.total && <p class="muted">The first {data.rows.length} are shown.</p>}
     </>

@@ -9,31 +9,34 @@ const NAMES: Readonly<Record<string, string>> = {
   kv: "keys",
   key: "keys",
   "new-key": "keys",
+  sessions: "sessions",
   history: "history",
   backups: "backups",
   machines: "machines",
   machine: "machines",
 };
 
-/** Stands in place of a view of which the token may know nothing. */
+/** Shown instead of a page for which the token has no permission. */
 export function Forbidden(): JSX.Element | null {
   const keys = usePermissions({ resource: "kv", name: "" });
   const services = usePermissions({ resource: "service", name: "" });
   if (keys === undefined || services === undefined) return null;
   const name = keys.token?.description ?? "";
-  const may = [mayText(keys, "keys", "write"), mayText(services, "services", "register")].filter((one) => one !== "");
+  const may = [permissionsText(keys, "keys", "write"), permissionsText(services, "services", "register")].filter(
+    (one) => one !== "",
+  );
   return (
     <>
       <h1>
-        {name === "" ? "Your token" : name} may not see {NAMES[page.value] ?? "the cluster"}
+        {name === "" ? "Your token" : name} may not view {NAMES[page.value] ?? "the cluster"}
       </h1>
       <p class="description">
-        {may.length === 0 ? "" : `It may ${may.join(", and ")}. `}Whoever runs the cluster can allow more.
+        {may.length === 0 ? "" : `It may ${may.join(", and ")}. `}An administrator can grant more permissions.
       </p>
       {mayView(["kv"]) && (
         <div class="bar">
           <a class="button" href={to("kv")}>
-            To its keys
+            Go to Keys
           </a>
         </div>
       )}
@@ -41,12 +44,12 @@ export function Forbidden(): JSX.Element | null {
   );
 }
 
-/** What the rights allow: `read and write keys below config/web/`. Empty: nothing. */
-function mayText(permissions: Permissions, what: string, change: string): string {
-  const places = (capability: string): string =>
+/** The permissions in words: `read and write keys with the prefix config/web/`. Empty: none. */
+function permissionsText(permissions: Permissions, what: string, change: string): string {
+  const prefixes = (capability: string): string =>
     isAllowed(permissions, capability) ? "" : (permissions.may.get(capability)?.below.join(", ") ?? "");
-  const [read, write] = [places("read"), places(change)];
+  const [read, write] = [prefixes("read"), prefixes(change)];
   if (!isAllowed(permissions, "read") && read === "") return "";
   const isChanged = (isAllowed(permissions, change) || write !== "") && write === read;
-  return `read ${isChanged ? "and write " : ""}${what}${read === "" ? "" : ` below ${read}`}`;
+  return `read ${isChanged ? "and write " : ""}${what}${read === "" ? "" : ` with the prefix ${read}`}`;
 }

@@ -2,11 +2,11 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
 import { readDifferences, readOtherDifferences, type OtherDifference, type TimeRange } from "../api/history.ts";
-import { groupOutages, readOutages } from "../api/outages.ts";
+import { readOutages } from "../api/outages.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { OutageItem } from "../components/outages.tsx";
+import { OutageItem, outageKey } from "../components/outages.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive, throttledIndexOf } from "../state/live.ts";
@@ -18,8 +18,9 @@ import { TimeRangePicker, timeRangeOf } from "./time-range.tsx";
 import { RevertPrefix } from "./revert-prefix.tsx";
 
 const KINDS = ["keys", "services", "machines", "access", "cluster"] as const;
+const OUTAGES_PAGE = 20;
 
-/** What differs between two moments, who changed it, and the way back. */
+/** Outages and changes in a time range, and the differences between its ends, which can be reverted. */
 export function History(): JSX.Element {
   const { since, until, from } = timeRangeOf();
   const filter = useDebounced(query.value.get("q") ?? "");
@@ -27,18 +28,11 @@ export function History(): JSX.Element {
   const kind = query.value.get("status") ?? "";
   return (
     <>
-      <div class="head">
-        <h1>History</h1>
-        <div class="actions">
-          <a class="button" href={to("backups")}>
-            Backups
-          </a>
-        </div>
-      </div>
+      <h1>History</h1>
       <TimeRangePicker />
       <FilterBar
         label="Filter changes"
-        placeholder={isEvery ? "Name, person or text" : "Folder, such as config/"}
+        placeholder={isEvery ? "Name, author or value" : "Prefix, such as config/"}
         options={
           isEvery
             ? [
@@ -48,8 +42,12 @@ export function History(): JSX.Element {
             : []
         }
       >
-        <button type="button" class="text-button" onClick={() => updateQuery({ every: isEvery ? "" : "1", status: "" })}>
-          {isEvery ? "Only what differs" : "Every change"}
+        <button
+          type="button"
+          class="text-button"
+          onClick={() => updateQuery({ every: isEvery ? "" : "1", status: "" })}
+        >
+          {isEvery ? "Show net differences" : "Show all changes"}
         </button>
       </FilterBar>
       {["", "services"].includes(kind) && filter === "" && <Outages since={since} until={until} />}
@@ -57,32 +55,38 @@ export function History(): JSX.Element {
         {isEvery ? (
           <ChangeLog since={since} until={until} kind={kind === "" ? "all" : kind} filter={filter} />
         ) : (
-          <Different since={since} until={until} prefix={filter} from={from} />
+          <Differences since={since} until={until} prefix={filter} from={from} />
         )}
       </section>
     </>
   );
 }
 
-/** Times in which services were down or hurt, whatever differs by now. */
+/** The outages in the range, each with the changes around it, even those that were reverted since. */
 function Outages(span: TimeRange): JSX.Element | null {
+  const [count, setCount] = useState(OUTAGES_PAGE);
   const { data } = useLive({
     name: `outages ${span.since} ${span.until ?? ""}`,
-    kind: span.until === undefined ? "slow services" : "past",
-    load: async (left) => readOutages(span, left),
+    kind: span.until === undefined ? "services kv" : "past",
+    load: async (left) => readOutages({ ...span, withChanges: true }, left),
   });
-  if (data === undefined || data.outages.length === 0) return null;
+  if (data === undefined || data.incidents.length === 0) return null;
   return (
     <section>
       <header>
         <h2>Outages</h2>
-        {!data.is_complete && <span class="muted">Earlier ones are left out</span>}
+        {!data.is_complete && <span class="muted">The list may be incomplete</span>}
       </header>
       <ul class="items">
-        {groupOutages(data.outages).map((group) => (
-          <OutageItem key={`${group.cause.name} ${group.from}`} of={group} />
+        {data.incidents.slice(0, count).map((outage) => (
+          <OutageItem key={outageKey(outage)} of={outage} />
         ))}
       </ul>
+      {data.incidents.length > count && (
+        <button type="button" onClick={() => setCount(count + OUTAGES_PAGE)}>
+          Show older outages
+        </button>
+      )}
     </section>
   );
 }
@@ -91,13 +95,13 @@ interface Read {
   readonly rows: readonly KeyChange[];
   readonly since: number;
   readonly until: number;
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   readonly error?: Error;
 }
 
 const ROWS_MAX = 2000;
 
-/** Reads page after page, so that the first rows are there at once. */
+/** Loads page by page, so that the first rows appear at once. */
 function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix: string }): Read | undefined {
   const [read, setRead] = useState<Read | undefined>(undefined);
   const changed = until === undefined ? throttledIndexOf("slow kv") : 0;
@@ -109,20 +113,20 @@ function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix:
         const page = await readDifferences({ since, until, prefix, from }, left.signal);
         rows.push(...page.differences);
         from = page.next;
-        setRead({ rows: [...rows], since: page.since, until: page.until, isWhole: from === "" });
+        setRead({ rows: [...rows], since: page.since, until: page.until, isComplete: from === "" });
       }
     };
     go().catch((cause: unknown) => {
       if (left.signal.aborted) return;
       const error = cause instanceof Error ? cause : new Error(String(cause));
-      setRead((old) => ({ rows: [], since: 0, until: 0, isWhole: false, ...old, error }));
+      setRead((old) => ({ rows: [], since: 0, until: 0, isComplete: false, ...old, error }));
     });
     return () => left.abort();
   }, [since, until, prefix, changed]);
   return read;
 }
 
-function Different(options: TimeRange & { readonly prefix: string; readonly from: number }): JSX.Element {
+function Differences(options: TimeRange & { readonly prefix: string; readonly from: number }): JSX.Element {
   const { since, until, prefix, from } = options;
   const read = useDifferences(options);
   const { data: others } = useLive({
@@ -131,18 +135,18 @@ function Different(options: TimeRange & { readonly prefix: string; readonly from
     load: async (left) => readOtherDifferences({ since, until }, left),
   });
   if (read === undefined) return <Placeholder error={undefined} />;
-  const { rows, error, isWhole } = read;
+  const { rows, error, isComplete } = read;
   if (error !== undefined) return <Placeholder error={error} />;
   const shown = prefix === "" ? (others ?? []) : [];
-  const count = rows.length > 1 && isWhole ? rows.length : 0;
+  const count = rows.length > 1 && isComplete ? rows.length : 0;
   return (
     <>
-      {rows.length === 0 && shown.length === 0 && isWhole ? (
-        <EmptyState title="Nothing differs">
-          <p>What changed in this time has come back since, or nothing did.</p>
+      {rows.length === 0 && shown.length === 0 && isComplete ? (
+        <EmptyState title="No differences">
+          <p>Nothing changed in this time range, or all changes were reverted.</p>
         </EmptyState>
       ) : (
-        <DifferentKeys read={read} from={from} />
+        <KeyDifferences read={read} from={from} />
       )}
       <RevertPrefix key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
       {shown.length > 0 && <OtherTable rows={shown} />}
@@ -150,8 +154,8 @@ function Different(options: TimeRange & { readonly prefix: string; readonly from
   );
 }
 
-function DifferentKeys({ read, from }: { readonly read: Read; readonly from: number }): JSX.Element {
-  const { rows, isWhole } = read;
+function KeyDifferences({ read, from }: { readonly read: Read; readonly from: number }): JSX.Element {
+  const { rows, isComplete } = read;
   return (
     <>
       <header>
@@ -159,11 +163,9 @@ function DifferentKeys({ read, from }: { readonly read: Read; readonly from: num
           {rows.length === 0
             ? "No key differs"
             : `${plural(rows.length, "key")} ${rows.length === 1 ? "differs" : "differ"}`}
-          {isWhole ? "" : " so far"}
+          {isComplete ? "" : " so far"}
         </h2>
-        {!isWhole && (
-          <span class="muted">{rows.length < ROWS_MAX ? "Reading" : "The rest is left out: name a folder"}</span>
-        )}
+        {!isComplete && <span class="muted">{rows.length < ROWS_MAX ? "Loading" : "Truncated: filter by prefix"}</span>}
       </header>
       {rows.length > 0 && <KeyTable read={read} from={from} />}
     </>
@@ -186,7 +188,7 @@ function KeyTable({ read: { rows, since }, from }: { readonly read: Read; readon
       </thead>
       <tbody>
         {rows.map((change) => (
-          <DifferentRow key={change.key} change={change} moment={since} />
+          <DifferenceRow key={change.key} change={change} target={since} />
         ))}
       </tbody>
     </table>
@@ -199,8 +201,8 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
       <thead>
         <tr>
           <th>Service or machine</th>
-          <th class="w-18">Was</th>
-          <th class="w-18">Is</th>
+          <th class="w-18">Before</th>
+          <th class="w-18">After</th>
         </tr>
       </thead>
       <tbody>
@@ -220,8 +222,8 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
 
 const COLUMNS = { wide: 5, medium: 4, narrow: 2 } as const;
 
-function DifferentRow({ change, moment }: { readonly change: KeyChange; readonly moment: number }): JSX.Element {
-  const { button, question } = useRevert(change, { to: moment });
+function DifferenceRow({ change, target }: { readonly change: KeyChange; readonly target: number }): JSX.Element {
+  const { button, dialog } = useRevert(change, { to: target });
   const { key, time, by_name: by } = change;
   return (
     <>
@@ -240,9 +242,9 @@ function DifferentRow({ change, moment }: { readonly change: KeyChange; readonly
         <td class="right muted wide">{by}</td>
         <td class="right">{button}</td>
       </tr>
-      {question !== null && (
+      {dialog !== null && (
         <tr class="attached">
-          <td colSpan={COLUMNS[width.value]}>{question}</td>
+          <td colSpan={COLUMNS[width.value]}>{dialog}</td>
         </tr>
       )}
     </>

@@ -26,7 +26,7 @@ import { bytes, GroupedNumber, plural } from "../text/numbers.tsx";
 import { download } from "../text/download.ts";
 import { at as timeText, changeTime, duration } from "../text/times.tsx";
 
-function folderOf(name: string): string {
+function prefixOf(name: string): string {
   return name.slice(0, name.lastIndexOf("/") + 1);
 }
 
@@ -34,14 +34,13 @@ export function KeyPage(): JSX.Element {
   const name = query.value.get("name") ?? "";
   return (
     <div class="with-tree">
-      <Tree open={folderOf(name)} here={name} />
+      <Tree open={prefixOf(name)} here={name} />
       <KeyView key={name} name={name} />
     </div>
   );
 }
 
-/** The question that is open. */
-type Asked = "delete" | "move" | "keep";
+type Dialog = "delete" | "move" | "ttl";
 
 function KeyView({ name }: { readonly name: string }): JSX.Element {
   const { data, error, reload } = useLive({
@@ -49,17 +48,17 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
     kind: "kv",
     load: async (left) => readKey(name, left),
   });
-  // Asked together with the value: the buttons are there when it is.
+  // Requested together with the value, so that the buttons appear with it.
   const permissions = usePermissions({ resource: "kv", name });
   const { data: past } = useVersions(name);
-  const [asked, setDialog] = useState<Asked | undefined>(undefined);
+  const [dialog, setDialog] = useState<Dialog | undefined>(undefined);
   const [done, setDone] = useState<Action | undefined>(undefined);
   const isGone = error instanceof RequestError && error.status === 404;
   const found = isGone ? undefined : data;
   const draft = drafts.value.get(name);
   const at = Number(query.value.get("at") ?? 0);
   const versions = past?.versions ?? [];
-  // Of a deleted key the last value is shown.
+  // A deleted key shows its last value.
   const shown = at !== 0 ? at : isGone ? versions[1]?.modify_index : undefined;
   const isKnown = data !== undefined || isGone;
   return (
@@ -73,13 +72,13 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
           {isGone && versions[0] !== undefined && <Deleted last={versions[0]} />}
         </div>
         {found !== undefined && shown === undefined && draft === undefined && permissions !== undefined && (
-          <Actions found={found} permissions={permissions} onAsk={setDialog} />
+          <Actions found={found} permissions={permissions} onOpen={setDialog} />
         )}
       </div>
-      {asked === "move" && <MoveDialog from={name} onClose={() => setDialog(undefined)} />}
+      {dialog === "move" && <MoveDialog from={name} onClose={() => setDialog(undefined)} />}
       {done !== undefined && <UndoNotice key={done.at} action={done} onClose={() => setDone(undefined)} />}
-      {asked === "keep" && found !== undefined && <TtlDialog found={found} onClose={() => setDialog(undefined)} />}
-      {asked === "delete" && found !== undefined && (
+      {dialog === "ttl" && found !== undefined && <TtlDialog found={found} onClose={() => setDialog(undefined)} />}
+      {dialog === "delete" && found !== undefined && (
         <Deletion found={found} onDone={setDone} onClose={() => setDialog(undefined)} />
       )}
       {draft !== undefined && isKnown ? (
@@ -90,7 +89,7 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
             {!isKnown ? (
               <Placeholder error={error} />
             ) : shown === undefined && found === undefined ? (
-              <Gone wasSeen={data !== undefined} name={name} />
+              <NotFound wasSeen={data !== undefined} name={name} />
             ) : shown === undefined ? (
               found !== undefined && <Value found={found} reload={reload} />
             ) : (
@@ -128,7 +127,7 @@ function Deletion({ found: { key: name, modify_index: cas }, onDone, onClose }: 
       }}
       onClose={onClose}
     >
-      Delete this key? You can put it back for some days.
+      Delete this key? You can restore it while history retains it.
     </ConfirmDialog>
   );
 }
@@ -143,12 +142,12 @@ function Deleted({ last }: { readonly last: Version }): JSX.Element {
   );
 }
 
-function Gone({ wasSeen, name }: { readonly wasSeen: boolean; readonly name: string }): JSX.Element {
+function NotFound({ wasSeen, name }: { readonly wasSeen: boolean; readonly name: string }): JSX.Element {
   return (
-    <EmptyState title="There is no such key">
+    <EmptyState title="Key not found">
       <p>
-        {wasSeen ? "It was deleted while you looked at it." : "It was deleted, or never had this name."}{" "}
-        <a href={to("kv", { prefix: folderOf(name) })}>Show its folder</a>
+        {wasSeen ? "It has just been deleted." : "It was deleted or never existed."}{" "}
+        <a href={to("kv", { prefix: prefixOf(name) })}>Show its prefix</a>
       </p>
     </EmptyState>
   );
@@ -160,7 +159,8 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
   const what = value === null ? "Binary" : `${syntaxOf(key, value)}, ${plural(value.split("\n").length, "line")}`;
   return (
     <p class="description">
-      {what}, {bytes(size)}. Changed {time === undefined ? "at " : `${timeText(time)}, `}index <GroupedNumber of={index} />.
+      {what}, {bytes(size)}. Modified {time === undefined ? "at " : `${timeText(time)}, `}index{" "}
+      <GroupedNumber of={index} />.
       {session !== "" && (
         <>
           {" "}
@@ -170,11 +170,11 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
       {expires !== undefined && (
         <>
           {" "}
-          Ends
+          Expires
           {expires === null
-            ? " by itself"
+            ? " at an unknown time"
             : ` ${timeText(Date.parse(expires))}, in ${duration(Date.parse(expires) - serverTime())}`}
-          , unless somebody renews it.{isEdited && " Saving keeps it for good."}
+          , unless it is renewed.{isEdited && " Saving removes the TTL."}
         </>
       )}
     </p>
@@ -184,10 +184,10 @@ function About({ found, isEdited }: { readonly found: Key; readonly isEdited: bo
 interface ActionsOptions {
   readonly found: Key;
   readonly permissions: Permissions;
-  readonly onAsk: (what: Asked) => void;
+  readonly onOpen: (what: Dialog) => void;
 }
 
-function Actions({ found, permissions, onAsk }: ActionsOptions): JSX.Element {
+function Actions({ found, permissions, onOpen }: ActionsOptions): JSX.Element {
   const { key: name, value, modify_index: index, flags } = found;
   const mayWrite = mayDo(permissions, "write");
   return (
@@ -207,17 +207,17 @@ function Actions({ found, permissions, onAsk }: ActionsOptions): JSX.Element {
       )}
       {value !== null && <Copy text={value} />}
       {mayWrite && found.expires !== undefined && (
-        <button type="button" onClick={() => onAsk("keep")}>
-          Keep longer…
+        <button type="button" onClick={() => onOpen("ttl")}>
+          Change TTL…
         </button>
       )}
       {mayWrite && (
-        <button type="button" onClick={() => onAsk("move")}>
+        <button type="button" onClick={() => onOpen("move")}>
           Move or copy…
         </button>
       )}
       {mayDo(permissions, "delete") && (
-        <button type="button" onClick={() => onAsk("delete")}>
+        <button type="button" onClick={() => onOpen("delete")}>
           Delete…
         </button>
       )}
@@ -250,8 +250,8 @@ function Binary({ found, reload }: { readonly found: Key; readonly reload: () =>
     if (file !== undefined) attempt(async () => writeKey({ name, value: file, flags, cas }));
   };
   return (
-    <EmptyState title="The value is not text">
-      <p>Save it as a file to look at it.</p>
+    <EmptyState title="The value is binary">
+      <p>Download it to view it.</p>
       <div class="actions">
         <button
           type="button"
@@ -259,11 +259,11 @@ function Binary({ found, reload }: { readonly found: Key; readonly reload: () =>
             attempt(async () => download(await readBytes(name), name.split("/").findLast(Boolean) ?? "value"))
           }
         >
-          Save as a file
+          Download
         </button>
         {mayWrite && (
           <button type="button" onClick={() => field.current?.click()}>
-            Replace by a file…
+            Upload a new value…
           </button>
         )}
         <input ref={field} type="file" hidden aria-label="File with the new value" onChange={replace} />

@@ -11,13 +11,13 @@ export const ImportDialog = lazy(async () => (await import("../components/bulk-k
 export const TtlDialog = lazy(async () => (await import("../components/ttl-dialog.tsx")).TtlDialog, true);
 export const MoveDialog = lazy(async () => (await import("../components/bulk-key-actions.tsx")).MoveDialog, true);
 
-/** The name of a folder, and the actions on it. */
+/** The heading of a prefix, and the actions on it. */
 export function KeysHeader({
   prefix,
   permissions,
 }: {
   readonly prefix: string;
-  /** Undefined: not known yet. */
+  /** Undefined while loading. */
   readonly permissions: Permissions | undefined;
 }): JSX.Element {
   const [planned, setPlanned] = useState<Planned | Error | undefined>(undefined);

@@ -20,9 +20,7 @@ import { ImportDialog, KeysHeader } from "./keys-header.tsx";
 
 const Selection = lazy(async () => (await import("../components/bulk-key-actions.tsx")).Selection, true);
 
-
-
-/** Views of few keys, by the filter that shows them. */
+/** The view for each value of the `status` filter. */
 const FILTERED_VIEWS: ReadonlyMap<string, FunctionComponent<KeyFilterOptions>> = new Map([
   ["locked", lazy<KeyFilterOptions>(async () => (await import("./sessions.tsx")).Locks)],
   ["ending", lazy<KeyFilterOptions>(async () => (await import("./expiring-keys.tsx")).ExpiringKeys)],
@@ -30,7 +28,7 @@ const FILTERED_VIEWS: ReadonlyMap<string, FunctionComponent<KeyFilterOptions>> =
 const FILTERS = [
   { value: "", label: "All" },
   { value: "locked", label: "Locked" },
-  { value: "ending", label: "Ending" },
+  { value: "ending", label: "Expiring" },
 ];
 
 export function Keys(): JSX.Element {
@@ -57,14 +55,14 @@ export function Keys(): JSX.Element {
       <div>
         <KeysHeader key={prefix} prefix={prefix} permissions={permissions} />
         <FilterBar
-          label={`Search names and values below ${prefix === "" ? "all folders" : prefix}`}
+          label={`Search names and values${prefix === "" ? "" : ` under ${prefix}`}`}
           placeholder="Search names and values"
           options={FILTERS}
         >
           <span class="muted tabular" {...(searchText === "" ? {} : { role: "status" })}>
             {FilteredView !== undefined ? null : searchText === "" ? (
               <>
-                <GroupedNumber of={total} /> {total === 1 ? "key" : "keys"} at any depth
+                <GroupedNumber of={total} /> {total === 1 ? "key" : "keys"} in total
               </>
             ) : (
               search.found !== undefined && <Counts found={search.found} />
@@ -72,7 +70,7 @@ export function Keys(): JSX.Element {
           </span>
           {search.more}
           <a class="muted link" href={to("history", { q: prefix })}>
-            What changed here
+            History
           </a>
         </FilterBar>
         {FilteredView !== undefined ? (
@@ -89,24 +87,24 @@ export function Keys(): JSX.Element {
 }
 
 interface Search {
-  /** Undefined: the answer is on its way, or nothing is searched. */
+  /** Undefined while loading, or without a search text. */
   readonly found: Found | undefined;
   readonly error: Error | undefined;
-  /** The button that searches the rest. Null: nothing is left. */
+  /** The button that continues the search. Null: it is complete. */
   readonly more: JSX.Element | null;
 }
 
-/** The server searches for a second. The reader may let it go on: then the result stays as it is. */
+/** The server searches for one second. If the user continues the search, its result no longer updates live. */
 function useSearch(prefix: string, searchText: string): Search {
   const name = `search ${prefix}\n${searchText}`;
-  const [whole, setWhole] = useState("");
-  const isWhole = whole === name;
+  const [fullSearch, setFullSearch] = useState("");
+  const isFull = fullSearch === name;
   const first = useLive({
     name,
     kind: "slow kv",
     load: async (left) => (searchText === "" ? undefined : searchKeys(prefix, searchText, left)),
   });
-  const all = useFullSearch(prefix, isWhole ? searchText : "");
+  const all = useFullSearch(prefix, isFull ? searchText : "");
   const found = all.found ?? first.data;
   const isLeft = found !== undefined && found.searched < found.total;
   return {
@@ -116,14 +114,10 @@ function useSearch(prefix: string, searchText: string): Search {
       <button
         type="button"
         class="text-button"
-        disabled={isWhole && all.error === undefined}
-        onClick={() => setWhole(isWhole ? "" : name)}
+        disabled={isFull && all.error === undefined}
+        onClick={() => setFullSearch(isFull ? "" : name)}
       >
-        {!isWhole
-          ? "Search the rest"
-          : all.error === undefined
-            ? "Searching the rest"
-            : `Not searched: ${all.error.message}`}
+        {!isFull ? "Continue search" : all.error === undefined ? "Searching…" : `Search failed: ${all.error.message}`}
       </button>
     ) : null,
   };
@@ -131,11 +125,7 @@ function useSearch(prefix: string, searchText: string): Search {
 
 function List({ prefix, total }: { readonly prefix: string; readonly total: number }): JSX.Element {
   if (total === 0) {
-    return (
-      <EmptyState title="There is no key in this folder">
-        <p>A folder is there as long as it has a key.</p>
-      </EmptyState>
-    );
+    return <EmptyState title="No keys with this prefix" />;
   }
   return (
     <>
@@ -147,13 +137,13 @@ function List({ prefix, total }: { readonly prefix: string; readonly total: numb
 
 function NoKey({ permissions }: { readonly permissions: Permissions | undefined }): JSX.Element {
   const [planned, setPlanned] = useState<Planned | Error | undefined>(undefined);
-  // Others may have keys elsewhere.
+  // Keys may exist under prefixes that the token cannot read.
   const [readable, writable] = [permissions?.may.get("read")?.below[0], allowedSubprefix(permissions, "write")];
   return (
     <>
       <h1>Keys</h1>
-      <EmptyState title={`There is no key yet${readable === undefined ? "" : ` below ${readable}`}`}>
-        <p>A slash in a name makes a folder: web/port lies in web.</p>
+      <EmptyState title={`No keys yet${readable === undefined ? "" : ` under ${readable}`}`}>
+        <p>Slashes group keys by prefix: web/port is listed under web/.</p>
         {(mayDo(permissions, "write") || writable !== undefined) && (
           <>
             <div class="actions">
@@ -199,7 +189,7 @@ function FoundList({ prefix, searchText, found, error }: FoundListOptions): JSX.
         <p>
           {searched === total ? "All " : ""}
           <GroupedNumber of={searched} /> {searched === total ? "keys" : `of ${total} keys`}{" "}
-          {prefix === "" ? "" : `below ${prefix} `}were searched.{" "}
+          {prefix === "" ? "" : `under ${prefix} `}were searched.{" "}
           {prefix !== "" && <a href={to("kv", { q: searchText })}>Search all keys</a>}
         </p>
         <div class="actions">

@@ -6,10 +6,10 @@ import { clearCache } from "../state/live.ts";
 import { attention, poll, authError } from "../state/poll.ts";
 import { impersonation, storeToken, token } from "../state/token.ts";
 
-/** Asks for a token. The address stays, so that a shared link leads on to its page. */
+/** Asks for a token. The URL is kept, so that a shared link opens its page after the login. */
 export function Login(): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
-  const isRefused = token.value !== "" && authError.value !== undefined;
+  const isRejected = token.value !== "" && authError.value !== undefined;
   const logIn = (event: Event): void => {
     event.preventDefault();
     clearCache();
@@ -19,8 +19,8 @@ export function Login(): JSX.Element {
   };
   return (
     <div class="login">
-      <h1>{attention.value?.cluster ?? "This cluster"} wants a token</h1>
-      <p class="description">It stays in the tabs of this browser, which forgets it with the last of them.</p>
+      <h1>Log in to {attention.value?.cluster ?? "Konsul"}</h1>
+      <p class="description">Enter an ACL token. The browser keeps it until you close the last tab of the UI.</p>
       <form onSubmit={logIn}>
         <label for="token">Token</label>
         <div class="row">
@@ -32,19 +32,19 @@ export function Login(): JSX.Element {
             autocomplete="off"
             spellcheck={false}
             autofocus
-            aria-invalid={isRefused}
-            aria-describedby={isRefused ? "refused" : undefined}
+            aria-invalid={isRejected}
+            aria-describedby={isRejected ? "rejected" : undefined}
           />
           <button class="primary">Log in</button>
         </div>
-        {isRefused && (
-          <p id="refused" class="with-icon red" role="alert">
+        {isRejected && (
+          <p id="rejected" class="with-icon red" role="alert">
             <StatusIcon of="critical" />
             {authError.value?.message}.
           </p>
         )}
       </form>
-      <p class="muted">The operator of the cluster can make one:</p>
+      <p class="muted">An administrator can create a token:</p>
       <Command text="konsul acl token create --policy read-all --ttl 12h" />
     </div>
   );

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
+import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
 import { RequestError } from "../api/request.ts";
 import { mayDo } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
@@ -15,9 +15,10 @@ import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { plural } from "../text/numbers.tsx";
 import { shellWord } from "../../base/shell-word.ts";
-import { when } from "../text/times.tsx";
+import { timeOfDay } from "../text/times.tsx";
+import { ServiceLinks } from "../components/service-names.tsx";
 
-/** What runs on one machine, and what happened there. Its address leads here as well. */
+/** A node with its instances and their status changes, by name or address. */
 export function MachinePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
   const { data, error, reload } = useLive({
@@ -32,9 +33,9 @@ export function MachinePage(): JSX.Element {
       <>
         <h1>{name}</h1>
         {isGone ? (
-          <EmptyState title="Nothing is registered there">
+          <EmptyState title="Machine not found">
             <p>
-              It was removed, or never had this name or address. <a href={to("machines")}>Show all machines</a>
+              No node has this name or address. <a href={to("machines")}>Show all machines</a>
             </p>
           </EmptyState>
         ) : (
@@ -44,22 +45,25 @@ export function MachinePage(): JSX.Element {
     );
   }
   const { instances, checks, events } = data;
-  // That a machine is silent is said already.
-  const failing = isUnreachable(data) ? [] : checks.filter(({ status, output }) => status !== "passing" && output !== "");
+  // The heading already says that the node is unreachable.
+  const failing = hasLostAgent(data)
+    ? []
+    : checks.filter(({ status, output }) => status !== "passing" && output !== "");
   return (
     <>
-      <Head key={data.name} machine={data} reload={reload} />
+      <Header key={data.name} machine={data} reload={reload} />
       <div class="with-sidebar">
         <div>
-          {isUnreachable(data) && <WhatToDo name={data.name} />}
+          {hasLostAgent(data) && <WhatToDo name={data.name} />}
           {failing.map((check) => (
             <Output key={check.id} check={check} />
           ))}
           {instances.length === 0 ? (
-            <EmptyState title="No service is registered there" />
+            <EmptyState title="No services are registered on this node" />
           ) : (
             <InstanceTable
-              title={isUnreachable(data) ? "Ran here" : "Runs here"}
+              title="Instances"
+              lastOf={data.last_instance_of}
               instances={instances.toSorted(worstFirst)}
               machine={data.name}
               {...{ permissions, reload }}
@@ -71,7 +75,7 @@ export function MachinePage(): JSX.Element {
             <header>
               <h2>Machine</h2>
             </header>
-            <PropertyList of={factsOf(data)} />
+            <PropertyList of={propertiesOf(data)} />
           </section>
           {events.length > 0 && <RecentEvents machine={data} />}
         </div>
@@ -80,16 +84,16 @@ export function MachinePage(): JSX.Element {
   );
 }
 
-function isUnreachable({ has_agent: hasAgent, state }: Machine): boolean {
-  return hasAgent && ["critical", "held", "absent"].includes(state);
+function hasLostAgent({ has_agent: hasAgent, state }: Machine): boolean {
+  return hasAgent && isUnreachable({ state });
 }
 
 interface MachineOptions {
   readonly machine: Machine;
 }
 
-function Head({ machine, reload }: MachineOptions & { readonly reload: () => void }): JSX.Element {
-  const { name, maintenance, instances } = machine;
+function Header({ machine, reload }: MachineOptions & { readonly reload: () => void }): JSX.Element {
+  const { name, maintenance, instances, last_instance_of: last } = machine;
   const [isDialogOpen, setDialog] = useState(false);
   const mayMaintain = mayDo(usePermissions({ resource: "cluster", name: "" }), "admin");
   const isInMaintenance = maintenance !== null;
@@ -98,10 +102,15 @@ function Head({ machine, reload }: MachineOptions & { readonly reload: () => voi
       <div class="head">
         <div>
           <h1 class="with-icon">
-            <StatusIcon of={isInMaintenance ? "maintenance" : isUnreachable(machine) ? "critical" : ""} />
+            <StatusIcon of={isInMaintenance ? "maintenance" : hasLostAgent(machine) ? "critical" : ""} />
             {name}
           </h1>
           <p class="description">{stateText(machine)}</p>
+          {isInMaintenance && last.length > 0 && (
+            <p class="description">
+              <b class="red">No usable instance:</b> <ServiceLinks names={last} />
+            </p>
+          )}
         </div>
         {mayMaintain && (
           <div class="actions">
@@ -119,12 +128,13 @@ function Head({ machine, reload }: MachineOptions & { readonly reload: () => voi
         >
           {isInMaintenance ? (
             <>
-              End the maintenance of <b>{name}</b>? Clients are sent there again as soon as the checks pass.
+              End the maintenance of <b>{name}</b>? Its instances return to service discovery as soon as their checks
+              pass.
             </>
           ) : (
             <>
-              Start maintenance of <b>{name}</b>? Clients are not sent to its {plural(instances.length, "instance")} until
-              you end it.
+              Start maintenance of <b>{name}</b>? Its {plural(instances.length, "instance")} will be removed from
+              service discovery until you end it. <Impact services={last} />
             </>
           )}
         </MaintenanceDialog>
@@ -133,15 +143,32 @@ function Head({ machine, reload }: MachineOptions & { readonly reload: () => voi
   );
 }
 
-function stateText({ maintenance, has_agent: hasAgent, state, since, server }: Machine): string {
-  const time = since === null ? "" : ` since ${when(Date.parse(since))}`;
-  if (maintenance !== null)
-    return `In maintenance${maintenance === "" ? "" : `: ${maintenance}`}. Clients are not sent here.`;
-  if (!hasAgent) return "No agent runs here. The cluster itself looks after its services.";
-  if (state === "here") return `Here${time}${server === null ? "" : `, connected with ${server}`}.`;
-  if (state === "away") return `Its agent stopped${time}, and should be back in a minute.`;
-  if (state === "critical") return `Silent${time}. What ran here counts as critical, and clients are not sent here.`;
-  return `Silent${time}. What runs here stays in the lists for now, in case it is only a network.`;
+function Impact({ services }: { readonly services: readonly string[] }): JSX.Element {
+  if (services.length === 0) return <>No service loses its last usable instance.</>;
+  return (
+    <>
+      <b class="red">{plural(services.length, "service")} will have no usable instance:</b>{" "}
+      <ServiceLinks names={services} />
+    </>
+  );
+}
+
+function stateText(machine: Machine): string {
+  const { maintenance: reason } = machine;
+  const maintenance = reason === null ? "" : `In maintenance${reason === "" ? "" : `: ${reason}`}. `;
+  return maintenance + agentText(machine);
+}
+
+function agentText({ has_agent: hasAgent, state, since, server }: Machine): string {
+  const time = since === null ? "" : ` since ${timeOfDay(Date.parse(since))}`;
+  if (!hasAgent) return "This node has no client agent.";
+  if (state === "here") return `Connected${server === null ? "" : ` to ${server}`}, and healthy${time}.`;
+  if (state === "critical")
+    return `Unreachable${time}. Its instances are critical, and not returned by service discovery.`;
+  if (state === "unknown") return "Its state is unknown while there is no leader.";
+  // In these states `since` is still the time at which the node became healthy.
+  const why = { away: "Restarting", held: "Suspected partition: many machines disconnected at once" }[state];
+  return `${why ?? "Disconnected"}. Its instances keep their status for now.`;
 }
 
 function WhatToDo({ name }: { readonly name: string }): JSX.Element {
@@ -152,13 +179,13 @@ function WhatToDo({ name }: { readonly name: string }): JSX.Element {
       </header>
       <ul class="items">
         <li>
-          <b>The machine is off, or its agent stopped</b>
-          <p>Start it. Its services come back by themselves.</p>
+          <b>If the host is down or its agent has stopped</b>
+          <p>Start the agent. Its services recover automatically.</p>
           <Command text="systemctl start konsul" />
         </li>
         <li>
-          <b>It is gone for good</b>
-          <p>Its services vanish from the lists at once. Otherwise this happens after a day.</p>
+          <b>If the host is permanently gone</b>
+          <p>Remove it with its instances. By default this happens automatically after a day.</p>
           <Command text={`konsul machine remove ${shellWord(name)}`} />
         </li>
       </ul>
@@ -166,16 +193,16 @@ function WhatToDo({ name }: { readonly name: string }): JSX.Element {
   );
 }
 
-function factsOf({ address, zone, version, server, checks, instances, has_agent: hasAgent }: Machine) {
+function propertiesOf({ address, zone, version, server, checks, instances, has_agent: hasAgent }: Machine) {
   const all = [...checks, ...instances.flatMap((one) => one.checks)];
   const failing = all.filter(({ status }) => status !== "passing").length;
   return [
     ["Address", <span class="code">{address}</span>],
     ...(zone === null ? [] : [["Zone", zone] as const]),
-    ["Checks", `${all.length}${failing === 0 ? "" : `, ${failing} ${failing === 1 ? "fails" : "fail"}`}`],
+    ["Checks", `${all.length}${failing === 0 ? "" : `, ${failing} failing`}`],
     ...(hasAgent
       ? ([
-          ["Release", version ?? "unknown"],
+          ["Version", version ?? "unknown"],
           ["Server", server ?? "none"],
         ] as const)
       : []),
@@ -186,7 +213,7 @@ function RecentEvents({ machine: { name, events } }: MachineOptions): JSX.Elemen
   return (
     <section>
       <header>
-        <h2>RecentEvents</h2>
+        <h2>Status changes</h2>
         <a class="muted link" href={to("history", { every: "1", q: name })}>
           All
         </a>

@@ -14,13 +14,13 @@ import { discardDraft, drafts, saveDraft } from "../state/drafts.ts";
 import { syntaxOf } from "../text/highlight.tsx";
 import { difference } from "../text/diff.ts";
 
-/** No key has this name, so that the draft of a new one meets no other. */
+/** No key has an empty name, so the draft of a new key cannot collide with another. */
 const DRAFT = "";
 const NOTHING = { text: "", base: { value: "", index: 0, flags: "0" } };
 
 interface Attempt {
   readonly outcome: Outcome;
-  /** The name that another key has already. */
+  /** The name, if a key with it already exists. */
   readonly taken: string;
   readonly save: (name: string, value: string) => Promise<void>;
 }
@@ -54,7 +54,7 @@ export function NewKey(): JSX.Element {
   const [name, setName] = useState(prefix);
   const { outcome, taken, save } = useAttempt();
   const start = allowedSubprefix(usePermissions({ resource: "kv", name: prefix }), "write");
-  // A name that the token may write begins so.
+  // Prefill a prefix that the token may write.
   useEffect(() => {
     if (start !== undefined) setName((now) => (now === prefix ? start : now));
   }, [start]);
@@ -62,7 +62,8 @@ export function NewKey(): JSX.Element {
   const draft = drafts.value.get(DRAFT) ?? NOTHING;
   const syntax = syntaxOf(name, draft.text);
   const syntaxError = useSyntaxCheck(draft.text, syntax);
-  // After the field of the value, which takes the focus when it is drawn. What is not in sight yet cannot have it.
+  // Runs after the value field has taken the focus on mount. A hidden field cannot be focused, so it waits for the
+  // first poll.
   useEffect(() => field.current?.focus(), [hasPolled.value]);
   return (
     <div class="with-tree">
@@ -78,7 +79,7 @@ export function NewKey(): JSX.Element {
             ref={field}
             class="code"
             value={name}
-            placeholder="folder/name"
+            placeholder="prefix/name"
             spellcheck={false}
             autocomplete="off"
             autocapitalize="off"
@@ -87,7 +88,7 @@ export function NewKey(): JSX.Element {
         </form>
         {taken !== "" && (
           <p class="red" role="alert">
-            This key exists already, and nothing was changed. <a href={to("key", { name: taken })}>Open it</a>
+            This key already exists. Nothing was changed. <a href={to("key", { name: taken })}>Open it</a>
           </p>
         )}
         <div class="editing">

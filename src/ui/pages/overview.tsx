@@ -1,66 +1,56 @@
 import { Fragment, type JSX } from "preact";
-import { readServers, type AttentionItem, type KeyChange, type Server } from "../api/cluster.ts";
+import { readServers, type AttentionItem, type Incident, type Server } from "../api/cluster.ts";
 import { Command } from "../components/copy.tsx";
-import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
-import { lazy } from "../components/lazy.tsx";
-import { StatusIcon } from "../components/status-icon.tsx";
 import { Placeholder } from "../components/empty-state.tsx";
+import { lazy } from "../components/lazy.tsx";
+import { RecentChanges } from "../components/recent-changes.tsx";
+import { ServiceLinks } from "../components/service-names.tsx";
+import { StatusIcon } from "../components/status-icon.tsx";
+import { isHelpShown } from "../keyboard.tsx";
 import { to } from "../router.ts";
+import { verdict } from "../state/cluster-status.ts";
 import { useLive } from "../state/live.ts";
 import { mayView } from "../state/permissions.ts";
-import { attention, unreachableSince } from "../state/poll.ts";
-import { verdict } from "../state/cluster-status.ts";
-import { duration, Time, when } from "../text/times.tsx";
+import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
+import { GroupedNumber, plural } from "../text/numbers.tsx";
+import { Time, when } from "../text/times.tsx";
+import { IncidentItem, NoChanges } from "./incident.tsx";
 import { ClusterFacts, ServerTable } from "./servers.tsx";
-import { IncidentView } from "./incident.tsx";
-import { GroupedNumber } from "../text/numbers.tsx";
 
 const SinceLastVisit = lazy(async () => (await import("./since-last-visit.tsx")).SinceLastVisit, true);
 
 export function Overview(): JSX.Element {
   const { data, error } = useLive({ name: "servers", kind: "cluster", load: readServers });
   const { level, text } = verdict.value;
-  const isLost = unreachableSince.value !== 0;
-  const incidents = isLost ? [] : (attention.value?.incidents ?? []);
-  const grouped = new Set(incidents.flatMap(({ down, hurt }) => [...down, ...hurt]).map(({ name }) => name));
-  const items = isLost ? [] : (attention.value?.items ?? []).filter(({ subject }) => !grouped.has(subject.service));
+  const isDisconnected = unreachableSince.value !== 0;
+  const { incidents = [], items = [] } = isDisconnected ? {} : (attention.value ?? {});
   return (
     <>
       <h1 class={`big with-icon ${level}`}>
         <StatusIcon of={level} />
-        <Sentence />
+        <Headline />
       </h1>
+      <DownServices items={items} />
       <p class="description lead">{text}</p>
-      {isLost && data !== undefined && <OtherServers servers={data.servers} />}
+      {isDisconnected && data !== undefined && <OtherServers servers={data.servers} />}
       <div class="with-sidebar">
         <div>
-          {incidents.map((incident) => (
-            <IncidentView key={`${incident.cause.kind} ${incident.cause.name}`} incident={incident} />
-          ))}
-          {items.length > 0 && (
-            <section>
-              <header>
-                <h2>Needs attention</h2>
-              </header>
-              <ul class="items">
-                {items.map((item) => (
-                  <Item key={`${item.kind} ${item.subject.server}${item.subject.service}`} item={item} />
-                ))}
-              </ul>
-            </section>
-          )}
-          {!isLost && incidents.length + items.length === 0 && <SinceLastVisit />}
+          {incidents.length + items.length > 0 && <Problems incidents={incidents} items={items} />}
+          {!isDisconnected && incidents.length + items.length === 0 && <SinceLastVisit />}
           {data !== undefined && <ServerTable servers={data.servers} />}
           {data === undefined && mayView(["cluster"]) && <Placeholder error={error} />}
         </div>
-        {data !== undefined && <ClusterFacts data={data} />}
+        <div>
+          {data !== undefined && <ClusterFacts data={data} />}
+          <Help />
+        </div>
       </div>
     </>
   );
 }
 
-/** The first sentence. Names of users stand apart, whichever way they are written. */
-function Sentence(): JSX.Element {
+/** User-chosen names are isolated, whatever their writing direction. */
+function Headline(): JSX.Element {
   const { title, names } = verdict.value;
   return (
     <>
@@ -68,7 +58,7 @@ function Sentence(): JSX.Element {
         <Fragment key={part}>
           {place > 0 && " "}
           <span class="part">
-            {partsOf(part, names).map((text, at) => (at % 2 === 1 ? <bdi key={at}>{text}</bdi> : text))}
+            {splitAtNames(part, names).map((text, at) => (at % 2 === 1 ? <bdi key={at}>{text}</bdi> : text))}
             {place < length - 1 && ","}
           </span>
         </Fragment>
@@ -77,26 +67,89 @@ function Sentence(): JSX.Element {
   );
 }
 
-/** The text between names, and the names. */
-function partsOf(text: string, names: readonly string[]): readonly string[] {
+/** Alternates between other text and names. */
+function splitAtNames(text: string, names: readonly string[]): readonly string[] {
   const [name, ...others] = names;
   if (name === undefined) return [text];
   const at = text.indexOf(name);
-  if (at === -1) return partsOf(text, others);
-  return [text.slice(0, at), name, ...partsOf(text.slice(at + name.length), others)];
+  if (at === -1) return splitAtNames(text, others);
+  return [text.slice(0, at), name, ...splitAtNames(text.slice(at + name.length), others)];
 }
 
-/** Red is for what is down. */
-const MARKS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning" };
+const DOWN_NAMED_MAX = 12;
+
+/** Names the services that are down, whatever their causes, unless the headline does. */
+function DownServices({ items }: { readonly items: readonly AttentionItem[] }): JSX.Element | null {
+  const names = items.flatMap(({ state, subject }) => (state === "down" ? [subject.service] : []));
+  if (names.length === 0 || verdict.value.names.length > 0) return null;
+  const more = serviceCounts.value.down - DOWN_NAMED_MAX;
+  return (
+    <p class="down-services lead">
+      <b>Down:</b> <ServiceLinks names={names.slice(0, DOWN_NAMED_MAX)} />
+      {more > 0 && (
+        <>
+          {" and "}
+          <a href={to("services", { status: "down" })}>{more} more</a>
+        </>
+      )}
+    </p>
+  );
+}
+
+/** More degraded services than this are collapsed. */
+const DEGRADED_EXPANDED_MAX = 3;
+
+interface ProblemsOptions {
+  readonly incidents: readonly Incident[];
+  readonly items: readonly AttentionItem[];
+}
+
+/** One entry per cause: first those that take a service down, then the cluster's problems, then degraded services. */
+function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
+  const grouped = new Set(incidents.flatMap(({ down, hurt }) => [...down, ...hurt]).map(({ name }) => name));
+  // A leader of an earlier release does not send `in_incident`.
+  const separate = items.filter((item) => !(item.in_incident ?? grouped.has(item.subject.service)));
+  const degraded = separate.filter(({ state }) => state === "hurt" || state === "warning");
+  const incidentItems = (isDown: boolean): JSX.Element[] =>
+    incidents
+      .filter(({ down }) => down.length > 0 === isDown)
+      .map((incident) => <IncidentItem key={`${incident.cause.kind} ${incident.cause.name}`} incident={incident} />);
+  const isCollapsed = degraded.length > DEGRADED_EXPANDED_MAX;
+  return (
+    <section>
+      <header>
+        <h2>Needs attention</h2>
+      </header>
+      <ul class="items">
+        {incidentItems(true)}
+        {listItems(separate.filter(({ state }) => state === "down"))}
+        {listItems(separate.filter((item) => item.state !== "down" && !degraded.includes(item)))}
+        {incidentItems(false)}
+        {!isCollapsed && listItems(degraded)}
+      </ul>
+      {isCollapsed && (
+        <details class="collapsed-items">
+          <summary>{plural(degraded.length, "service")} degraded or with warnings, for separate reasons</summary>
+          <ul class="items">{listItems(degraded)}</ul>
+        </details>
+      )}
+    </section>
+  );
+}
+
+function listItems(items: readonly AttentionItem[]): JSX.Element[] {
+  return items.map((item) => <Item key={`${item.kind} ${JSON.stringify(item.subject)}`} item={item} />);
+}
+
+/** Red is reserved for what is down. */
+const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
 function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
-  const { kind, level, title, text, since, ends, command, subject, state, before } = item;
-  const time = ends ?? since;
+  const { kind, level, title, text, since, command, subject, state, before } = item;
   const { service } = subject;
-  const own = before?.find((change) => change.service !== "");
   return (
     <li class="with-icon">
-      <StatusIcon of={MARKS[state] ?? level} />
+      <StatusIcon of={kind.endsWith("maintenance") ? "maintenance" : (ICONS[state] ?? level)} />
       <b>
         <span class="sr-only">{level}: </span>
         {service !== "" && title.startsWith(service) ? (
@@ -110,59 +163,47 @@ function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
           <ServerText text={title} since={since} />
         )}
       </b>
-      {time !== null && <Time of={Date.parse(time)} before={ends === null ? "since " : "on "} />}
+      {since !== null && <Time of={Date.parse(since)} before="since " hasSeconds />}
       <p>
         <ServerText text={text} since={since} />
-        {before?.length === 0 && " Nothing was changed in the 30 minutes before."}
       </p>
-      {own !== undefined && since !== null && <ChangedBefore change={own} since={since} />}
+      <RecentChanges
+        title="Changes before the failure"
+        changes={before ?? []}
+        since={since}
+        isTruncated={item.changes_truncated}
+      />
+      {before?.length === 0 && <NoChanges />}
       {command !== null && <Command text={command} />}
-      {(kind === "machine_silent" || kind === "machines_held") && (
-        <p>
-          <a href={to("machines", { status: "silent" })}>What ran there, and what to do</a>
-        </p>
-      )}
-      {kind === "server_gone" && (
-        <p>
-          Is the machine or its disk gone for good?{" "}
-          <a href={to("replace", { id: subject.server })}>Replace {subject.server}</a>
-        </p>
-      )}
+      <NextStep item={item} />
     </li>
   );
 }
 
-function ChangedBefore({ change, since }: { readonly change: KeyChange; readonly since: string }): JSX.Element {
-  const { button, question } = useRevert(change);
+function NextStep({ item: { kind, subject } }: { readonly item: AttentionItem }): JSX.Element | null {
+  if (kind === "server_gone") {
+    return (
+      <p>
+        Is the host or its disk permanently lost?{" "}
+        <a href={to("replace", { id: subject.server })}>Replace {subject.server}</a>
+      </p>
+    );
+  }
+  const isUnreachable = kind === "machine_silent" || kind === "machines_held";
+  if (!isUnreachable && kind !== "machine_maintenance") return null;
   return (
-    <div>
-      {change.time === null ? "Some time" : duration(Date.parse(since) - Date.parse(change.time))} before,{" "}
-      {change.by_name === "" ? "somebody" : change.by_name} changed <KeyLink name={change.key} /> <ChangeSummary of={change} />{" "}
-      {button}
-      {question}
-    </div>
-  );
-}
-
-function OtherServers({ servers }: { readonly servers: readonly Server[] }): JSX.Element | null {
-  const others = servers.filter(({ http_address: address }) => address !== location.host && address !== "");
-  if (others.length === 0) return null;
-  return (
-    <p class="description lead">
-      The others may go on. Open one of them:{" "}
-      {others.map(({ http_address: address }, place) => (
-        <span key={address}>
-          {place > 0 && ", "}
-          <a href={`${location.protocol}//${address}/ui/`}>{address}</a>
-        </span>
-      ))}
-      . If none answers, look at your own network first.
+    <p>
+      {isUnreachable ? (
+        <a href={to("machines", { status: "silent" })}>Show unreachable machines</a>
+      ) : (
+        <a href={to("machine", { name: subject.machine })}>Show {subject.machine}</a>
+      )}
     </p>
   );
 }
 
-/** A sentence of the server: `{since}` becomes the time in the reader's zone, and long numbers get groups of three. */
-export function ServerText({ text, since }: { readonly text: string; readonly since: string | null }): JSX.Element {
+/** A message of the server, with `{since}` in the selected zone and the digits of long numbers grouped. */
+function ServerText({ text, since }: { readonly text: string; readonly since: string | null }): JSX.Element {
   const time = since === null ? "" : when(Date.parse(since));
   return (
     <>
@@ -171,5 +212,43 @@ export function ServerText({ text, since }: { readonly text: string; readonly si
         .split(/(?<![\w.:-])(\d{5,})(?![\w.:-])/)
         .map((part, place) => (place % 2 === 1 ? <GroupedNumber key={place} of={Number(part)} /> : part))}
     </>
+  );
+}
+
+function OtherServers({ servers }: { readonly servers: readonly Server[] }): JSX.Element | null {
+  const others = servers.filter(({ http_address: address }) => address !== location.host && address !== "");
+  if (others.length === 0) return null;
+  return (
+    <p class="description lead">
+      Other servers may still be running:{" "}
+      {others.map(({ http_address: address }, place) => (
+        <span key={address}>
+          {place > 0 && ", "}
+          <a href={`${location.protocol}//${address}/ui/`}>{address}</a>
+        </span>
+      ))}
+      . If none responds, check your own network first.
+    </p>
+  );
+}
+
+function Help(): JSX.Element {
+  return (
+    <section>
+      <header>
+        <h2>Help</h2>
+      </header>
+      <div class="help-links">
+        <a class="link" href="/swagger">
+          HTTP API reference
+        </a>
+        <button type="button" class="text-button" onClick={() => (isHelpShown.value = true)}>
+          Keyboard shortcuts
+        </button>
+        <span class="muted">
+          Command line: <code>konsul --help</code>
+        </span>
+      </div>
+    </section>
   );
 }

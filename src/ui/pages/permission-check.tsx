@@ -10,10 +10,10 @@ const LABELS: Readonly<Record<(typeof RESOURCES)[number], string>> = {
   service: "the service",
   session: "sessions",
   cluster: "the cluster",
-  acl: "access control",
+  acl: "ACLs",
 };
 
-/** Answers whether a token may do something, and names the rule that decides. The question is part of the address. */
+/** Shows a token's permissions on a name, with the deciding rules. The query is in the URL. */
 export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] }): JSX.Element {
   const resource = RESOURCES.find((one) => one === query.value.get("resource")) ?? "kv";
   const name = query.value.get("name") ?? "";
@@ -28,17 +28,21 @@ export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] 
   return (
     <>
       <form class="inline-form" onSubmit={(event) => event.preventDefault()}>
-        <label for="who">What may</label>
+        <label for="who">Permissions of</label>
         <select id="who" value={accessor} onChange={(event) => updateQuery({ token: event.currentTarget.value })}>
-          <option value="">the token of this tab</option>
+          <option value="">your token</option>
           {tokens.map(({ accessor_id: id, description }) => (
             <option key={id} value={id}>
               {description === "" ? id.slice(0, 8) : description}
             </option>
           ))}
         </select>
-        <label for="resource">do with</label>
-        <select id="resource" value={resource} onChange={(event) => updateQuery({ resource: event.currentTarget.value })}>
+        <label for="resource">on</label>
+        <select
+          id="resource"
+          value={resource}
+          onChange={(event) => updateQuery({ resource: event.currentTarget.value })}
+        >
           {RESOURCES.map((one) => (
             <option key={one} value={one}>
               {LABELS[one]}
@@ -58,7 +62,7 @@ export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] 
         )}
       </form>
       <div class="answer" role="status">
-        {data === undefined ? (error?.message ?? "") : <Answer permissions={data} />}
+        {data === undefined ? (error?.message ?? "") : <Result permissions={data} />}
       </div>
     </>
   );
@@ -69,17 +73,19 @@ function isEverywhere(rule: string | null): boolean {
   return rule === null || rule.endsWith(' prefix ""');
 }
 
-function Answer({ permissions: { enabled, may } }: { readonly permissions: Permissions }): JSX.Element {
-  if (!enabled) return <p>Everything: access control is off.</p>;
+function Result({ permissions: { enabled, may } }: { readonly permissions: Permissions }): JSX.Element {
+  if (!enabled) return <p>Full access: ACLs are disabled.</p>;
   return (
     <ul>
       {[...may].map(([capability, { allowed, policy, rule }]) => (
         <li key={capability}>
-          <b>{allowed ? "May" : "May not"}</b> {capability}.{" "}
+          <b>
+            {capability}: {allowed ? "allowed" : "denied"}.
+          </b>{" "}
           <span class="muted">
             {policy === null ? (
               allowed ? (
-                "No rule denies it, and that is enough in this cluster."
+                "No rule matches, and the default policy is allow."
               ) : (
                 "No policy of this token allows it."
               )

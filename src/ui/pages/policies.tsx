@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { writePolicy, type Policy, type Rule, type Token } from "../api/acl.ts";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { width } from "../components/virtual-list.ts";
+import { isScoped } from "../text/rules.ts";
 
 export interface PoliciesOptions {
   readonly policies: readonly Policy[];
@@ -76,12 +77,13 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
 }
 
 function RuleView({ rule: { resource, exact, prefix, glob, capabilities } }: { readonly rule: Rule }): JSX.Element {
-  const scope = exact ?? glob ?? (prefix === "" || prefix === null ? "" : `${prefix}…`);
+  const scope = exact === "" ? '""' : (exact ?? glob ?? `${prefix ?? ""}*`);
   return (
     <span>
       <span class="code">
-        {resource} {scope}
+        {resource} {isScoped(resource) && scope}
       </span>{" "}
+      {isScoped(resource) && scope === "*" && `(all ${resource === "kv" ? "keys" : "services"}) `}
       {capabilities.includes("deny") ? <b>denied</b> : <span class="muted">{capabilities.join(", ")}</span>}
     </span>
   );
@@ -90,20 +92,20 @@ function RuleView({ rule: { resource, exact, prefix, glob, capabilities } }: { r
 const EXAMPLE = [{ resource: "kv", prefix: "config/", capabilities: ["read", "list"] }];
 
 interface PolicyFormOptions {
-  /** Missing: a new one is made. */
+  /** Missing: a new policy. */
   readonly policy?: Policy;
-  /** Names that a new policy must not take over. */
+  /** Existing names, which a new policy must not overwrite. */
   readonly taken: readonly string[];
   readonly reload: () => void;
   readonly onClose: () => void;
 }
 
-/** The rules as the API takes them, one a line. */
+/** Edits the rules in the API's JSON format, one per line. */
 function PolicyForm({ policy, taken, reload, onClose }: PolicyFormOptions): JSX.Element {
   const [name, setName] = useState(policy?.name ?? "");
   const [rules, setRules] = useState(() => linesOf(policy?.rules ?? EXAMPLE));
   const write = async (): Promise<void> => {
-    if (taken.includes(name)) throw new Error(`There is a policy ${name} already`);
+    if (taken.includes(name)) throw new Error(`The policy ${name} already exists`);
     await writePolicy({ name, description: policy?.description ?? "", rules: rulesIn(rules) });
     reload();
   };
@@ -126,8 +128,8 @@ function PolicyForm({ policy, taken, reload, onClose }: PolicyFormOptions): JSX.
     </>
   );
   return (
-    <ConfirmDialog confirmLabel="Save the policy" fields={fields} onConfirm={write} onClose={onClose}>
-      One rule a line. Its tokens may do from then on what the rules say.
+    <ConfirmDialog confirmLabel="Save policy" fields={fields} onConfirm={write} onClose={onClose}>
+      One JSON rule per line. Changes apply to the policy's tokens immediately.
     </ConfirmDialog>
   );
 }
@@ -147,7 +149,7 @@ function rulesIn(text: string): readonly unknown[] {
       try {
         return JSON.parse(line);
       } catch {
-        throw new Error(`Line ${at + 1} is not JSON`);
+        throw new Error(`Line ${at + 1} is not valid JSON`);
       }
     });
 }

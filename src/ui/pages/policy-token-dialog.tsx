@@ -11,18 +11,18 @@ export interface PolicyTokenDialogOptions {
   readonly onClose: () => void;
 }
 
-/** Makes a token, and shows its secret once: the cluster keeps only a hash of it. */
+/** Creates a token with an existing policy, and shows its secret once: the cluster stores only a hash. */
 export function PolicyTokenDialog({ policies, reload, onClose }: PolicyTokenDialogOptions): JSX.Element {
   const [secret, setSecret] = useState("");
   const [description, setDescription] = useState("");
   const [policy, setPolicy] = useState("");
   const [ttl, setTtl] = useState("12h");
-  const isMade = useRef(false);
+  const isCreated = useRef(false);
   if (secret !== "") {
     return (
       <div class="dialog" role="status">
         <p>
-          The secret of <b>{description}</b> is shown this once: <code>{secret}</code>
+          The secret of <b>{description}</b> is shown only once: <code>{secret}</code>
         </p>
         <div class="actions">
           <Copy text={secret} />
@@ -54,7 +54,7 @@ export function PolicyTokenDialog({ policies, reload, onClose }: PolicyTokenDial
         </select>
       </span>
       <span class="field">
-        <label for="ttl">Ends after</label>
+        <label for="ttl">Expires after</label>
         <input
           id="ttl"
           class="short"
@@ -65,16 +65,21 @@ export function PolicyTokenDialog({ policies, reload, onClose }: PolicyTokenDial
       </span>
     </>
   );
-  const make = async (): Promise<void> => {
-    const made = await createToken({ description, policies: [policy], ttl: ttl.trim() });
-    // The question closes after its answer, and the secret must stay.
-    isMade.current = true;
-    setSecret(made);
+  const create = async (): Promise<void> => {
+    const created = await createToken({ description, policies: [policy], ttl: ttl.trim() });
+    // The dialog closes after it is confirmed, but the secret must stay visible.
+    isCreated.current = true;
+    setSecret(created);
     reload();
   };
   return (
-    <ConfirmDialog confirmLabel="Make the token" fields={fields} onConfirm={make} onClose={() => isMade.current || onClose()}>
-      A new token can do what its policy allows.
+    <ConfirmDialog
+      confirmLabel="Create"
+      fields={fields}
+      onConfirm={create}
+      onClose={() => isCreated.current || onClose()}
+    >
+      The token gets the permissions of its policy.
     </ConfirmDialog>
   );
 }

@@ -9,15 +9,18 @@ import { useLive } from "../state/live.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
 import { Time } from "../text/times.tsx";
 
-/** How far the replacement of a server is, as the cluster shows it. */
-type Stage = "silent" | "learns" | "votes";
+/** The progress of a server's replacement. */
+type Stage = "unreachable" | "learner" | "voter";
 
 function stageOf({ state, voter }: Server): Stage {
-  if (state === "unreachable") return "silent";
-  return voter ? "votes" : "learns";
+  if (state === "unreachable") return "unreachable";
+  return voter ? "voter" : "learner";
 }
 
-/** What to do for a server that is gone for good. The page runs nothing: each step ticks when the cluster shows it. */
+/**
+ * A guide to replacing a permanently lost server. The UI runs nothing: it marks each step as done when the cluster
+ * shows it.
+ */
 export function ReplaceServer(): JSX.Element {
   const id = query.value.get("id") ?? "";
   const { data, error } = useLive({ name: "servers", kind: "cluster", load: readServers });
@@ -33,7 +36,7 @@ export function ReplaceServer(): JSX.Element {
   if (server === undefined) {
     return (
       <>
-        <h1>No server is called {id}</h1>
+        <h1>Server {id} not found</h1>
         <p class="description">
           <a href={to("")}>Go to the overview</a>
         </p>
@@ -42,11 +45,11 @@ export function ReplaceServer(): JSX.Element {
   }
   const stage = stageOf(server);
   const lastSeen = server.day.findLast(([, , until]) => until !== null)?.[2] ?? undefined;
-  if (stage === "votes" && lastSeen === undefined) {
+  if (stage === "voter" && lastSeen === undefined) {
     return (
       <>
         <h1>{id}</h1>
-        <p class="description">It keeps up with the others, and needs no replacement.</p>
+        <p class="description">This server is healthy and needs no replacement.</p>
       </>
     );
   }
@@ -54,13 +57,13 @@ export function ReplaceServer(): JSX.Element {
   return (
     <>
       <h1 class="with-icon">
-        <StatusIcon of={stage === "votes" ? "" : "warning"} />
-        {stage === "votes" ? `${id} works again` : `Replace ${id}`}
+        <StatusIcon of={stage === "voter" ? "" : "warning"} />
+        {stage === "voter" ? `${id} is healthy again` : `Replace ${id}`}
       </h1>
       <p class="description">
-        {stage === "votes"
-          ? "All its data is there, and it votes."
-          : "You run the commands. Each step ticks as soon as the cluster shows it."}
+        {stage === "voter"
+          ? "It has caught up and is a voter."
+          : "Run the commands yourself. Each step is marked as done when the cluster reports it."}
       </p>
       <Steps {...{ server, stage, lastSeen, others }} />
     </>
@@ -70,7 +73,7 @@ export function ReplaceServer(): JSX.Element {
 interface StepsOptions {
   readonly server: Server;
   readonly stage: Stage;
-  /** When the server was heard last before it fell silent. */
+  /** When the server became unreachable. */
   readonly lastSeen: number | undefined;
   readonly others: readonly Server[];
 }
@@ -79,30 +82,32 @@ function Steps({ server, stage, lastSeen, others }: StepsOptions): JSX.Element {
   const { id } = server;
   return (
     <ol class="steps">
-      <Step state="done" title={`${id} fell silent`} at={lastSeen}>
-        {stage !== "votes" && "Never start its old disk again, not even a copy of it."}
+      <Step state="done" title={`${id} became unreachable`} at={lastSeen}>
+        {stage !== "voter" && "Never restart it from its old data directory, or from a copy of it."}
       </Step>
       <Step
-        state={stage === "silent" ? "now" : "done"}
+        state={stage === "unreachable" ? "now" : "done"}
         title={
-          stage === "silent"
-            ? "Start an empty server in its place"
-            : "An empty server started in its place, and the old one left"
+          stage === "unreachable" ? "Start an empty server in its place" : "An empty server has replaced the old one"
         }
       >
-        {stage === "silent" && <HowToStart id={id} version={server.version} others={others} />}
+        {stage === "unreachable" && <HowToStart id={id} version={server.version} others={others} />}
       </Step>
       <Step
-        state={stage === "silent" ? "later" : stage === "learns" ? "now" : "done"}
-        title={stage === "votes" ? "It got all data" : "It gets all data"}
+        state={stage === "unreachable" ? "later" : stage === "learner" ? "now" : "done"}
+        title={stage === "voter" ? "It has caught up" : "It catches up with the leader"}
       >
-        {stage === "learns" && (
+        {stage === "learner" && (
           <>
-            <GroupedNumber of={server.lag_entries ?? 0} /> entries are missing. Restart no other server until then.
+            <GroupedNumber of={server.lag_entries ?? 0} /> entries of replication lag. Do not restart another server
+            until it has caught up.
           </>
         )}
       </Step>
-      <Step state={stage === "votes" ? "done" : "later"} title="It votes, and one more server may fail again" />
+      <Step
+        state={stage === "voter" ? "done" : "later"}
+        title="It becomes a voter, which restores the failure tolerance"
+      />
     </ol>
   );
 }
@@ -133,7 +138,6 @@ interface HowToStartOptions {
   readonly others: readonly Server[];
 }
 
-/** One field completes the command. */
 function HowToStart({ id, version, others }: HowToStartOptions): JSX.Element {
   const [host, setHost] = useState("");
   const where = host === "" ? "ADDRESS" : host;
@@ -146,8 +150,8 @@ function HowToStart({ id, version, others }: HowToStartOptions): JSX.Element {
   return (
     <>
       <p>
-        The new machine needs Konsul {version} and the file with the join token. The name stays, so nothing else has to
-        change.
+        The new machine needs Konsul {version} and the file with the join token. It keeps the node ID, so nothing else
+        has to change.
       </p>
       <div class="bar">
         <label for="where">Address of the new machine</label>

@@ -29,11 +29,11 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   expiring_keys: "Keys with a TTL or lease (to keep them, finalize the upgrade before the restore)",
 };
 
-/** Compares the cluster with the backup. It replaces everything, so that the reader types the name of the cluster. */
+/** Compares the cluster with the backup. A restore replaces everything, so the user must type the cluster's name. */
 export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element {
   const cluster = attention.value?.cluster ?? "";
   const [typed, setTyped] = useState("");
-  const [state, setState] = useState<"asked" | "busy" | "done">("asked");
+  const [state, setState] = useState<"confirming" | "busy" | "done">("confirming");
   const [failure, setFailure] = useState("");
 
   const restore = async (event: Event): Promise<void> => {
@@ -46,13 +46,13 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
       setState("done");
     } catch (cause) {
       setFailure(cause instanceof Error ? cause.message : String(cause));
-      setState("asked");
+      setState("confirming");
     }
   };
   if (state === "done") {
     return (
       <div class="dialog" role="status">
-        <p>{file.name} took the place of everything.</p>
+        <p>Restored {file.name}.</p>
         <button type="button" onClick={onClose}>
           Close
         </button>
@@ -63,7 +63,7 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
     <section>
       <header>
         <h2>Restore {file.name}</h2>
-        <span class="muted">checked, complete, taken {at(Date.parse(checked.taken_at))}</span>
+        <span class="muted">valid, taken {at(Date.parse(checked.taken_at))}</span>
       </header>
       <Comparison checked={checked} />
       <LeftOut checked={checked} />
@@ -71,11 +71,11 @@ export function Restore({ file, checked, onClose }: RestoreOptions): JSX.Element
         <p class="red">Your token is not in this backup: after the restore you need one of the backup's.</p>
       )}
       <form class="bar" onSubmit={(event) => void restore(event)}>
-        <label for="sure">
+        <label for="confirmation">
           Type <b class="code">{cluster}</b> to replace everything
         </label>
         <input
-          id="sure"
+          id="confirmation"
           value={typed}
           autocomplete="off"
           spellcheck={false}
@@ -101,7 +101,7 @@ function LeftOut({ checked }: { readonly checked: CheckedBackup }): JSX.Element 
     <>
       {kinds.map(([kind, { count, names }]) => (
         <p key={kind}>
-          Left out: {LEFT_OUT[kind] ?? kind}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
+          Not restored: {LEFT_OUT[kind] ?? kind}: <span class="code">{names.slice(0, NAMES_SHOWN).join(", ")}</span>
           {count > NAMES_SHOWN && ` and ${count - NAMES_SHOWN} more`}
         </p>
       ))}
@@ -138,9 +138,9 @@ function Comparison({
             </td>
             <td class="muted medium">
               {field === "keys"
-                ? `${returning} come back or change, ${vanishing} go`
+                ? `${returning} created or changed, ${vanishing} deleted`
                 : before[field] === after[field]
-                  ? "as many"
+                  ? "same count"
                   : ""}
             </td>
           </tr>

@@ -18,11 +18,14 @@ interface RevertPrefixOptions {
   readonly until: number;
   /** The time of `since`. */
   readonly from: number;
-  /** The keys that differ; 0: no button. The result of a revert stays, although nothing differs after it. */
+  /**
+   * The number of keys that differ; 0 hides the button. The result of a revert stays visible, although nothing differs
+   * after it.
+   */
   readonly count: number;
 }
 
-/** Reverts all keys that differ. The question shows the counts of a dry run, and the revert uses its indexes. */
+/** Reverts all keys that differ. The dialog shows the counts of a dry run, and the revert uses its indexes. */
 export function RevertPrefix({ prefix, since, until, from, count }: RevertPrefixOptions): JSX.Element | null {
   const mayWrite = mayDo(usePermissions({ resource: "kv", name: prefix }), "write");
   const [plan, setPlan] = useState<(Reverted & { readonly run: () => Promise<Reverted> }) | undefined>(undefined);
@@ -42,17 +45,21 @@ export function RevertPrefix({ prefix, since, until, from, count }: RevertPrefix
     if (plan === undefined) return;
     const result = await plan.run();
     const undo = async (): Promise<unknown> => result.undo && revertPrefix({ prefix, ...result.undo });
-    const text = `${plural(result.reverted, "key")} put back (${countsText(result)})`;
+    const text = `Reverted ${plural(result.reverted, "key")} (${countsText(result)})`;
     setDone(recordAction({ text, name: "", undo, note: skippedText(result.skipped) }));
   };
   return (
     <div class="bar">
       <button type="button" hidden={plan !== undefined || count === 0} onClick={preview}>
-        Put all {count} keys back…
+        Revert all {count} keys…
       </button>
       {plan !== undefined && (
-        <ConfirmDialog confirmLabel={`Put ${plural(plan.reverted, "key")} back`} onConfirm={run} onClose={() => setPlan(undefined)}>
-          Put {plural(plan.reverted, "key")} back as they were at {when(from)}? Result: {countsText(plan)}.{" "}
+        <ConfirmDialog
+          confirmLabel={`Revert ${plural(plan.reverted, "key")}`}
+          onConfirm={run}
+          onClose={() => setPlan(undefined)}
+        >
+          Revert {plural(plan.reverted, "key")} to their state at {when(from)}? Result: {countsText(plan)}.{" "}
           {skippedText(plan.skipped)}
         </ConfirmDialog>
       )}

@@ -9,11 +9,11 @@ import { PropertyList } from "../components/property-list.tsx";
 import { serverTime } from "../state/server-time.ts";
 
 const ROLES: Readonly<Record<string, string>> = {
-  leader: "leads",
-  follower: "follows",
-  learner: "learns",
-  candidate: "no leader",
-  unreachable: "no answer",
+  leader: "leader",
+  follower: "follower",
+  learner: "learner",
+  candidate: "candidate",
+  unreachable: "unreachable",
   unknown: "unknown",
 };
 
@@ -26,17 +26,19 @@ export function ServerTable({ servers }: { readonly servers: readonly Server[] }
     <section>
       <header>
         <h2>Servers</h2>
-        {hasDays && servers.length > 1 && <span class="muted medium">Thick: leads. Thin: follows. Gap: no answer</span>}
+        {hasDays && servers.length > 1 && (
+          <span class="muted medium">Last 24 hours. Thick: leader. Thin: follower. Gap: unreachable</span>
+        )}
       </header>
       <table>
         <thead>
           <tr>
             <th class="w-8">Server</th>
             {hasZones && <th class="w-4 medium">Zone</th>}
-            <th class="w-5 medium">Role</th>
+            <th class="w-6 medium">Role</th>
             {isMixed && <th class="w-5 medium">Version</th>}
-            <TimelineHeader isSeen={hasDays} />
-            <th class="w-5 right">Behind</th>
+            <TimelineHeader hasData={hasDays} />
+            <th class="w-5 right">Lag</th>
             {hasDisks && <th class="w-5 right medium">Disk free</th>}
           </tr>
         </thead>
@@ -90,32 +92,37 @@ function ServerRow({ server, columns }: ServerRowOptions): JSX.Element {
   );
 }
 
+const INTERVALS: Readonly<Record<string, string>> = { leads: "leader", follows: "follower", behind: "lagging" };
+
 function summary({ day }: Server): string {
   const last = day
     .slice(-4)
-    .map(([kind, from, until]) => `${kind} from ${when(from)}${until === null ? " on" : ` to ${when(until)}`}`);
-  return last.length === 0 ? "nothing was seen yet" : last.join(", ");
+    .map(
+      ([kind, from, until]) =>
+        `${INTERVALS[kind] ?? kind} from ${when(from)}${until === null ? " on" : ` to ${when(until)}`}`,
+    );
+  return last.length === 0 ? "no data yet" : last.join(", ");
 }
 
-/** Figures that change slowly. */
 export function ClusterFacts({ data: { facts, servers } }: { readonly data: Servers }): JSX.Element {
   const { keys, state_bytes: state, state_bytes_max: limit, history_since: since, history_bytes: past } = facts;
   const versions = [...new Set(servers.map(({ version }) => version))];
   const rows: readonly (readonly [string, JSX.Element | string | undefined])[] = [
     ["Keys", keys === null ? undefined : <GroupedNumber of={keys} />],
-    ["State", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
-    ["History", since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${bytes(past)}`],
-    ["Last backup", facts.last_backup === null ? "none seen" : <Time of={Date.parse(facts.last_backup)} />],
-    ["Release", versions.length === 1 ? versions[0] : `${versions.length} releases`],
+    ["State size", state === null ? undefined : `${bytes(state)}${limit === null ? "" : ` of ${bytes(limit)}`}`],
+    [
+      "History",
+      since === null || past === null ? "none" : `${duration(serverTime() - Date.parse(since))}, ${bytes(past)}`,
+    ],
+    ["Last backup", facts.last_backup === null ? "none" : <Time of={Date.parse(facts.last_backup)} />],
+    ["Version", versions.join(", ")],
   ];
   return (
-    <div>
-      <section>
-        <header>
-          <h2>Cluster</h2>
-        </header>
-        <PropertyList of={rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]))} />
-      </section>
-    </div>
+    <section>
+      <header>
+        <h2>Cluster</h2>
+      </header>
+      <PropertyList of={rows.flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]))} />
+    </section>
   );
 }

@@ -4,10 +4,10 @@ import type { Service } from "../api/services.ts";
 import { useRowKeys, useVisibleRange, width } from "../components/virtual-list.ts";
 import { to } from "../router.ts";
 
-/** Above this the directory reads across, and only its visible rows are drawn. */
+/** Longer lists are laid out in rows, of which only the visible ones are rendered. */
 const NAMES_DOWN_MAX = 300;
 
-/** Names in columns, for services that need no comparison. */
+/** Service names in columns, for healthy services. */
 export function Directory({ services }: { readonly services: readonly Service[] }): JSX.Element {
   if (services.length > NAMES_DOWN_MAX) return <WideDirectory services={services} />;
   return (

@@ -3,7 +3,7 @@ import type { Service } from "../api/services.ts";
 interface Words {
   readonly names: readonly string[];
   readonly tags: readonly string[];
-  /** `NAME:VALUE`, for the server: it leaves out the instances without it. */
+  /** `NAME:VALUE`. The server omits instances without it. */
   readonly meta: readonly string[];
 }
 
@@ -11,7 +11,7 @@ function isMeta(word: string): boolean {
   return /^[^=]+=/.test(word);
 }
 
-/** Takes a filter apart: `tag:v2` is a tag, `zone=a` metadata, any other word a part of the service's name. */
+/** Parses a filter: `tag:v2` is a tag, `zone=a` metadata, and any other word a substring of the name. */
 export function wordsOf(filter: string): Words {
   const words = filter.split(/\s+/).filter(Boolean);
   return {
@@ -21,7 +21,7 @@ export function wordsOf(filter: string): Words {
   };
 }
 
-/** Whether a service has these names and tags. Letter case does not count. */
+/** Whether a service matches the names and tags, ignoring case. */
 export function serviceFilter({ names, tags }: Words): (service: Pick<Service, "name" | "tags">) => boolean {
   return (service) =>
     names.every((name) => service.name.toLowerCase().includes(name)) &&

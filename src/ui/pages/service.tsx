@@ -5,13 +5,17 @@ import { mayDo, type Permissions } from "../api/permissions.ts";
 import { readService, type Check, type Instance, type ServiceDetail } from "../api/services.ts";
 import { PropertyList } from "../components/property-list.tsx";
 import { InstanceTable, worstFirst } from "../components/instance-table.tsx";
-import { hasOwnMaintenance, Maintenance } from "../components/maintenance.tsx";
+import { hasOwnMaintenance, isUsable, Maintenance } from "../components/maintenance.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { StatusChanges } from "../components/status-changes.tsx";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { usePermissions } from "../state/permissions.ts";
+import { lazy } from "../components/lazy.tsx";
+import { plural } from "../text/numbers.tsx";
+
+const ServiceHistory = lazy(async () => (await import("./service-history.tsx")).ServiceHistory, true);
 
 export function ServicePage(): JSX.Element {
   const name = query.value.get("name") ?? "";
@@ -20,9 +24,9 @@ export function ServicePage(): JSX.Element {
     kind: "services",
     load: async (signal) => readService(name, signal),
   });
-  // Asked together with the service: buttons that come later would move under the reader's hand.
+  // Requested together with the service: buttons that appear later would shift the layout.
   const permissions = usePermissions({ resource: "service", name });
-  if (error instanceof RequestError && error.status === 404) return <Gone name={name} />;
+  if (error instanceof RequestError && error.status === 404) return <NotFound name={name} />;
   if (data === undefined) {
     return (
       <>
@@ -34,30 +38,33 @@ export function ServicePage(): JSX.Element {
   const instances = data.instances.toSorted(worstFirst);
   return (
     <>
-      <Head key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, permissions, reload }} />
+      <Header key={`${name} ${query.value.get("ask") ?? ""}`} {...{ service: name, instances, permissions, reload }} />
       <div class="with-sidebar">
-        <InstanceTable
-          title="Instances"
-          instances={instances.map((one) => ({ ...one, service: name }))}
-          {...{ permissions, reload }}
-        />
-        <Registered data={data} />
+        <div>
+          <InstanceTable
+            title="Instances"
+            instances={instances.map((one) => ({ ...one, service: name }))}
+            {...{ permissions, reload }}
+          />
+          <ServiceHistory key={name} service={name} />
+        </div>
+        <Details data={data} />
       </div>
     </>
   );
 }
 
-interface HeadOptions {
+interface HeaderOptions {
   readonly service: string;
   readonly instances: readonly Instance[];
-  /** Undefined: not known yet. */
+  /** Undefined while loading. */
   readonly permissions: Permissions | undefined;
   readonly reload: () => void;
 }
 
-function Head({ service, instances, permissions, reload }: HeadOptions): JSX.Element {
+function Header({ service, instances, permissions, reload }: HeaderOptions): JSX.Element {
   const [isDialogOpen, setDialog] = useState(query.value.get("ask") === "maintenance");
-  const passing = instances.filter(({ status }) => status === "passing").length;
+
   const isInMaintenance = instances.every(({ status }) => status === "maintenance");
   const ids = instances.filter((one) => hasOwnMaintenance(one) === isInMaintenance).map(({ id }) => id);
   return (
@@ -65,10 +72,10 @@ function Head({ service, instances, permissions, reload }: HeadOptions): JSX.Ele
       <div class="head">
         <div>
           <h1 class="with-icon">
-            <StatusIcon of={markOf(instances)} />
+            <StatusIcon of={iconOf(instances)} />
             {service}
           </h1>
-          <p class="description">{passingText(passing, instances.length)}</p>
+          <p class="description">{healthText(instances)}</p>
         </div>
         {instances.length > 1 && ids.length > 0 && mayDo(permissions, "register") && (
           <div class="actions">
@@ -82,7 +89,7 @@ function Head({ service, instances, permissions, reload }: HeadOptions): JSX.Ele
         <Maintenance
           {...{ service, isInMaintenance, reload }}
           instances={ids}
-          isWhole
+          isLast
           onClose={() => {
             setDialog(false);
             updateQuery({ ask: "" });
@@ -93,37 +100,45 @@ function Head({ service, instances, permissions, reload }: HeadOptions): JSX.Ele
   );
 }
 
-/** Red is for a service of which clients get no instance. */
-function markOf(instances: readonly Instance[]): string {
-  const [worst] = instances;
-  const isServed = instances.some(({ status }) => status === "passing" || status === "warning");
-  return worst?.status === "critical" && isServed ? "warning" : (worst?.status ?? "");
+/** Red is reserved for a service without a usable instance. */
+function iconOf(instances: readonly Instance[]): string {
+  const { status = "" } = instances[0] ?? {};
+  if (status === "warning") return "notice";
+  return status === "critical" && instances.some(isUsable) ? "warning" : status;
 }
 
-function passingText(passing: number, all: number): string {
-  if (all === 1) return passing === 1 ? "Its instance passes." : "Its only instance does not pass: clients get none.";
-  if (passing === all) return `All ${all} instances pass.`;
-  return passing === 0
-    ? `None of its ${all} instances passes: clients get none.`
-    : `${passing} of ${all} instances pass. Clients get only those.`;
+function healthText(instances: readonly Instance[]): string {
+  const counts = Map.groupBy(instances, ({ status }) => status);
+  const parts = [...counts].map(
+    ([status, { length }]) => `${length} ${status === "maintenance" ? "in " : ""}${status}`,
+  );
+  const isCritical = counts.has("critical");
+  const state = instances.some(isUsable)
+    ? isCritical
+      ? "Degraded"
+      : counts.has("warning")
+        ? "Warning"
+        : "Healthy"
+    : `${isCritical ? "Down" : "Unavailable"}: no usable instance`;
+  return `${state}. ${plural(instances.length, "instance")}: ${parts.join(", ")}.`;
 }
 
-function Gone({ name }: { readonly name: string }): JSX.Element {
+function NotFound({ name }: { readonly name: string }): JSX.Element {
   return (
     <>
       <h1>{name}</h1>
-      <EmptyState title="No instance of it is registered">
+      <EmptyState title="Service not found">
         <p>
-          It was deregistered, or never had this name. <a href={to("services")}>Show all services</a>
+          It was deregistered or never existed. <a href={to("services")}>Show all services</a>
         </p>
       </EmptyState>
     </>
   );
 }
 
-function Registered({ data: { instances, events } }: { readonly data: ServiceDetail }): JSX.Element {
+function Details({ data: { instances, events } }: { readonly data: ServiceDetail }): JSX.Element {
   const tags = [...new Set(instances.flatMap((one) => one.tags))].toSorted();
-  // The check that stands for maintenance begins with an underscore.
+  // The names of maintenance checks begin with an underscore.
   const checks = [
     ...new Set(instances.flatMap((one) => one.checks.filter(({ name }) => !name.startsWith("_")).map(checkText))),
   ];
@@ -134,7 +149,7 @@ function Registered({ data: { instances, events } }: { readonly data: ServiceDet
     <div>
       <section>
         <header>
-          <h2>Registered</h2>
+          <h2>Registration</h2>
         </header>
         <PropertyList
           of={[
@@ -147,7 +162,7 @@ function Registered({ data: { instances, events } }: { readonly data: ServiceDet
       {events.length > 0 && (
         <section>
           <header>
-            <h2>Changes of status</h2>
+            <h2>Status changes</h2>
           </header>
           <StatusChanges events={events} />
         </section>

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import type { Incident, Interval } from "../api/cluster.ts";
+import type { Attention, Incident, Interval } from "../api/cluster.ts";
 import { readServices, type Service } from "../api/services.ts";
 import { Command } from "../components/copy.tsx";
 import { Timeline, TimelineHeader } from "../components/timeline.tsx";
@@ -15,12 +15,20 @@ import { plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
 import { Directory } from "./service-directory.tsx";
 import { serviceFilter, wordsOf } from "./service-filter.ts";
+import { causeText } from "../text/causes.ts";
 
 const STATES = ["down", "hurt", "warning", "maintenance", "passing"] as const;
-/** In addresses of earlier releases: down or hurt. */
-const OLD = "critical";
-/** Red is for what is down. */
-const MARKS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning" };
+const LABELS: Readonly<Record<string, string>> = {
+  down: "Down",
+  hurt: "Degraded",
+  warning: "Warning",
+  maintenance: "Maintenance",
+  passing: "Healthy",
+};
+/** In URLs of earlier releases: down or degraded. */
+const LEGACY_STATUS = "critical";
+/** Red is reserved for what is down. */
+const ICONS: Readonly<Record<string, string>> = { down: "critical", hurt: "warning", warning: "notice" };
 
 export function Services(): JSX.Element {
   const [filter, status] = [query.value.get("q") ?? "", query.value.get("status") ?? ""];
@@ -30,7 +38,7 @@ export function Services(): JSX.Element {
     kind: "services",
     load: async (left) => readServices(words.meta, left),
   });
-  // While other metadata is asked for, the list and the focus in the filter stay.
+  // While another metadata filter loads, the list and the focus stay.
   const last = useRef(read);
   last.current = read ?? last.current;
   const data = last.current;
@@ -40,11 +48,13 @@ export function Services(): JSX.Element {
   const found =
     status === ""
       ? matching
-      : matching.filter(({ state }) => state === status || (status === OLD && (state === "down" || state === "hurt")));
+      : matching.filter(
+          ({ state }) => state === status || (status === LEGACY_STATUS && (state === "down" || state === "hurt")),
+        );
   const count = (one: string): number => matching.filter((service) => service.state === one).length;
   const options = [
     { value: "", label: `All ${matching.length}` },
-    ...STATES.map((one) => ({ value: one, label: `${one[0]?.toUpperCase() ?? ""}${one.slice(1)} ${count(one)}` })),
+    ...STATES.map((one) => ({ value: one, label: `${LABELS[one] ?? one} ${count(one)}` })),
   ];
   return (
     <Page>
@@ -70,8 +80,8 @@ function Page({ children }: { readonly children: JSX.Element | readonly JSX.Elem
 
 function NoService(): JSX.Element {
   return (
-    <EmptyState title="No service is registered yet">
-      <p>Register the first one from the machine where it runs, or through the API.</p>
+    <EmptyState title="No services yet">
+      <p>Register one on the host where it runs, or through the API.</p>
       <Command text="konsul service register web --address 10.0.4.20 --port 80" />
     </EmptyState>
   );
@@ -85,10 +95,7 @@ interface NoMatchOptions {
 
 function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
   const tags = useMemo(() => [...new Set(services.flatMap((one) => one.tags))].toSorted().slice(0, 20), [services]);
-  const what =
-    filter === ""
-      ? `No service is ${status}`
-      : `No service matches ${filter}${status === "" ? "" : ` and is ${status}`}`;
+  const what = `No service matches ${[filter, LABELS[status] ?? status].filter(Boolean).join(" and ")}`;
   return (
     <EmptyState title={what}>
       {filter !== "" && tags.length > 0 && (
@@ -112,33 +119,31 @@ function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
 }
 
 function Found({ services }: { readonly services: readonly Service[] }): JSX.Element {
-  const [ill, well] = useMemo(
+  const [unhealthy, healthy] = useMemo(
     () => [
       services.filter(({ state }) => state !== "passing").toSorted(worstFirst),
       services.filter(({ state }) => state === "passing"),
     ],
     [services],
   );
-  const { outages, others } = byOutage(ill, attention.value?.incidents ?? []);
   return (
     <>
-      {outages.map(({ incident, services: own }) => (
-        <NotPassing key={incident.cause.name} services={own} outage={incident} />
+      {byIncident(unhealthy, attention.value).map((group) => (
+        <UnhealthyTable key={group.title} {...group} />
       ))}
-      {others.length > 0 && <NotPassing services={others} />}
-      {well.length > 0 && (
+      {healthy.length > 0 && (
         <section>
           <header>
-            <h2>Passing</h2>
+            <h2>Healthy</h2>
             <span class="muted tabular">
-              {plural(well.length, "service")},{" "}
+              {plural(healthy.length, "service")},{" "}
               {plural(
-                well.reduce((sum, one) => sum + one.instances, 0),
+                healthy.reduce((sum, one) => sum + one.instances, 0),
                 "instance",
               )}
             </span>
           </header>
-          <Directory services={well} />
+          <Directory services={healthy} />
         </section>
       )}
     </>
@@ -153,56 +158,52 @@ function worstFirst(a: Service, b: Service): number {
   return rank(a) - rank(b) || (a.name < b.name ? -1 : 1);
 }
 
-interface Outage {
-  readonly incident: Incident;
+interface Group {
+  readonly title: string;
   readonly services: readonly Service[];
-}
-
-/** Services that fail for one reason stand together. */
-function byOutage(
-  services: readonly Service[],
-  incidents: readonly Incident[],
-): { readonly outages: readonly Outage[]; readonly others: readonly Service[] } {
-  let others = services;
-  const outages = incidents.flatMap((incident): readonly Outage[] => {
-    const names = new Set([...incident.down, ...incident.hurt].map(({ name }) => name));
-    const own = others.filter(({ name }) => names.has(name));
-    others = others.filter(({ name }) => !names.has(name));
-    return own.length === 0 ? [] : [{ incident, services: own }];
-  });
-  return { outages, others };
-}
-
-interface NotPassingOptions {
-  readonly services: readonly Service[];
-  /** The reason that all of them share. */
+  /** The incident that all of them belong to. */
   readonly outage?: Incident;
 }
 
-function NotPassing({ services, outage }: NotPassingOptions): JSX.Element {
+/** The services that are down come first, whatever their causes. The others are grouped by incident. */
+function byIncident(services: readonly Service[], latest: Attention | undefined): readonly Group[] {
+  let others = services.filter(({ state }) => state !== "down");
+  const groups = (latest?.incidents ?? []).map((outage): Group => {
+    const names = new Set(outage.hurt.map(({ name }) => name));
+    // A service that also fails for a reason of its own is listed with that reason.
+    for (const item of latest?.items ?? []) if (item.in_incident === false) names.delete(item.subject.service);
+    const own = others.filter(({ name }) => names.has(name));
+    others = others.filter(({ name }) => !names.has(name));
+    return { title: `Degraded. ${causeText(outage.cause)}`, services: own, outage };
+  });
+  return [
+    { title: "Down", services: services.filter(({ state }) => state === "down") },
+    { title: "Degraded, warning or in maintenance", services: others },
+    ...groups,
+  ].filter((group) => group.services.length > 0);
+}
+
+function UnhealthyTable({ title, services, outage }: Group): JSX.Element {
   const hasDays = useMemo(() => services.some(({ day }) => day.length > 0), [services]);
   return (
     <section>
       <header>
-        <h2>{outage === undefined ? "Not passing" : headingOf(outage)}</h2>
+        <h2>{title}</h2>
         {outage !== undefined && (
-          <span class="muted">
-            {plural(services.length, "service")}
-            {outage.since !== null && ` since ${when(Date.parse(outage.since))}`}.{" "}
-            <a class="link" href={to("")}>
-              Cause and changes
-            </a>
-          </span>
+          <a class="muted link nowrap" href={to("")}>
+            Details
+          </a>
         )}
       </header>
       <table aria-rowcount={services.length + 1}>
         <thead>
           <tr>
             <th class="w-18">Service</th>
+            <th class="w-8 medium">Status</th>
             <th class="w-5 right">Passing</th>
-            <TimelineHeader class="medium" isSeen={hasDays} />
+            <TimelineHeader class="medium" hasData={hasDays} />
             <th class="w-5 right medium">Since</th>
-            {outage === undefined && <th class="medium why">Why</th>}
+            {outage === undefined && <th class="medium why">Reason</th>}
           </tr>
         </thead>
         <VirtualRows of={services} nameOf={nameOf}>
@@ -213,13 +214,8 @@ function NotPassing({ services, outage }: NotPassingOptions): JSX.Element {
   );
 }
 
-function headingOf({ cause: { kind, name } }: Incident): string {
-  if (kind === "address") return `Wait for ${name}`;
-  return kind === "machine" ? `Ran on ${name}` : name;
-}
-
-/** Red is for the time in which clients got no instance. */
-function asHurt([kind, from, until]: Interval): Interval {
+/** Red is reserved for a service that is down. */
+function asDegraded([kind, from, until]: Interval): Interval {
   return [kind === "critical" ? "warning" : kind, from, until];
 }
 
@@ -231,18 +227,19 @@ interface ServiceRowOptions {
   readonly service: Service;
   readonly row: number;
   readonly isOneLine: boolean;
-  /** Other services of the table have other reasons. */
+  /** The table has a column for the reason. */
   readonly hasReason: boolean;
 }
 
 function ServiceRow({ service, row, isOneLine, hasReason }: ServiceRowOptions): JSX.Element {
   const { name, state: status, instances, passing, since, output, day } = service;
   const time = since === null ? undefined : Date.parse(since);
-  const summary = time === undefined ? status : `${status} since ${when(time)}`;
+  const label = status === "maintenance" && passing === 0 ? "Unavailable, in maintenance" : (LABELS[status] ?? status);
+  const summary = time === undefined ? label : `${label}, ${status === "down" ? "failing " : ""}since ${when(time)}`;
   return (
     <tr class={`pick ${isOneLine ? "one-line" : ""}`} aria-rowindex={row}>
       <th class="with-icon">
-        <StatusIcon of={MARKS[status] ?? status} />
+        <StatusIcon of={ICONS[status] ?? status} />
         <a href={to("service", { name })} data-row>
           {name}
         </a>
@@ -251,11 +248,11 @@ function ServiceRow({ service, row, isOneLine, hasReason }: ServiceRowOptions): 
           {hasReason && output !== "" && `: ${output}`}
         </span>
       </th>
+      <td class="medium">{label.split(",")[0]}</td>
       <td class="right">
         {passing} of {instances}
-        <span class="sr-only">, {status}</span>
       </td>
-      <Timeline intervals={status === "hurt" ? day.map(asHurt) : day} summary={summary} class="medium" />
+      <Timeline intervals={status === "hurt" ? day.map(asDegraded) : day} summary={summary} class="medium" />
       <td class="right medium">
         <Time of={time} />
       </td>

@@ -17,7 +17,6 @@ import { plural } from "../text/numbers.tsx";
 import { Path } from "../components/key-change.tsx";
 import type { KeyFilterOptions } from "../components/key-list.tsx";
 
-
 const SESSION_PERMISSIONS = { resource: "session", name: "" } as const;
 
 export function Sessions(): JSX.Element {
@@ -33,7 +32,7 @@ export function Sessions(): JSX.Element {
         <div>
           <h1>Sessions</h1>
           {data !== undefined && data.length > 0 && (
-            <p class="description">A session holds locks until its owner ends it or stops renewing it.</p>
+            <p class="description">A session holds locks until its owner destroys it or stops renewing it.</p>
           )}
         </div>
         {permissions !== undefined && !mayDo(permissions, "write") && (
@@ -45,7 +44,7 @@ export function Sessions(): JSX.Element {
       {data === undefined ? (
         <Placeholder error={error} />
       ) : data.length === 0 ? (
-        <EmptyState title="No session is open">
+        <EmptyState title="No sessions">
           <p>A session holds locks for as long as its owner renews it.</p>
           <Command text="konsul lock cron/backup -- ./backup.sh" />
         </EmptyState>
@@ -53,7 +52,7 @@ export function Sessions(): JSX.Element {
         <>
           <FilterBar
             label="Filter sessions"
-            placeholder="Owner, key or id"
+            placeholder="Name, key or ID"
             summary={filter === "" ? "" : plural(found.length, "session")}
           />
           {found.length === 0 ? (
@@ -67,7 +66,7 @@ export function Sessions(): JSX.Element {
   );
 }
 
-/** The locks of a folder, each with its holder. */
+/** The locks under a prefix, each with its holder. */
 export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
   const { data, error, reload } = useLive({ name: "sessions", kind: "sessions", load: readSessions });
   const permissions = usePermissions(SESSION_PERMISSIONS);
@@ -79,8 +78,8 @@ export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
   return (
     <>
       {found.length === 0 ? (
-        <EmptyState title={searchText === "" ? "No key here is locked" : `No lock here has “${searchText}” in its key or holder`}>
-          <p>A lock is there until its holder gives it back or stops renewing it.</p>
+        <EmptyState title={searchText === "" ? "No locked keys" : `No lock matches “${searchText}”`}>
+          <p>A lock is held until its holder releases it or its session expires.</p>
           <Command text="konsul lock cron/backup -- ./backup.sh" />
         </EmptyState>
       ) : (
@@ -95,8 +94,8 @@ export function Locks({ prefix, searchText }: KeyFilterOptions): JSX.Element {
 
 function NoMatch({ filter }: { readonly filter: string }): JSX.Element {
   return (
-    <EmptyState title={`No session has “${filter}” in its name, id or keys`}>
-      <p>It may have ended since.</p>
+    <EmptyState title={`No session matches “${filter}”`}>
+      <p>It may have expired.</p>
       <div class="actions">
         <button type="button" onClick={() => updateQuery({ q: "" })}>
           Show all sessions
@@ -119,18 +118,18 @@ function SessionTable({ sessions, permissions, reload }: SessionTableOptions): J
         <thead>
           <tr>
             <th class="w-18">Session</th>
-            <th class="w-8 medium">Id</th>
-            <th>Holds</th>
-            <th class="w-5 right medium">Since</th>
+            <th class="w-8 medium">ID</th>
+            <th>Locks</th>
+            <th class="w-5 right medium">Created</th>
             <th class="w-5 right medium">TTL</th>
-            <th class="w-4">
+            <th class="w-5">
               <span class="sr-only">Actions</span>
             </th>
           </tr>
         </thead>
         <VirtualRows of={sessions} nameOf={({ id }) => id}>
           {(session, place) => (
-            <SessionRow session={session} {...place} isEndable={mayDo(permissions, "write")} reload={reload} />
+            <SessionRow session={session} {...place} mayDestroy={mayDo(permissions, "write")} reload={reload} />
           )}
         </VirtualRows>
       </table>
@@ -142,15 +141,15 @@ interface SessionRowOptions {
   readonly row: number;
   readonly isOneLine: boolean;
   readonly session: Session;
-  readonly isEndable: boolean;
+  readonly mayDestroy: boolean;
   readonly reload: () => void;
 }
 
-function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOptions): JSX.Element {
+function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowOptions): JSX.Element {
   const { id, name, keys, ttl, create_index: index } = session;
-  /** The id that the question is about. */
-  const [asked, setDialog] = useState("");
-  const isDialogOpen = asked === id;
+  /** The session whose dialog is open. */
+  const [dialogFor, setDialog] = useState("");
+  const isDialogOpen = dialogFor === id;
   const shown = isOneLine ? keys.slice(0, 1) : keys;
   return (
     <>
@@ -165,7 +164,7 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
           {id.slice(0, 8)}
         </td>
         <td class="code">
-          {keys.length === 0 && <span class="muted">nothing</span>}
+          {keys.length === 0 && <span class="muted">none</span>}
           {shown.map((key) => (
             <div key={key}>
               <a href={to("key", { name: key })} data-row>
@@ -180,15 +179,15 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
         </td>
         <td class="right medium">{ttl ?? "none"}</td>
         <td class="right">
-          {isEndable && (
+          {mayDestroy && (
             <button
               type="button"
               class="text-button"
               hidden={isDialogOpen}
-              aria-label={`End session ${name}`}
+              aria-label={`Destroy session ${name}`}
               onClick={() => setDialog(id)}
             >
-              End…
+              Destroy…
             </button>
           )}
         </td>
@@ -197,14 +196,14 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
         <tr class="attached">
           <td colSpan={width.value === "narrow" ? 3 : 6}>
             <ConfirmDialog
-              confirmLabel="End session"
+              confirmLabel="Destroy session"
               onConfirm={async () => {
                 await destroySession(id);
                 reload();
               }}
               onClose={() => setDialog("")}
             >
-              End session <b>{name === "" ? id : name}</b>? {whatFollows(session)}
+              Destroy session <b>{name === "" ? id : name}</b>? {consequences(session)}
             </ConfirmDialog>
           </td>
         </tr>
@@ -213,10 +212,10 @@ function SessionRow({ session, row, isOneLine, isEndable, reload }: SessionRowOp
   );
 }
 
-function whatFollows({ keys, lock_delay: delay, behavior }: Session): string {
+function consequences({ keys, lock_delay: delay, behavior }: Session): string {
   if (keys.length === 0) return "It holds no lock.";
   const one = keys.length === 1;
   if (behavior === "delete") return `${plural(keys.length, "key")} that it holds ${one ? "is" : "are"} deleted.`;
-  const after = delay.startsWith("0") ? "at once" : `after ${delay}`;
-  return `${plural(keys.length, "lock")} can be taken ${after}, while the old owner may still be at work.`;
+  const after = delay.startsWith("0") ? "immediately" : `after ${delay}`;
+  return `${plural(keys.length, "lock")} can be acquired ${after}, although the current holder may still be running.`;
 }

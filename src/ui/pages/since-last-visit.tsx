@@ -1,14 +1,14 @@
 import type { JSX } from "preact";
 import { readDifferences, readOtherDifferences } from "../api/history.ts";
-import { groupOutages, readOutages } from "../api/outages.ts";
-import { OutageItem } from "../components/outages.tsx";
+import { readOutages } from "../api/outages.ts";
+import { OutageItem, outageKey } from "../components/outages.tsx";
 import { to } from "../router.ts";
 import { lastVisit } from "../state/last-visit.ts";
 import { useLive } from "../state/live.ts";
 import { plural } from "../text/numbers.tsx";
 import { when } from "../text/times.tsx";
 
-/** What happened since this browser's last visit. Nothing is shown if that is unknown, or nothing did. */
+/** What happened since this browser's last visit. Renders nothing if that is unknown, or nothing happened. */
 export function SinceLastVisit(): JSX.Element | null {
   const last = lastVisit();
   const since = new Date(last).toISOString();
@@ -21,28 +21,28 @@ export function SinceLastVisit(): JSX.Element | null {
       return Promise.all([
         readDifferences({ ...span, prefix: "", from: undefined }, left),
         readOtherDifferences(span, left),
-        readOutages(span, left),
+        readOutages({ ...span, withChanges: true }, left),
       ]);
     },
   });
   if (data === undefined) return null;
   const [{ differences: keys, next }, others, failed] = data;
-  // What still fails stands above.
-  const outages = groupOutages(failed.outages).filter(({ to: end }) => end !== Infinity);
+  // Ongoing outages are listed above.
+  const outages = failed.incidents.filter(({ to: end }) => end !== null);
   if (keys.length === 0 && others.length === 0 && outages.length === 0) return null;
-  const folders = Map.groupBy(keys, ({ key }) => key.slice(0, key.indexOf("/") + 1));
-  const people = [...new Set(keys.flatMap(({ by_name: by }) => (by === "" ? [] : [by])))];
+  const prefixes = Map.groupBy(keys, ({ key }) => key.slice(0, key.indexOf("/") + 1));
+  const authors = [...new Set(keys.flatMap(({ by_name: by }) => (by === "" ? [] : [by])))];
   return (
     <section>
       <header>
-        <h2>Since you last looked, {when(last)}</h2>
+        <h2>Since your last visit, {when(last)}</h2>
         <a class="muted link" href={to("history", { since })}>
           Compare
         </a>
       </header>
       <ul class="items">
-        {outages.slice(0, 5).map((group) => (
-          <OutageItem key={`${group.cause.name} ${group.from}`} of={group} />
+        {outages.slice(0, 5).map((outage) => (
+          <OutageItem key={outageKey(outage)} of={outage} />
         ))}
         {keys.length > 0 && (
           <li>
@@ -53,11 +53,11 @@ export function SinceLastVisit(): JSX.Element | null {
               </a>
             </b>
             <p>
-              {[...folders]
+              {[...prefixes]
                 .slice(0, 5)
-                .map(([folder, all]) => `${all.length} ${folder === "" ? "outside of folders" : `in ${folder}`}`)
+                .map(([prefix, all]) => `${all.length} ${prefix === "" ? "at the top level" : `under ${prefix}`}`)
                 .join(", ")}
-              .{people.length > 0 && ` By ${people.slice(0, 5).join(", ")}.`}
+              .{authors.length > 0 && ` By ${authors.slice(0, 5).join(", ")}.`}
             </p>
           </li>
         )}

@@ -3,30 +3,30 @@ import { useState } from "preact/hooks";
 import { parsePointInTime } from "../../base/point-in-time.ts";
 import { err, ok, type Result } from "../../base/result.ts";
 import { readCounts, type TimeRange } from "../api/history.ts";
-import { groupOutages, readOutages } from "../api/outages.ts";
+import { readOutages } from "../api/outages.ts";
 import { query, updateQuery } from "../router.ts";
 import { lastVisit } from "../state/last-visit.ts";
 import { useLive } from "../state/live.ts";
-import { attention } from "../state/poll.ts";
+
 import { serverTime } from "../state/server-time.ts";
-import { clock, inputValueOf, isUtc, when } from "../text/times.tsx";
+import { clock, dateTime, inputValueOf, isUtc, when } from "../text/times.tsx";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WIDTH = 1440;
 const HEIGHT = 48;
 
-/** The moments that the address names. Without any, the last hours since yesterday evening are meant. */
+/** The time range in the URL. Default: the last 24 hours. */
 export function timeRangeOf(): TimeRange & { readonly from: number; readonly to: number } {
   const [since, until] = [query.value.get("since"), query.value.get("until")];
-  const from = momentIn(since) ?? lastNight()[0];
-  const end = momentIn(until);
-  const summary = end === undefined ? undefined : new Date(end).toISOString();
-  return { since: new Date(from).toISOString(), until: summary, from, to: end ?? serverTime() };
+  const from = timestampIn(since) ?? Math.floor(serverTime() / HOUR_MS) * HOUR_MS - DAY_MS;
+  const end = timestampIn(until);
+  const endText = end === undefined ? undefined : new Date(end).toISOString();
+  return { since: new Date(from).toISOString(), until: endText, from, to: end ?? serverTime() };
 }
 
-/** Undefined: the address has none, or a wrong one. */
-function momentIn(text: string | null): number | undefined {
+/** Undefined if the parameter is missing or invalid. */
+function timestampIn(text: string | null): number | undefined {
   const time = timeIn(text ?? "", false);
   return time.ok ? time.value : undefined;
 }
@@ -34,7 +34,7 @@ function momentIn(text: string | null): number | undefined {
 /** A text without a zone is in the browser's, unless `isInUtc`. The error is a sentence. */
 function timeIn(text: string, isInUtc: boolean): Result<number, string> {
   const point = parsePointInTime(text, {
-    // Each other time is another request to the server.
+    // Rounded, because each new value causes a request.
     now: Math.floor(serverTime() / 60_000) * 60_000,
     // Slow at the first use, and most texts have a zone.
     get timeZone() {
@@ -43,14 +43,14 @@ function timeIn(text: string, isInUtc: boolean): Result<number, string> {
   });
   if (point.ok && point.value.kind === "time") return ok(point.value.timeMs);
   const cause = point.ok ? "a number is an index, and this page takes a time, such as 2h or 22:00" : point.error;
-  return err(`“${text}” is no time: ${cause}.`);
+  return err(`“${text}” is not a valid time: ${cause}.`);
 }
 
 function set(from: number, to: number | undefined): void {
   updateQuery({ since: new Date(from).toISOString(), until: to === undefined ? "" : new Date(to).toISOString() });
 }
 
-/** From 22:00 to 06:00, by the clock that is chosen. */
+/** From 22:00 to 06:00 in the selected zone. */
 function lastNight(): readonly [from: number, to: number] {
   const now = serverTime();
   const hour = Number(clock(now).slice(0, 2));
@@ -61,18 +61,21 @@ function lastNight(): readonly [from: number, to: number] {
 const PRESETS: readonly (readonly [label: string, span: () => readonly [from: number, to?: number] | undefined])[] = [
   ["Last hour", () => [serverTime() - HOUR_MS]],
   ["Last night", lastNight],
-  ["Since you last looked", () => (lastVisit() === 0 ? undefined : [lastVisit()])],
-  ["7 days", () => [serverTime() - 7 * DAY_MS]],
+  ["Since your last visit", () => (lastVisit() === 0 ? undefined : [lastVisit()])],
+  ["Last 7 days", () => [serverTime() - 7 * DAY_MS]],
 ];
 
-/** The line of the last day or week, red where services were down, on which two handles choose the moments. Fields and ready spans do the same. */
+/**
+ * A chart of the last day or week, with changes as bars and outages in red. Two handles, fields and presets select the
+ * range.
+ */
 export function TimeRangePicker(): JSX.Element {
   const { from, to, until } = timeRangeOf();
   const wrong = ["since", "until"]
     .flatMap((name) => query.value.get(name) ?? [])
     .map((text) => timeIn(text, false))
     .find((time) => !time.ok);
-  const days = serverTime() - from > DAY_MS ? 7 : 1;
+  const days = serverTime() - from > DAY_MS + HOUR_MS ? 7 : 1;
   const { data } = useLive({
     name: `counts ${days}`,
     kind: "slow kv",
@@ -112,6 +115,7 @@ export function TimeRangePicker(): JSX.Element {
           />
         ))}
       </div>
+      <Axis days={days} most={Math.max(0, ...bars.values())} />
       {wrong !== undefined && (
         <p class="red" role="alert">
           {wrong.error}
@@ -122,27 +126,54 @@ export function TimeRangePicker(): JSX.Element {
   );
 }
 
+/** The chart's time labels and legend. `most`: the number of changes in the tallest bar. */
+function Axis({ days, most }: { readonly days: number; readonly most: number }): JSX.Element {
+  const now = serverTime();
+  return (
+    <>
+      <div class="chart-axis" aria-hidden="true">
+        {[4, 3, 2, 1].map((quarters) => (
+          <span key={quarters} class={quarters % 2 === 1 ? "medium" : ""}>
+            {dateTime(now - (quarters * days * DAY_MS) / 4)}
+          </span>
+        ))}
+        <span>now</span>
+      </div>
+      <p class="chart-legend">
+        <span class="bars">Changes per 10 minutes{most > 0 && `, at most ${most}`}</span>
+        <span class="down">Service down</span>
+        <span class="chosen">Selected range</span>
+      </p>
+    </>
+  );
+}
+
 interface DownOptions {
   readonly days: number;
   readonly place: (ms: number) => number;
 }
 
-/** The times in which services were down. */
+/** The times during which a service was down. */
 function Down({ days, place }: DownOptions): JSX.Element {
   const { data } = useLive({
     name: `outages ${days}`,
     kind: "slow services",
     load: async (left) => readOutages({ since: `${days * 24}h`, until: undefined }, left),
   });
-  const down = groupOutages(data?.outages ?? []).filter((one) => one.down.length > 0);
+  const down = (data?.incidents ?? [])
+    .filter((one) => one.down.length > 0)
+    .map(({ from, to }) => ({
+      from: from === null ? 0 : Date.parse(from),
+      to: to === null ? Infinity : Date.parse(to),
+    }));
   return (
     <>
-      {down.map(({ from, to }) => (
+      {down.map(({ from, to }, at) => (
         <rect
-          key={`${from} ${to}`}
+          key={at}
           class="down"
-          x={place(from)}
-          width={Math.max(3, place(to) - place(from))}
+          x={Math.min(WIDTH - 8, place(from))}
+          width={Math.max(8, place(to) - place(from))}
           height={4}
         />
       ))}
@@ -150,11 +181,11 @@ function Down({ days, place }: DownOptions): JSX.Element {
   );
 }
 
-/** `begun`: the date of the oldest change that is known. */
+/** `begun`: the time of the oldest retained change. */
 function TimeRangeFields({ begun }: { readonly begun: string | null }): JSX.Element {
   const { from, to, until } = timeRangeOf();
   const [error, setError] = useState("");
-  /** An empty field gives undefined. */
+  /** An empty field yields undefined. */
   const take = (text: string, use: (ms: number | undefined) => void): void => {
     const time = text === "" ? ok(undefined) : timeIn(text, isUtc.value);
     setError(time.ok ? "" : `${time.error} The fields take such a time in UTC.`);
@@ -192,11 +223,7 @@ function TimeRangeFields({ begun }: { readonly begun: string | null }): JSX.Elem
           {error}
         </span>
       )}
-      {begun !== null && (
-        <span class="muted">
-          History of {attention.value?.cluster} since {when(Date.parse(begun))}
-        </span>
-      )}
+      {begun !== null && <span class="muted">History is retained since {when(Date.parse(begun))}</span>}
     </form>
   );
 }

@@ -6,38 +6,34 @@ import { attention, lastResponseAt, unreachableSince } from "./poll.ts";
 
 const NOTHING: Verdict = { level: "", title: "Konsul", short: "", text: "", since: null, names: [] };
 
-/**
- * One sentence about the whole cluster. It is the server's, except when the server of this page says nothing any more.
- */
+/** The cluster status in one sentence: the server's, unless the agent has stopped responding. */
 export const verdict = computed<Verdict>(() => {
-  const heard = attention.value;
+  const latest = attention.value;
   if (unreachableSince.value !== 0) {
-    const name = heard?.server ?? "The server of this page";
-    const old = heard === undefined ? "" : ` What you see is from ${clock(lastResponseAt.value)}.`;
+    const name = latest?.server ?? "The agent";
+    const old = latest === undefined ? "" : ` The data shown is from ${clock(lastResponseAt.value)}.`;
     return {
       level: "unknown",
-      title: `${name} does not answer`,
-      short: `${name} does not answer`,
-      text: `This page comes from ${heard === undefined ? location.host : name}.${old} The page tries again every second.`,
+      title: `${name} is not responding`,
+      short: `${name} is not responding`,
+      text: `This UI is served by ${latest === undefined ? location.host : name}.${old} Retrying every second.`,
       since: new Date(unreachableSince.value).toISOString(),
       names: [],
     };
   }
-  if (heard === undefined) return NOTHING;
-  const { since, text } = heard.verdict;
-  return { ...heard.verdict, text: text.replaceAll("{since}", since === null ? "" : when(Date.parse(since))) };
+  if (latest === undefined) return NOTHING;
+  const { since, text } = latest.verdict;
+  return { ...latest.verdict, text: text.replaceAll("{since}", since === null ? "" : when(Date.parse(since))) };
 });
 
 const ICONS: Readonly<Record<string, string>> = {
   critical: '<path fill="#d3301f" d="M1 1h14v14H1z"/>',
   warning: '<path fill="#d08a14" d="M8 0l8 15H0z"/>',
 };
-const QUIET = '<circle cx="8" cy="8" r="5" fill="none" stroke="#868a88" stroke-width="3"/>';
+const NEUTRAL_ICON = '<circle cx="8" cy="8" r="5" fill="none" stroke="#868a88" stroke-width="3"/>';
 const SIGNS: Readonly<Record<string, string>> = { critical: "■ ", warning: "▲ ", unknown: "○ " };
 
-/**
- * The tab of the browser tells the same while the reader is elsewhere. `heading` names the view; empty: the overview.
- */
+/** Shows the status in the browser tab's title and icon. `heading` names the page; empty: the overview. */
 export function showStatusInBrowserTab(heading: () => string): void {
   effect(() => {
     const { level, title } = verdict.value;
@@ -45,7 +41,7 @@ export function showStatusInBrowserTab(heading: () => string): void {
     const text = name === "" ? title : `${name} · ${attention.value?.cluster ?? "Konsul"}`;
     document.title = `${SIGNS[level] ?? ""}${visibleText(text)}`;
   });
-  const shown = computed(() => ICONS[verdict.value.level] ?? QUIET);
+  const shown = computed(() => ICONS[verdict.value.level] ?? NEUTRAL_ICON);
   effect(() => {
     const shape = shown.value;
     const icon = document.querySelector("link[rel=icon]");

@@ -1,17 +1,16 @@
 import { signal } from "@preact/signals";
 
-/** Whether the field that finds everything is open. */
 export const isPaletteOpen = signal(false);
 
-/** What was typed before the field was there: its script may still be on its way. */
-let early = "";
+/** Keystrokes that arrive while the palette's script is still loading. */
+let buffered = "";
 
 export function bufferKey(key: string): void {
-  if (key.length === 1) early += key;
+  if (key.length === 1) buffered += key;
 }
 
 export function takeBufferedKeys(): string {
-  const typed = early;
-  early = "";
+  const typed = buffered;
+  buffered = "";
   return typed;
 }

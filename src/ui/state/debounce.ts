@@ -2,12 +2,12 @@ import { useEffect, useState } from "preact/hooks";
 
 const DEBOUNCE_MS = 120;
 
-/** The text once typing has paused, for questions that take the server some work. Empty at once. */
+/** The text once typing has paused, for expensive requests. An empty text is returned at once. */
 export function useDebounced(text: string): string {
-  const [settled, setSettled] = useState(text);
+  const [debounced, setDebounced] = useState(text);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), DEBOUNCE_MS);
+    const timer = setTimeout(() => setDebounced(text), DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [text]);
-  return text === "" ? "" : settled;
+  return text === "" ? "" : debounced;
 }

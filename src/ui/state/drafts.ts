@@ -1,13 +1,12 @@
 import { signal } from "@preact/signals";
 
-/** An edited text, and the value that the edit began from. */
+/** An unsaved edit, and the version that it is based on. */
 export interface Draft {
   readonly text: string;
-  /** The value and the index that the key had then. */
   readonly base: { readonly value: string; readonly index: number; readonly flags: string };
 }
 
-/** By the name of the key. They stay while the reader looks at other pages, and end with the tab. */
+/** By key. Drafts survive navigation, but not the tab. */
 export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 
 export function saveDraft(name: string, draft: Draft): void {

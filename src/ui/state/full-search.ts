@@ -9,7 +9,7 @@ interface FullSearch {
 
 const NOTHING: FullSearch = { found: undefined, error: undefined };
 
-/** Searches names and values until all were read, or something else is wanted. Without a text nothing is searched. */
+/** Searches all names and values, until done or until the text changes. An empty text searches nothing. */
 export function useFullSearch(prefix: string, searchText: string): FullSearch {
   const name = `${prefix}\n${searchText}`;
   const [search, setSearch] = useState({ ...NOTHING, name });

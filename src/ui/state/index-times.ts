@@ -2,20 +2,20 @@ import { signal } from "@preact/signals";
 import { readTimes } from "../api/cluster.ts";
 import { serverTime } from "./server-time.ts";
 
-/** Pairs of log index and time, ascending. Keys, sessions and instances know the index of their last change alone. */
+/** Pairs of log index and time, ascending. Keys, sessions and instances store only the index of their last change. */
 const times = signal<readonly (readonly [index: number, ms: number])[]>([]);
-let isDialogOpen = false;
+let isStarted = false;
 
 async function load(): Promise<void> {
   const last = times.peek().at(-1)?.[0] ?? 0;
-  const lazy = await readTimes(last).catch(() => []);
-  if (lazy.length > 0) times.value = [...times.peek().filter(([index]) => index < (lazy[0]?.[0] ?? 0)), ...lazy];
+  const newer = await readTimes(last).catch(() => []);
+  if (newer.length > 0) times.value = [...times.peek().filter(([index]) => index < (newer[0]?.[0] ?? 0)), ...newer];
 }
 
-/** When the log was at this index, to the minute. Undefined: the time is unknown. */
+/** The time of an index, to the minute; undefined if unknown. */
 export function timeOf(index: number): number | undefined {
-  if (!isDialogOpen) {
-    isDialogOpen = true;
+  if (!isStarted) {
+    isStarted = true;
     void load();
     setInterval(() => void load(), 30_000);
   }

@@ -10,18 +10,18 @@ function read(): readonly [before: number, last: number] {
   return [before, last];
 }
 
-function keep(): void {
+function recordVisit(): void {
   const [before, last] = read();
   const now = serverTime();
   localStorage.setItem(STORAGE_KEY, `${now - last > AWAY_MS ? last : before} ${now}`);
 }
 
-keep();
+recordVisit();
 setInterval(() => {
-  if (!document.hidden) keep();
+  if (!document.hidden) recordVisit();
 }, MINUTE_MS);
 
-/** When this browser's last visit ended, in ms since 1970; 0: this is the first one. It never leaves the browser. */
+/** When this browser's previous visit ended, in Unix milliseconds; 0 on the first visit. */
 export function lastVisit(): number {
   return read()[0];
 }

@@ -8,27 +8,24 @@ import { changeIndexOf } from "./poll.ts";
 interface Entry {
   readonly found: Signal<unknown>;
   readonly error: Signal<Error | undefined>;
-  /**
-   * Of the change up to which the data are known; 0: they were read before the first pulse; undefined: they were never
-   * read.
-   */
+  /** The index of the last change that the data includes; 0: read before the first poll; undefined: never read. */
   index: number | undefined;
-  /** Of the state that the data are from. */
+  /** The index of the state that the data was read from. */
   stateIndex: number;
-  /** Several parts of a view may use the data: one of them reads for all, for as long as it is there. */
+  /** Several components can share the data: one of them loads it for all, while it is mounted. */
   reader: Reader | undefined;
-  /** Grows when a part leaves the view while it reads: another one has to go on. */
+  /** Incremented when the loading component unmounts, so that another one takes over. */
   readonly left: Signal<number>;
   isWanted: boolean;
 }
 
-/** What nobody sees is not read again. */
+/** A hidden tab does not reload. */
 const isHidden = signal(document.hidden);
 document.addEventListener("visibilitychange", () => {
   isHidden.value = document.hidden;
 });
 
-/** The latest answers by name. Going back shows them at once, in their old place. */
+/** An LRU cache of responses by name. Going back shows them at once, at the old scroll position. */
 const entries = new Map<string, Entry>();
 const ENTRIES_MAX = 200;
 
@@ -57,31 +54,34 @@ export function clearCache(): void {
 identity.subscribe(clearCache);
 
 export interface Live<T> {
-  /** Undefined until the first answer. It stays while a newer one is on its way, and when none comes. */
+  /** Undefined until the first response. It is kept during a reload, and if that fails. */
   readonly data: T | undefined;
   readonly error: Error | undefined;
   readonly reload: () => void;
 }
 
 export interface LiveSource<T> {
-  /** Stands for everything that `load` depends on. */
+  /** The cache key. It must cover everything that `load` depends on. */
   readonly name: string;
-  /** The kind of change that makes them old: `kv`, `services`, `sessions`, `acl` or `cluster`; as `throttledIndexOf` takes it. */
+  /**
+   * The kind of change that invalidates the data: `kv`, `services`, `sessions`, `acl` or `cluster`. See
+   * `throttledIndexOf`.
+   */
   readonly kind: string;
   readonly load: (signal: AbortSignal) => Promise<T>;
 }
 
-/** What `useLive` has read of it elsewhere; undefined: nothing yet. */
-export function known<T>({ name }: LiveSource<T>): T | undefined {
+/** The data that `useLive` has cached for the source, if any. */
+export function cached<T>({ name }: LiveSource<T>): T | undefined {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- only `load` of the same name writes it
   return entryOf(name).found.value as T | undefined;
 }
 
-/** Data that follow the cluster: read when the view opens, and again after each change of their kind. */
+/** Loads data when the component mounts, and again after each change of its kind. */
 export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
   const entry = useMemo(() => entryOf(name), [name, identity.value]);
   const reader = useMemo(() => new Reader(entry, kind, load), [entry]);
-  // Not after the next frame: the first question would wait for it.
+  // A layout effect, so that the first request does not wait for a frame.
   useLayoutEffect(() => reader.follow(), [reader]);
   return {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- only `load` of the same name writes it
@@ -92,8 +92,7 @@ export function useLive<T>({ name, kind, load }: LiveSource<T>): Live<T> {
 }
 
 /**
- * One request at a time. The next one brings the changes made meanwhile, so that a busy cluster cannot keep a view
- * empty.
+ * Keeps one request in flight. The next one covers all changes made meanwhile, so a busy cluster cannot starve a view.
  */
 class Reader {
   readonly #entry: Entry;
@@ -107,7 +106,7 @@ class Reader {
     this.#load = load;
   }
 
-  /** Reads after every change, until the answer is called. */
+  /** Reloads after every change, until the returned function is called. */
   follow(): () => void {
     this.#left = new AbortController();
     const end = effect(() => {
@@ -125,7 +124,7 @@ class Reader {
 
   #isOld(changed: number): boolean {
     const entry = this.#entry;
-    // The state of the cluster is told by time, not by the log, and read again soon.
+    // The cluster status changes with time, not with the log, and is reloaded soon anyway.
     const isAhead = entry.index === 0 && (this.#kind === "cluster" || changed <= entry.stateIndex);
     if (isAhead) entry.index = changed;
     return changed !== entry.index;
@@ -144,7 +143,7 @@ class Reader {
         const found = await this.#load(left);
         if (left.aborted) break;
         entry.stateIndex = stateIndexOf(left);
-        // The server may give all tabs an older list for a moment: the next pulse asks again.
+        // The server may briefly return a cached, older list: the next poll requests it again.
         const isBehind = this.#kind !== "cluster" && entry.stateIndex > 0 && entry.stateIndex < Math.floor(index);
         entry.index = isBehind ? entry.stateIndex : index;
         entry.error.value = undefined;
@@ -157,7 +156,7 @@ class Reader {
     if (!left.aborted) this.#leave();
   }
 
-  /** Whether this part was the one that reads. */
+  /** Returns whether this reader was the loading one. */
   #leave(): boolean {
     const isReading = this.#entry.reader === this;
     if (isReading) this.#entry.reader = undefined;
@@ -166,8 +165,8 @@ class Reader {
 }
 
 /** On a busy cluster something changes all the time. */
-const REST_MS = 2000;
-const SLOW_REST_MS = 60_000;
+const THROTTLE_MS = 2000;
+const SLOW_THROTTLE_MS = 60_000;
 const SLOW = "slow ";
 
 interface Seen {
@@ -179,16 +178,16 @@ interface Seen {
 const seen = new Map<string, Seen>();
 
 /**
- * As `changeIndexOf`, but it rests for two seconds after it moved, unless this tab made a change. For data that take the
- * server long to find out, such as comparisons with the past, the kind begins with `slow`: then it rests for a minute.
+ * Like `changeIndexOf`, but it advances at most every two seconds, unless this tab made a change. With the prefix `slow
+ * `, for expensive queries such as history comparisons, at most once a minute.
  */
 export function throttledIndexOf(kind: string): number {
   const isSlow = kind.startsWith(SLOW);
   const index = changeIndexOf(isSlow ? kind.slice(SLOW.length) : kind);
   const last = seen.get(kind);
   const [at, own] = [performance.now(), ownChanges.value];
-  const rests = last !== undefined && last.index > 0 && at < last.at + (isSlow ? SLOW_REST_MS : REST_MS);
-  if (last !== undefined && (last.index === index || (rests && own === last.own))) return last.index;
+  const isThrottled = last !== undefined && last.index > 0 && at < last.at + (isSlow ? SLOW_THROTTLE_MS : THROTTLE_MS);
+  if (last !== undefined && (last.index === index || (isThrottled && own === last.own))) return last.index;
   seen.set(kind, { index, at, own });
   return index;
 }

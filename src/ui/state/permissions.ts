@@ -2,9 +2,9 @@ import { attention } from "./poll.ts";
 import { readPermissions, type Permissions, type PermissionQuery } from "../api/permissions.ts";
 import { useLive } from "./live.ts";
 
-export type Kind = "kv" | "service" | "cluster" | "acl";
+export type Kind = "kv" | "service" | "session" | "cluster" | "acl";
 
-/** Of what each view tells. One that is missing is open to everybody. */
+/** The resources that each page shows. A page that is not listed needs no permission. */
 export const RESOURCES_BY_PAGE: ReadonlyMap<string, readonly Kind[]> = new Map<string, readonly Kind[]>([
   ["", ["service", "cluster"]],
   ["services", ["service"]],
@@ -12,6 +12,7 @@ export const RESOURCES_BY_PAGE: ReadonlyMap<string, readonly Kind[]> = new Map<s
   ["kv", ["kv"]],
   ["key", ["kv"]],
   ["new-key", ["kv"]],
+  ["sessions", ["session"]],
   ["history", ["kv", "service"]],
   ["backups", ["cluster"]],
   ["machines", ["cluster"]],
@@ -20,13 +21,13 @@ export const RESOURCES_BY_PAGE: ReadonlyMap<string, readonly Kind[]> = new Map<s
   ["access", ["acl"]],
 ]);
 
-/** Whether the token may know something of one of these kinds. Without access control it may know everything. */
+/** Whether the token may read any part of one of these resources. True without ACLs. */
 export function mayView(kinds: readonly Kind[]): boolean {
   const open = attention.value?.open;
   return open === undefined || kinds.length === 0 || kinds.some((kind) => open.includes(kind));
 }
 
-/** What the token of this tab may do with a name. Undefined until the server has said so. */
+/** This tab's permissions on a name. Undefined while loading. */
 export function usePermissions(of: PermissionQuery): Permissions | undefined {
   const { data } = useLive({
     name: `permissions ${of.resource} ${of.name}`,

@@ -5,61 +5,66 @@ import { ownChanges } from "./own-changes.ts";
 import { identity } from "./token.ts";
 import { setServerTime, serverTime } from "./server-time.ts";
 
-const PAUSE_MS = 1000;
-/** A tab in the background still shows the state of the cluster in its title. */
-const PAUSE_HIDDEN_MS = 10_000;
+const INTERVAL_MS = 1000;
+/** A background tab still shows the cluster status in its title. */
+const HIDDEN_INTERVAL_MS = 10_000;
 
-/** The server's latest answer about the whole cluster. */
+/** The latest response of `/cluster/attention`. */
 export const attention = signal<Attention | undefined>(undefined);
-/** The time of that answer. */
 export const lastResponseAt = signal(0);
-/** The server of this page does not answer since then; 0: it does. */
+/** Since when the agent has not responded; 0: it responds. */
 export const unreachableSince = signal(0);
-/** The server wants a token, or refuses the one of this tab. */
+/** The agent requires a token, or rejects this tab's. */
 export const authError = signal<RequestError | undefined>(undefined);
-/** Something else than the above, such as a fault in the server. */
+/** Any other error, such as an internal one. */
 export const pollError = signal<Error | undefined>(undefined);
 
-/** Whether it is known that the server lets this tab in, or does not answer. */
+/** Whether the agent has accepted this tab, or is known to be unreachable. */
 export const hasPolled = computed(() => attention.value !== undefined || unreachableSince.value !== 0);
 
-/** Grows when the server has the state of another cluster, whose indexes may be the same. */
+export const serviceCounts = computed(() => {
+  const { counts, items = [] } = attention.value ?? {};
+  const count = (wanted: string): number => items.filter(({ state }) => state === wanted).length;
+  // A leader of an earlier release does not send the counts.
+  return counts ?? { down: count("down"), hurt: count("hurt") };
+});
+
+/** Incremented when the agent has the state of another lineage, whose indexes may be the same. */
 const lineages = signal(0);
 
-/** The index of the last change of a kind. A view reads its data again when this moves. */
-export function changeIndexOf(kind: string): number {
+/** The index of the last change of the kinds, which are separated by spaces. Views reload when it changes. */
+export function changeIndexOf(kinds: string): number {
   const changed = attention.value?.changed;
-  // Which keys and services a token sees also follows from its rights.
-  const isList = kind === "kv" || kind === "services";
-  const index = Math.max(changed?.get(kind) ?? 0, isList ? (changed?.get("acl") ?? 0) : 0);
-  return index + lineages.value / 1024;
+  // Which keys and services a token sees also depends on its permissions.
+  const names = kinds.split(" ").flatMap((kind) => (kind === "kv" || kind === "services" ? [kind, "acl"] : [kind]));
+  return Math.max(...names.map((name) => changed?.get(name) ?? 0)) + lineages.value / 1024;
 }
 
 let timer: ReturnType<typeof setTimeout> | undefined;
-let isAsking = false;
-/** Something has happened since the question under way was asked. */
-let isOld = false;
+let isPolling = false;
+/** Another poll was requested while one was in flight. */
+let isRepeatNeeded = false;
 
-/** Asks now, and from then on once a second. */
+/** Polls now, and then once a second. */
 export function poll(): void {
   clearTimeout(timer);
-  isOld = isAsking;
-  if (isAsking) return;
-  isAsking = true;
-  void once().finally(() => {
-    isAsking = false;
-    timer = setTimeout(poll, isOld ? 0 : document.hidden ? PAUSE_HIDDEN_MS : PAUSE_MS);
+  isRepeatNeeded = isPolling;
+  if (isPolling) return;
+  isPolling = true;
+  void pollOnce().finally(() => {
+    isPolling = false;
+    timer = setTimeout(poll, isRepeatNeeded ? 0 : document.hidden ? HIDDEN_INTERVAL_MS : INTERVAL_MS);
   });
 }
 
-async function once(): Promise<void> {
-  const opener = identity.peek();
+async function pollOnce(): Promise<void> {
+  const requester = identity.peek();
   try {
-    const heard = await readAttention();
-    if (opener !== identity.peek()) return;
-    setServerTime(Date.parse(heard.now));
-    if (attention.peek() !== undefined && attention.peek()?.lineage !== heard.lineage) lineages.value += 1;
-    attention.value = heard;
+    const response = await readAttention();
+    if (requester !== identity.peek()) return;
+    setServerTime(Date.parse(response.now));
+    if (attention.peek() !== undefined && attention.peek()?.lineage !== response.lineage) lineages.value += 1;
+    attention.value = response;
     authError.value = undefined;
     pollError.value = undefined;
   } catch (cause) {
@@ -67,7 +72,7 @@ async function once(): Promise<void> {
       unreachableSince.value ||= lastResponseAt.value || serverTime();
       return;
     }
-    if (opener !== identity.peek()) return;
+    if (requester !== identity.peek()) return;
     if (cause instanceof RequestError && (cause.status === 401 || cause.status === 403)) authError.value = cause;
     else pollError.value = cause instanceof Error ? cause : new Error(String(cause));
   }
@@ -75,9 +80,9 @@ async function once(): Promise<void> {
   unreachableSince.value = 0;
 }
 
-// Another tab may hand on its token while this one asks for it.
+// Another tab may share its token while this one shows the login form.
 identity.subscribe(() => {
-  const hasBegun = isAsking || timer !== undefined;
+  const hasBegun = isPolling || timer !== undefined;
   if (hasBegun) poll();
 });
 

@@ -1,9 +1,7 @@
 import { signal } from "@preact/signals";
 import { identity } from "./token.ts";
 
-/**
- * Keys that the reader selected, in the order of selection. They stay selected while the list is searched and scrolled.
- */
+/** In the order of selection. The selection survives searching and scrolling. */
 export const selectedKeys = signal<ReadonlySet<string>>(new Set());
 
 export function isSelected(key: string): boolean {

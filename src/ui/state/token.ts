@@ -3,28 +3,27 @@ import { signal, computed } from "@preact/signals";
 const STORAGE_KEY = "konsul-token";
 
 /**
- * The secret of this tab's token. Open tabs of this browser hand it to a new one. It is stored with the tab alone, and
- * forgotten with the last of them.
+ * The secret of this tab's token. Open tabs share it with new ones. It is in session storage only, so it is gone with
+ * the last tab.
  */
 export const token = signal(sessionStorage.getItem(STORAGE_KEY) ?? "");
 
-/** Only pages of this server hear each other here. */
+/** A broadcast channel reaches only tabs of the same origin. */
 const tabs = new BroadcastChannel(STORAGE_KEY);
 
 tabs.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
   if (data === "" && token.peek() !== "") tabs.postMessage(token.peek());
-  // A tab that has a token keeps it: it may be another one on purpose.
-  else if (typeof data === "string" && data !== "" && token.peek() === "" && !isForgotten) storeToken(data);
+  // A tab that has a token keeps it: it may differ on purpose.
+  else if (typeof data === "string" && data !== "" && token.peek() === "" && !isLoggedOut) storeToken(data);
 });
 
-/** The reader asked this tab to forget its token. */
-let isForgotten = false;
+let isLoggedOut = false;
 
 if (token.peek() === "") tabs.postMessage("");
 
 export function storeToken(secret: string): void {
   token.value = secret;
-  isForgotten = secret === "";
+  isLoggedOut = secret === "";
   if (secret === "") sessionStorage.removeItem(STORAGE_KEY);
   else sessionStorage.setItem(STORAGE_KEY, secret);
 }
@@ -32,12 +31,12 @@ export function storeToken(secret: string): void {
 export interface Impersonation {
   readonly accessor: string;
   readonly name: string;
-  /** The name of the reader's own token. */
+  /** The name of the user's own token. */
   readonly own: string;
 }
 
-/** The token with whose eyes the reader looks at the page; undefined: the own one. Nothing can be changed meanwhile. */
+/** The token as which the user views the UI, read-only; undefined: their own. */
 export const impersonation = signal<Impersonation | undefined>(undefined);
 
-/** With whose rights the server answers. When it changes, nothing that was read before may be shown. */
+/** Identifies the permissions of all requests. When it changes, nothing that was loaded before may be shown. */
 export const identity = computed(() => `${token.value} ${impersonation.value?.accessor ?? ""}`);

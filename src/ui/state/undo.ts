@@ -3,17 +3,17 @@ import { revertKey } from "../api/keys.ts";
 import { serverTime } from "./server-time.ts";
 import { token } from "./token.ts";
 
-/** Something that the reader did, and the way back. */
+/** An action of the user that can be undone. */
 export interface Action {
-  /** `Put back`, before the time. */
+  /** Such as `Reverted`; the time follows it. */
   readonly text: string;
   readonly at: number;
   readonly undo: () => Promise<unknown>;
-  /** What it was done to. Empty: the text says it. */
+  /** The affected key. Empty: `text` names it. */
   readonly name: string;
   /** Sentences that follow the time. */
   readonly note?: string;
-  /** The address of the result, if it is elsewhere. */
+  /** The URL of the result, if it is on another page. */
   readonly open?: string;
 }
 
@@ -22,15 +22,15 @@ const KEPT_MAX = 20;
 /** The last actions of this tab, newest first. */
 export const actions = signal<readonly Action[]>([]);
 
-// Whoever has the tab forget the token leaves no names of keys to the next reader.
+// After a logout, the next user must not see key names.
 token.subscribe((secret) => {
   if (secret === "") actions.value = [];
 });
 
 export function recordAction(action: Omit<Action, "at">): Action {
-  const noted = { ...action, at: serverTime() };
-  actions.value = [noted, ...actions.peek()].slice(0, KEPT_MAX);
-  return noted;
+  const recorded = { ...action, at: serverTime() };
+  actions.value = [recorded, ...actions.peek()].slice(0, KEPT_MAX);
+  return recorded;
 }
 
 export function removeAction(action: Action): void {
@@ -44,7 +44,7 @@ export interface Written {
   readonly isDeleted: boolean;
 }
 
-/** A change of a key. It can be undone as long as nobody changes the key again. */
+/** Records a change of a key. It can be undone until the key changes again. */
 export function recordKeyAction(text: string, { name, index, isDeleted }: Written): Action {
   return recordAction({
     text,

@@ -2,11 +2,11 @@ import type { Syntax } from "./highlight.tsx";
 
 export interface SyntaxProblem {
   readonly message: string;
-  /** From 1; undefined: the browser does not say. */
+  /** From 1; undefined if the browser does not report it. */
   readonly line: number | undefined;
 }
 
-/** The first syntax error of a text. Undefined: it has none. The parser of YAML is loaded at its first use. */
+/** The first syntax error of a text, if any. The YAML parser is loaded on first use. */
 export async function checkSyntax(value: string, syntax: Syntax): Promise<SyntaxProblem | undefined> {
   if (syntax === "Text" || value.trim() === "") return undefined;
   if (syntax === "JSON") return checkJson(value);

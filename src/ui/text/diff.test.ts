@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { mergeChanges, changedPart, difference } from "./diff.ts";
 
-/** Numbers that look random and are the same on every run. */
+/** A seeded pseudo-random generator. */
 function numbers(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -43,7 +43,7 @@ test("texts without a common line are one change, and take no time", () => {
   expect(difference(older.join("\n"), newer.join("\n"))).toEqual([{ at: 0, to: 0, was: older, now: newer }]);
 });
 
-test("changes of different lines go together, changes of the same or the next line do not", () => {
+test("changes of different lines merge, changes of the same or adjacent lines do not", () => {
   const base = "a\nb\nc\nd\ne";
   expect(mergeChanges(base, "A\nb\nc\nd\ne", "a\nb\nc\nD\nd2\ne")).toBe("A\nb\nc\nD\nd2\ne");
   expect(mergeChanges(base, "a\nb\nc\nd\ne\nf", "b\nc\nd\ne")).toBe("b\nc\nd\ne\nf");

@@ -1,7 +1,4 @@
-/**
- * Lines that took the place of others. `at` is the line where they begin in the older text, `to` in the newer one, both
- * from 0.
- */
+/** Lines that replaced others. `at` is their first line in the older text, `to` in the newer one, both from 0. */
 export interface Hunk {
   readonly at: number;
   readonly to: number;
@@ -9,13 +6,10 @@ export interface Hunk {
   readonly now: readonly string[];
 }
 
-/**
- * Beyond this number of different lines the rest counts as one change: to find the smallest difference would take too
- * long.
- */
+/** Beyond this edit distance, the rest counts as one hunk: a minimal diff would take too long. */
 const DISTANCE_MAX = 200;
 
-/** The difference of two texts, line by line. @see Myers, An O(ND) difference algorithm, 1986 */
+/** A line diff. @see Myers, An O(ND) difference algorithm, 1986 */
 export function difference(older: string, newer: string): readonly Hunk[] {
   const [a, b] = [older.split("\n"), newer.split("\n")];
   let start = 0;
@@ -24,15 +18,15 @@ export function difference(older: string, newer: string): readonly Hunk[] {
   while (end < a.length - start && end < b.length - start && a.at(-1 - end) === b.at(-1 - end)) end += 1;
   const [was, now] = [a.slice(start, a.length - end), b.slice(start, b.length - end)];
   if (was.length === 0 && now.length === 0) return [];
-  const steps = shortestWay(was, now);
+  const steps = shortestPath(was, now);
   if (steps === undefined) return [{ at: start, to: start, was, now }];
   return hunksOf(steps, was, now).map((hunk) => ({ ...hunk, at: hunk.at + start, to: hunk.to + start }));
 }
 
-/** Places `[x, y]` on the way from the older to the newer text, where each step keeps, removes or adds a line. */
-type Way = readonly (readonly [x: number, y: number])[];
+/** Points `[x, y]` of the edit graph. Each step keeps, removes or adds a line. */
+type EditPath = readonly (readonly [x: number, y: number])[];
 
-function shortestWay(a: readonly string[], b: readonly string[]): Way | undefined {
+function shortestPath(a: readonly string[], b: readonly string[]): EditPath | undefined {
   const max = Math.min(a.length + b.length, DISTANCE_MAX);
   const furthest = new Map<number, number>([[1, 0]]);
   const trace: Map<number, number>[] = [];
@@ -42,7 +36,7 @@ function shortestWay(a: readonly string[], b: readonly string[]): Way | undefine
       let x = isDown(furthest, k, distance) ? (furthest.get(k + 1) ?? 0) : (furthest.get(k - 1) ?? 0) + 1;
       while (x < a.length && x - k < b.length && a[x] === b[x - k]) x += 1;
       furthest.set(k, x);
-      if (x >= a.length && x - k >= b.length) return wayBack(trace, a.length, b.length);
+      if (x >= a.length && x - k >= b.length) return backtrack(trace, a.length, b.length);
     }
   }
   return undefined;
@@ -52,30 +46,30 @@ function isDown(furthest: ReadonlyMap<number, number>, k: number, distance: numb
   return k === -distance || (k !== distance && (furthest.get(k - 1) ?? 0) < (furthest.get(k + 1) ?? 0));
 }
 
-function wayBack(trace: readonly ReadonlyMap<number, number>[], endX: number, endY: number): Way {
-  const way: (readonly [number, number])[] = [[endX, endY]];
+function backtrack(trace: readonly ReadonlyMap<number, number>[], endX: number, endY: number): EditPath {
+  const path: (readonly [number, number])[] = [[endX, endY]];
   let [x, y] = [endX, endY];
   for (let distance = trace.length - 1; distance >= 0; distance -= 1) {
     const furthest = trace[distance] ?? new Map<number, number>();
     const k = x - y;
     const from = isDown(furthest, k, distance) ? k + 1 : k - 1;
     const [fromX, fromY] = distance === 0 ? [0, 0] : [furthest.get(from) ?? 0, (furthest.get(from) ?? 0) - from];
-    while (x > fromX && y > fromY) way.push([--x, --y]);
-    if (distance > 0) way.push([fromX, fromY]);
+    while (x > fromX && y > fromY) path.push([--x, --y]);
+    if (distance > 0) path.push([fromX, fromY]);
     [x, y] = [fromX, fromY];
   }
-  return way.toReversed();
+  return path.toReversed();
 }
 
-function hunksOf(way: Way, a: readonly string[], b: readonly string[]): readonly Hunk[] {
+function hunksOf(path: EditPath, a: readonly string[], b: readonly string[]): readonly Hunk[] {
   const hunks: Hunk[] = [];
-  let [startX, startY] = way[0] ?? [0, 0];
+  let [startX, startY] = path[0] ?? [0, 0];
   let [x, y] = [startX, startY];
   const close = (): void => {
     if (x > startX || y > startY)
       hunks.push({ at: startX, to: startY, was: a.slice(startX, x), now: b.slice(startY, y) });
   };
-  for (const [nextX, nextY] of way.slice(1)) {
+  for (const [nextX, nextY] of path.slice(1)) {
     const isKept = nextX > x && nextY > y;
     if (isKept) {
       close();
@@ -91,7 +85,7 @@ function isApart(a: Hunk, b: Hunk): boolean {
   return a.at + a.was.length < b.at || b.at + b.was.length < a.at;
 }
 
-/** Both changes of one text in one, or undefined where they touch the same or neighbouring lines. */
+/** A three-way merge; undefined if the changes touch the same or adjacent lines. */
 export function mergeChanges(base: string, mine: string, theirs: string): string | undefined {
   const [ours, others] = [difference(base, mine), difference(base, theirs)];
   if (!ours.every((one) => others.every((other) => isApart(one, other)))) return undefined;
@@ -105,8 +99,8 @@ const LINE_MAX = 160;
 const AROUND = 40;
 
 /**
- * The part of a line that differs from the other one, with some of the text around it. A short line is shown whole, but
- * a value of JSON is often one line with thousands of characters.
+ * The part of a line that differs from the other one, with some context. A short line is returned whole, but a JSON
+ * value is often one line of thousands of characters.
  */
 export function changedPart(line: string, other = ""): string {
   if (line.length <= LINE_MAX) return line;

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-/** The syntax of a value, told from the name of its key and from its beginning. */
+/** The syntax of a value, guessed from its key and its content. */
 export type Syntax = "JSON" | "YAML" | "Text";
 
 export function syntaxOf(name: string, value: string): Syntax {
@@ -18,7 +18,7 @@ function isJson(value: string): boolean {
   }
 }
 
-/** Longer values are shown without colours: to colour them would hold up each key that is pressed. */
+/** Longer values are not highlighted: it would slow down each keystroke. */
 export const HIGHLIGHTED_MAX = 100_000;
 
 const NAME = /^(\s*(?:- )*(?:"(?:[^"\\]|\\.)*"|'[^']*'|[\w./-]+)\s*:(?=\s|$))?(.*)$/s;
@@ -32,7 +32,7 @@ function kindOf(part: string): string {
   return /^["']/.test(part) ? "is-text" : "is-number";
 }
 
-/** The value with strings, numbers and comments in colours; always as text, line by line. */
+/** Highlights strings, numbers and comments. The value is always rendered as text. */
 export function Highlighted({ value, syntax }: { readonly value: string; readonly syntax: Syntax }): JSX.Element {
   if (syntax === "Text" || value.length > HIGHLIGHTED_MAX) return <>{`${value}\n`}</>;
   return (

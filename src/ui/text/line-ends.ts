@@ -1,8 +1,8 @@
 const LINE_END = /\r\n?|\n/g;
 
 /**
- * A text as it was typed into a browser's field, which knows one way to end a line. Lines that were there keep their own
- * ends, and new ones end like the line before them.
+ * Restores the line endings that a textarea normalises. Existing lines keep theirs, and new lines get that of the line
+ * before.
  */
 export function withLineEnds(before: string, typed: string): string {
   const ends = before.match(LINE_END) ?? [];

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-/** Groups of three by spacing alone. A copied number stays plain. */
+/** Groups digits with CSS spacing only, so that a copied number stays plain. */
 export function GroupedNumber({ of: value }: { readonly of: number }): JSX.Element {
   const [first, ...groups] = String(value).split(/(?=(?:\d{3})+$)/);
   return (

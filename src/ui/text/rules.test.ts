@@ -10,7 +10,7 @@ const rule = (resource, capabilities, scope = {}) => ({
   ...scope,
 });
 
-test("rules are one sentence", () => {
+test("rules are described in words, and an unlimited scope is named", () => {
   expect(
     describeRules([
       rule("kv", ["read", "list", "write", "delete"], { prefix: "config/" }),
@@ -19,7 +19,10 @@ test("rules are one sentence", () => {
       rule("cluster", ["read"]),
     ]),
   ).toBe(
-    "read, write and delete keys below config/; nothing with keys below config/secret/; register services web; read the cluster",
+    "read, write and delete keys with the prefix config/; no access to keys with the prefix config/secret/; register services named web; read the cluster",
+  );
+  expect(describeRules([rule("kv", ["read"], { prefix: "" }), rule("service", ["read"])])).toBe(
+    "read all keys; read all services",
   );
   expect(describeRules([])).toBe("nothing");
 });

@@ -3,23 +3,34 @@ import type { Rule } from "../api/acl.ts";
 const NAMES: Readonly<Record<string, string>> = {
   kv: "keys",
   service: "services",
-  health: "health",
+  health: "health checks",
   session: "sessions",
   cluster: "the cluster",
-  acl: "tokens",
+  acl: "ACLs",
 };
 
-/** What rules allow, as a sentence: `read and write keys below config/, read services`. */
+/** Rules in words: `read and write keys with the prefix config/; read all services`. */
 export function describeRules(rules: readonly Rule[]): string {
   const parts = rules.map(({ resource, exact, prefix, glob, capabilities }) => {
-    const name = NAMES[resource] ?? resource;
-    const scope = exact ?? glob ?? "";
-    const where = scope !== "" ? ` ${scope}` : prefix === null || prefix === "" ? "" : ` below ${prefix}`;
-    if (capabilities.includes("deny")) return `nothing with ${name}${where}`;
-    // To read keys without the right to list them is rare.
+    const target = targetOf({ resource, exact, prefix, glob });
+    if (capabilities.includes("deny")) return `no access to ${target}`;
+    // `list` nearly always comes with `read`.
     const verbs = capabilities.filter((one) => one !== "list" || !capabilities.includes("read"));
     const last = verbs.at(-1) ?? "";
-    return `${verbs.length > 1 ? `${verbs.slice(0, -1).join(", ")} and ${last}` : last} ${name}${where}`;
+    return `${verbs.length > 1 ? `${verbs.slice(0, -1).join(", ")} and ${last}` : last} ${target}`;
   });
   return parts.length === 0 ? "nothing" : parts.join("; ");
+}
+
+/** Whether rules for the resource apply to names. */
+export function isScoped(resource: string): boolean {
+  return ["kv", "service", "health"].includes(resource);
+}
+
+function targetOf({ resource, exact, prefix, glob }: Omit<Rule, "capabilities">): string {
+  const name = NAMES[resource] ?? resource;
+  if (exact !== null) return `${name} named ${exact === "" ? '""' : exact}`;
+  if (glob !== null) return `${name} matching ${glob}`;
+  if (prefix !== null && prefix !== "") return `${name} with the prefix ${prefix}`;
+  return isScoped(resource) ? `all ${name}` : name;
 }

@@ -9,10 +9,10 @@ const REASONS: Readonly<Record<string, string>> = {
   leased: "attached to a lease",
   changed: "changed later",
   erased: "erased",
-  unknown_ttl: "its TTL is not known",
+  unknown_ttl: "unknown TTL",
 };
 
-/** A sentence that names the keys which a change leaves out; empty if there are none. */
+/** A sentence that names the skipped keys; empty if there are none. */
 export function skippedText(skipped: readonly Skipped[]): string {
   if (skipped.length === 0) return "";
   const named = skipped.slice(0, NAMED_MAX).map(({ key, reason }) => `${key} (${REASONS[reason] ?? reason})`);

@@ -6,7 +6,7 @@ const STORAGE_KEY = "konsul-zone";
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-/** Whether times are shown in UTC, as logs have them, or as this machine's clock shows them. */
+/** Whether times are shown in UTC, as in logs, or in the browser's zone. */
 export const isUtc = signal(localStorage.getItem(STORAGE_KEY) !== "local");
 
 export function toggleTimeZone(): void {
@@ -17,14 +17,14 @@ export function toggleTimeZone(): void {
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"] as const;
 
 /**
- * The time by the clock that is chosen, as `2026-12-21T02:58:07.000Z`. All times are cut out of it: loading the
- * browser's own formatters would take longer than everything else before the first view.
+ * The time in the selected zone, as `2026-12-21T02:58:07.000Z`. All formats are cut from it: loading `Intl` formatters
+ * would take longer than the rest of the first view.
  */
 function iso(ms: number): string {
   return new Date(isUtc.value ? ms : ms - new Date(ms).getTimezoneOffset() * MINUTE_MS).toISOString();
 }
 
-/** For a field of the browser, to the minute. */
+/** For a `datetime-local` input. */
 export function inputValueOf(ms: number): string {
   return iso(ms).slice(0, 16);
 }
@@ -38,27 +38,31 @@ function day(ms: number, hasYear = false): string {
   return `${Number(date)} ${MONTHS[Number(month) - 1] ?? ""}${hasYear ? ` ${year}` : ""}`;
 }
 
-/** `UTC`, or the name of this machine's zone. */
+export function dateTime(ms: number): string {
+  return `${day(ms)} ${clock(ms)}`;
+}
+
+/** `UTC`, or the name of the browser's zone. */
 export function zone(): string {
   if (isUtc.value) return "UTC";
   const parts = new Intl.DateTimeFormat("en-GB", { timeZoneName: "short" }).formatToParts(serverTime());
   return parts.find(({ type }) => type === "timeZoneName")?.value ?? "local";
 }
 
-/** A point in time as in a log: today its time, before that its day. */
+/** The time of day within the last 24 hours, otherwise the date. */
 export function when(ms: number): string {
   const today = serverTime();
   if (Math.abs(today - ms) < DAY_MS && (today >= ms || day(ms) === day(today))) return clock(ms);
   return day(ms, Math.abs(today - ms) > 300 * DAY_MS);
 }
 
-/** To the second; before today with its day. */
+/** With seconds within the last 24 hours, otherwise with the date. */
 export function timeOfDay(ms: number): string {
   const text = when(ms);
   return text.includes(":") ? clock(ms, true) : `${text} ${clock(ms)}`;
 }
 
-/** How long it was: `22 s`, `7 min`, `3 h`, `6 days`. */
+/** Such as `22 s`, `7 min`, `3 h`, `6 days`. */
 export function duration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 100) return `${seconds} s`;
@@ -66,7 +70,7 @@ export function duration(ms: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
-/** The words before it: "since 02:58", "on 21 Dec". */
+/** With a preposition: "at 02:58", "on 21 Dec". */
 export function at(ms: number): string {
   const text = when(ms);
   return `${text.includes(":") ? "at" : "on"} ${text}`;

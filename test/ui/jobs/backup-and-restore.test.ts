@@ -11,7 +11,7 @@ testJob("back up, and restore once the name of the cluster is typed", {
     await agent.call(`PUT /kv/leader?acquire=${id}`, "me");
     const page = await open(`${agent.url}/ui/backups`);
     const download = page.waitForEvent("download");
-    await page.getByRole("button", { name: "Save a backup" }).click();
+    await page.getByRole("button", { name: "Download backup" }).click();
     const file = await (await download).path();
     await agent.call("DELETE /kv/a");
     const chooser = page.waitForEvent("filechooser");
@@ -19,11 +19,11 @@ testJob("back up, and restore once the name of the cluster is typed", {
     await (await chooser).setFiles(file);
     const replace = page.getByRole("button", { name: "Replace everything" });
     await replace.waitFor();
-    await sees(page, /Left out: Locks .*: leader/);
+    await sees(page, /Not restored: Locks .*: leader/);
     expect(await replace.isDisabled()).toBe(true);
     await page.getByLabel(/^Type/).fill("eu-central");
     await replace.click();
-    await sees(page, /took the place of everything/);
+    await sees(page, /^Restored /);
     expect((await agent.call("GET /kv/a?raw")).text).toBe("saved");
   },
 });

@@ -24,7 +24,7 @@ testJob("find a word in a value among 100,000 keys", {
     }
     const page = await open(`${agent.url}/ui/`);
     await page.keyboard.press("Control+k");
-    await page.getByRole("combobox", { name: "Find or do" }).waitFor();
+    await page.getByRole("combobox", { name: "Search" }).waitFor();
     await page.keyboard.type("kafka");
     const hit = page.getByRole("option", { name: /77777/ });
     await hit.waitFor();

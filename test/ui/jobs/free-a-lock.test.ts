@@ -10,11 +10,11 @@ testJob("free a lock", {
     await agent.call(`PUT /kv/locks/a?acquire=${body.id}`, "1");
     const page = await open(`${agent.url}/ui/key?name=locks/a`);
     await page.getByRole("link", { name: "session", exact: true }).click();
-    await page.getByRole("button", { name: "End session deploy" }).click();
-    await sees(page, /1 lock can be taken at once/);
+    await page.getByRole("button", { name: "Destroy session deploy" }).click();
+    await sees(page, /1 lock can be acquired immediately/);
     expect((await agent.call("GET /sessions")).body.sessions).toHaveLength(1);
-    await page.getByRole("button", { name: "End session", exact: true }).click();
-    await sees(page, "No session is open");
+    await page.getByRole("button", { name: "Destroy session", exact: true }).click();
+    await sees(page, "No sessions");
     expect((await agent.call("GET /kv/locks/a")).body.session).toBeUndefined();
   },
 });

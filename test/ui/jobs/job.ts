@@ -5,14 +5,14 @@ import { stopAgents } from "../../api/agent.ts";
 import { requires } from "../../requires.ts";
 import { closeBrowser, closeTabs, BROWSER, openTab } from "../browser.ts";
 
-export interface JobTerms {
+export interface JobOptions {
   /** The most clicks that the job may take. */
   readonly clicksMax?: number;
   /** Opens the page as somebody who has just got its address. Clicks in all of these tabs count. */
   readonly work: (open: (address: string) => Promise<Page>) => Promise<void>;
 }
 
-export function testJob(name: string, { clicksMax = Infinity, work }: JobTerms): void {
+export function testJob(name: string, { clicksMax = Infinity, work }: JobOptions): void {
   test.if(requires(BROWSER))(name, async () => {
     let clicks = 0;
     const open = async (address: string): Promise<Page> => {

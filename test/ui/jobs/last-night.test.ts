@@ -22,9 +22,9 @@ testJob("what changed last night, and all back to how it was", {
     const page = await open(`${agent.url}/ui/history?since=${since}`);
     await sees(page, "2 keys differ");
     await page.getByRole("link", { name: "night/a" }).waitFor();
-    await page.getByRole("button", { name: "Put all 2 keys back…" }).click();
-    await page.getByRole("button", { name: "Put 2 keys back" }).click();
-    await sees(page, "Nothing differs");
+    await page.getByRole("button", { name: "Revert all 2 keys…" }).click();
+    await page.getByRole("button", { name: "Revert 2 keys" }).click();
+    await sees(page, "No differences");
     for (const key of ["a", "b"]) expect((await agent.call(`GET /kv/night/${key}?raw`)).text).toBe("1");
   },
 });
@@ -36,6 +36,6 @@ testJob("a time in an address may be one ago, and a wrong one is named", {
     const page = await open(`${agent.url}/ui/history?since=2h`);
     await page.getByRole("link", { name: "night/a" }).waitFor();
     await page.goto(`${agent.url}/ui/history?since=yesterday`);
-    await sees(page, "“yesterday” is no time");
+    await sees(page, "“yesterday” is not a valid time");
   },
 });

@@ -10,13 +10,13 @@ testJob("maintenance of a service from anywhere", {
       await agent.call("PUT /register", { name: "payments-api", id, address: "127.10.0.1", port: 80 });
     const page = await open(`${agent.url}/ui/`);
     await page.keyboard.press("Control+k");
-    await page.getByRole("combobox", { name: "Find or do" }).waitFor();
+    await page.getByRole("combobox", { name: "Search" }).waitFor();
     await page.keyboard.type("maint pay");
     await page.getByRole("option", { name: /Start maintenance of payments-api…/ }).waitFor();
     await page.keyboard.press("Enter");
     await page.getByLabel("Reason").fill("new disk");
     await page.keyboard.press("Enter");
-    await sees(page, "None of its 2 instances passes");
+    await sees(page, "2 instances: 2 in maintenance");
     await page.getByRole("button", { name: "End maintenance…" }).waitFor();
   },
 });
@@ -29,16 +29,17 @@ testJob("maintenance of a machine, and its end", {
     const statuses = async () => (await agent.call("GET /machines/app-13")).body.instances.map(({ status }) => status);
     const page = await open(`${agent.url}/ui/machine?name=app-13`);
     await page.getByRole("button", { name: "Start maintenance…" }).click();
-    await sees(page, "Clients are not sent to its 2 instances until you end it.");
+    await sees(page, "2 services will have no usable instance: mail, web");
     await page.keyboard.type("new disk");
     await page.keyboard.press("Enter");
-    await sees(page, "In maintenance: new disk. Clients are not sent here.");
+    await sees(page, "No usable instance: mail, web");
     expect(await statuses()).toEqual(["maintenance", "maintenance"]);
-    // It was taken out on purpose: nobody is woken up for that.
-    expect((await agent.call("GET /cluster/attention")).body.items).toEqual([]);
+    await page.getByRole("link", { name: "Overview" }).click();
+    await sees(page, "Node app-13 is in maintenance");
+    await page.getByRole("link", { name: "Show app-13" }).click();
     await page.getByRole("button", { name: "End maintenance…" }).click();
     await page.getByRole("button", { name: "End maintenance", exact: true }).click();
-    await sees(page, "No agent runs here.");
+    await sees(page, /^This node has no client agent/);
     expect(await statuses()).toEqual(["passing", "passing"]);
   },
 });

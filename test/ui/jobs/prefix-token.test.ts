@@ -15,14 +15,14 @@ async function startWith(rules) {
   return { agent, root, secret };
 }
 
-testJob("a token for one folder, used by its owner", {
+testJob("a token for one prefix, used by its owner", {
   work: async (open) => {
     const capabilities = ["read", "list", "write"];
     const { agent, root, secret } = await startWith([{ resource: "kv", prefix: "config/web/", capabilities }]);
     const page = await open(`${agent.url}/ui/`);
     await page.getByLabel("Token").fill(secret);
     await page.keyboard.press("Enter");
-    await sees(page, "2 keys at any depth");
+    await sees(page, "2 keys in total");
     expect(await page.getByText("mail").count()).toBe(0);
     const tabs = page.getByRole("navigation", { name: "Pages" }).getByRole("link").filter({ visible: true });
     expect(await tabs.allTextContents()).toEqual(["Keys", "History", "Access"]);
@@ -46,12 +46,12 @@ testJob("a view that a token may not see says what it may do instead", {
     const page = await open(`${agent.url}/ui/machines`);
     await page.getByLabel("Token").fill(secret);
     await page.keyboard.press("Enter");
-    await sees(page, "build may not see machines");
-    await sees(page, "It may read keys below config/web/, and read services below web.");
+    await sees(page, "build may not view machines");
+    await sees(page, "It may read keys with the prefix config/web/, and read services with the prefix web.");
     await page.getByRole("link", { name: "Services" }).click();
     await sees(page, "All 1");
     await page.keyboard.press("Control+k");
-    await page.getByRole("combobox", { name: "Find or do" }).waitFor();
+    await page.getByRole("combobox", { name: "Search" }).waitFor();
     await page.keyboard.type("size");
     await sees(page, /1 key found. All 2 were searched/);
   },

@@ -9,11 +9,11 @@ testJob("replace a dead server", {
     const gone = nodes.indexOf(followers[0]);
     const name = `node-${gone}`;
     const page = await open(`${leader.url}/ui/`);
-    await sees(page, /can lose 1 more server/);
+    await sees(page, /failure tolerance 1/);
     await followers[0].stop();
     await page.getByRole("link", { name: `Replace ${name}` }).click();
     await sees(page, "Start an empty server in its place");
-    await sees(page, /Never start its old disk again/);
+    await sees(page, /Never restart it from its old data directory/);
     await page.getByLabel("Address of the new machine").fill("10.0.1.23");
     await sees(page, new RegExp(`--node-id ${name}[^]*--host 10.0.1.23`));
     await startAgent({
@@ -23,6 +23,6 @@ testJob("replace a dead server", {
       "raft.join_tokens": ["secret"],
       "raft.join_addresses": peers.filter((_, place) => place !== gone),
     });
-    await sees(page, `${name} works again`);
+    await sees(page, `${name} is healthy again`);
   },
 });

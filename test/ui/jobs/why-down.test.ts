@@ -18,10 +18,10 @@ testJob("why is it down", {
         output: "tcp 10.0.4.77:5432: connection refused",
       });
     const page = await open(`${agent.url}/ui/`);
-    await sees(page, "4 services are down");
+    await sees(page, "4 services down");
     await sees(page, /10\.0\.4\.77:5432/);
     await sees(page, /cannot map memory/);
     await sees(page, "config/postgres/shared_buffers");
-    await page.getByRole("button", { name: /^Put 16GB back/ }).waitFor();
+    await page.getByRole("button", { name: "Revert config/postgres/shared_buffers" }).waitFor();
   },
 });

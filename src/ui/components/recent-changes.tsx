@@ -1,0 +1,88 @@
+import type { JSX } from "preact";
+import type { RecentChange } from "../api/cluster.ts";
+import { to } from "../router.ts";
+import { plural } from "../text/numbers.tsx";
+import { changeTime, duration, timeOfDay } from "../text/times.tsx";
+import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
+
+/** The server looks this far back from the start of an outage. */
+const BEFORE_MS = 30 * 60_000;
+
+interface RecentChangesOptions {
+  readonly title: string;
+  readonly changes: readonly RecentChange[];
+  /** The start of the outage. Null: there is none, or it is unknown. */
+  readonly since: string | null;
+  /** The server omitted some changes. */
+  readonly isTruncated?: boolean;
+}
+
+/** Changes of keys with their diffs. If some keys name an affected service, the other changes are collapsed. */
+export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
+  if (changes.length === 0) return null;
+  const related = changes.filter(({ service }) => service !== "");
+  const shown = related.length > 0 ? related : changes.slice(0, 3);
+  const others = changes.filter((change) => !shown.includes(change));
+  const rows = (some: readonly RecentChange[]): JSX.Element[] =>
+    some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);
+  return (
+    <div class="changes">
+      <h3>{title}</h3>
+      {rows(shown)}
+      {others.length > 0 && (
+        <details>
+          <summary>{plural(others.length, "other change")}</summary>
+          {rows(others)}
+        </details>
+      )}
+      {isTruncated === true && since !== null && (
+        <p>
+          There are more.{" "}
+          <a href={to("history", { every: "1", since: new Date(Date.parse(since) - BEFORE_MS).toISOString() })}>
+            Show all changes
+          </a>
+        </p>
+      )}
+    </div>
+  );
+}
+
+function ChangeRow({ change, since }: { readonly change: RecentChange; readonly since: string | null }): JSX.Element {
+  const { key, time, by_name: by, diff, is_latest: isLatest } = change;
+  const { button, dialog } = useRevert(change);
+  const earlyMs = since === null || time === null ? -1 : Date.parse(since) - Date.parse(time);
+  return (
+    <div class="change-row">
+      <div>
+        <KeyLink name={key} /> {diff === undefined && <ChangeSummary of={change} />}
+        <small>
+          {changeTime(change, timeOfDay)}
+          {earlyMs >= 0 && `, ${duration(earlyMs)} before`}
+          {by !== "" && `, by ${by}`}
+          {!isLatest && ". Changed again since"}
+        </small>
+      </div>
+      {isLatest && button}
+      {diff !== undefined && <Diff change={change} lines={diff} />}
+      {dialog}
+    </div>
+  );
+}
+
+function Diff({ change, lines }: { readonly change: RecentChange; readonly lines: readonly string[] }): JSX.Element {
+  return (
+    <div class="hunks theirs unnumbered">
+      {lines.map((line, place) => (
+        <div key={place} class={line.startsWith("+") ? "now" : "was"}>
+          <span>{line.startsWith("+") ? "+" : "−"}</span>
+          {line.slice(1)}
+        </div>
+      ))}
+      {change.diff_omitted > 0 && (
+        <p>
+          <a href={to("key", { name: change.key })}>{plural(change.diff_omitted, "more line")}</a>
+        </p>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,42 @@
+import type { JSX } from "preact";
+import { to } from "../router.ts";
+import { plural } from "../text/numbers.tsx";
+
+interface ServiceNamesOptions {
+  /** Such as `down`. */
+  readonly state: string;
+  readonly names: readonly string[];
+  /** A longer list is collapsed to its count. */
+  readonly expandedMax?: number;
+}
+
+/** The services in one state, as links. */
+export function ServiceNames({ state, names, expandedMax = 8 }: ServiceNamesOptions): JSX.Element | null {
+  if (names.length === 0) return null;
+  const label = `${plural(names.length, "service")} ${state}`;
+  return names.length > expandedMax ? (
+    <details class="names">
+      <summary>{label}</summary>
+      <ServiceLinks names={names} />
+    </details>
+  ) : (
+    <div class="names">
+      {label}: <ServiceLinks names={names} />
+    </div>
+  );
+}
+
+export function ServiceLinks({ names }: { readonly names: readonly string[] }): JSX.Element {
+  return (
+    <>
+      {names.map((name, place) => (
+        <span key={name}>
+          {place > 0 && ", "}
+          <a class="link" href={to("service", { name })}>
+            {name}
+          </a>
+        </span>
+      ))}
+    </>
+  );
+}

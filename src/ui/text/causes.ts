@@ -1,0 +1,8 @@
+/** The cause of an outage as a heading. */
+export function causeText({ kind, name }: { readonly kind: string; readonly name: string }, isOver = false): string {
+  const is = isOver ? "was" : "is";
+  if (kind === "machine") return `Node ${name} ${is} unreachable`;
+  if (kind === "maintenance") return `${name} ${is} in maintenance`;
+  if (kind === "address") return `Checks ${isOver ? "failed" : "fail"} on ${name}`;
+  return name === "" ? "Check failed without output" : `Check failed: ${name}`;
+}
