@@ -18,7 +18,7 @@ interface View {
   readonly path: string;
   /** Secret of the token that its tab uses. */
   readonly token?: string;
-  readonly act?: (page: Page) => Promise<void>;
+  readonly act?: (page: Page) => Promise<unknown>;
 }
 type Views = Readonly<Record<string, View>>;
 
