@@ -20,16 +20,36 @@ export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
 export { fieldsIn, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { fullSession } from "./full-session.ts";
 export { refuseKey } from "./idempotency.ts";
-export { keyOf, type Cause } from "./insight/common-cause.ts";
-export { firstLine, healthOf, healthOfEntry, MAINTENANCE, worse, type Health } from "./insight/condition.ts";
+export { causeOf, LOOK_BACK_MS, oldestFirst, type Cause } from "./insight/common-cause.ts";
+export {
+  conditionOf,
+  firstLine,
+  healthOf,
+  healthOfEntry,
+  MAINTENANCE,
+  worse,
+  type Health,
+} from "./insight/condition.ts";
 export { freeSpaceAdvice } from "./insight/disk-advice.ts";
-export type { EarlyChange } from "./insight/early-change.ts";
+export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
 export { Insight } from "./insight/insight.ts";
 export { conditionSince, DAY_MS, dayOfService, eventsIn, sinceIn, type Day } from "./insight/last-day.ts";
-export { backups, lastBackup } from "./insight/noted.ts";
-export type { Outage, ServicesNow } from "./insight/outages.ts";
-export { elections, goneSince, leadingSince, noteOfLeader, serverDays } from "./insight/server-days.ts";
-export type { ServiceLevel, ServiceState } from "./insight/service-state.ts";
+export { backups, lastBackup } from "./insight/backup-records.ts";
+export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
+export {
+  elections,
+  unreachableSince,
+  leadingSince,
+  leaderRecord,
+  serverTimelines,
+} from "./insight/server-timelines.ts";
+export {
+  isDrained,
+  MaintenanceImpact,
+  type CurrentFailure,
+  type ServiceLevel,
+  type ServiceState,
+} from "./insight/service-state.ts";
 export { checkKey, checkPrefix, checkWrittenKey, plainKey } from "./keys/key.ts";
 export { bindKvCounters } from "./keys/kv-counters.ts";
 export { KvMoments } from "./keys/kv-moments.ts";
@@ -40,7 +60,7 @@ export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
-export { pastOutages } from "./past/past-outages.ts";
+export { pastOutages, type PastOutage } from "./past/past-outages.ts";
 export { rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export { checkKnown, historyOf, indexOf, isoOf, knownSince, whileKnown, type Use } from "./past/point-in-time.ts";
 export { planRevert, ttlOf, type SkipReason } from "./past/revert-plan.ts";

@@ -12,6 +12,7 @@ export * from "./hcl.ts";
 export * from "./ids.ts";
 export * from "./is-object.ts";
 export * from "./json-text.ts";
+export * from "./line-diff.ts";
 export * from "./message-of.ts";
 export * from "./plain.ts";
 export * from "./point-in-time.ts";

@@ -1,5 +1,5 @@
 import { type LogIndex } from "../base/index.ts";
-import { isMaintenance, readRecorded, RECORDED_TABLES, type RecordedRow } from "../fsm/index.ts";
+import { isMaintenance, readRecorded, RECORDED_TABLES, UNCHECKED, type RecordedRow } from "../fsm/index.ts";
 import { readBatch, type RowChange } from "./batch.ts";
 
 /** An instance was registered or deregistered, or a check of it or of its node changed its status. */
@@ -44,11 +44,28 @@ function checkChange(change: RowChange): Details | undefined {
   const row = after ?? before;
   const [was, now] = [statusOf(before), statusOf(after)];
   // A passing check is equivalent to none.
-  if (row === undefined || (was ?? "passing") === (now ?? "passing")) return undefined;
+  if (row === undefined || ((was ?? "passing") === (now ?? "passing") && !isFirstResult(before, after)))
+    return undefined;
   const { node, service, instance, id, notes, output } = row;
   const text = now === null ? "" : isMaintenance(row) ? notes : output;
   return { node, service, instance, check: id, was, now, text: text.slice(0, TEXT_MAX) };
 }
+
+/** Whether a check, which starts as critical, has failed its first run. Only then does its output name the cause. */
+export function isFirstResult(
+  before: RecordedRow<"checks"> | undefined,
+  after: RecordedRow<"checks"> | undefined,
+): boolean {
+  
+  return (
+    before?.status === "critical" &&
+    after?.status === "critical" &&
+    isPending(before.output) &&
+    !isPending(after.output)
+  );
+}
+
+function isPending(output: string): boolean { return output === "" || output.startsWith(UNCHECKED); }
 
 function instanceChange(change: RowChange): Details | undefined {
   const [before, after] = sidesOf("instances", change);

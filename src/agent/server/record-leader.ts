@@ -1,4 +1,4 @@
-import { noteOfLeader } from "../../app/index.ts";
+import { leaderRecord } from "../../app/index.ts";
 import { parseMemberKey, type Clock } from "../../base/index.ts";
 import { commandSince, LEADER } from "../../fsm/index.ts";
 import { LeaderLoop, type Replica } from "../../replica/index.ts";
@@ -18,7 +18,7 @@ export function recordLeader(clock: Clock, replica: Replica): LeaderLoop {
     const server = parseMemberKey(replica.status().self).id;
     const noted = replica.fsm.settings(LEADER);
     // A server that is re-elected, as a single one is after a restart, keeps its record.
-    own ??= noteOfLeader(replica)?.server === server ? noted : JSON.stringify({ server, at: clock.wall() });
+    own ??= leaderRecord(replica)?.server === server ? noted : JSON.stringify({ server, at: clock.wall() });
     // A restore brings the record of the backup.
     if (own !== undefined && own !== noted) await replica.write({ kind: "settings-set", name: LEADER, text: own });
   };

@@ -1,6 +1,6 @@
 import type { Caller } from "../caller.ts";
 import type { ServerContext } from "../context.ts";
-import { noteBackup } from "../insight/noted.ts";
+import { recordBackup } from "../insight/backup-records.ts";
 import { writeBackup } from "./write-backup.ts";
 
 /** The whole state of this moment as a stream, and the index of the state. */
@@ -16,7 +16,7 @@ export function takeBackup(
     fsm.freeze(),
     source,
     clock,
-    (sizeBytes) => void noteBackup(context, { at: clock.wall(), index, sizeBytes, actor }, accessor),
+    (sizeBytes) => void recordBackup(context, { at: clock.wall(), index, sizeBytes, actor }, accessor),
   );
   return { stream, index };
 }

@@ -6,7 +6,7 @@ import {
   type ServiceEntry,
 } from "../../fsm/index.ts";
 
-/** The status of an instance for people: an operator took an instance in maintenance out on purpose. */
+/** An instance's status, with maintenance told apart from a failure. */
 export type Condition = "critical" | "warning" | "maintenance" | "passing";
 
 /** The worst first. */
@@ -18,7 +18,7 @@ export interface Health {
   readonly line: string;
 }
 
-/** The id of the check that puts an instance into maintenance begins with it. */
+/** The ID prefix of the check that puts an instance into maintenance. */
 export const MAINTENANCE = "_service_maintenance:";
 const LINE_MAX = 200;
 
@@ -26,24 +26,28 @@ export function worse(a: Condition, b: Condition): Condition {
   return CONDITIONS.indexOf(a) <= CONDITIONS.indexOf(b) ? a : b;
 }
 
+export function conditionOf({ checks, status }: Pick<PlacedInstance, "checks" | "status">): Condition {
+  return checks.some(isMaintenance) ? "maintenance" : status;
+}
+
 export function firstLine(text: string): string {
   return text.split("\n", 1)[0]?.slice(0, LINE_MAX) ?? "";
 }
 
-/** How an instance is, by its own checks and those of its machine. */
+/** An instance's health, from its own checks and those of its node. */
 export function healthOf({ checks, status }: Pick<PlacedInstance, "checks" | "status">): Health {
   const out = checks.find(isMaintenance);
   if (out !== undefined) return { condition: "maintenance", line: firstLine(out.notes) };
   if (status === "passing") return { condition: status, line: "" };
   const failing = checks.filter((check) => check.status === status);
-  // A check of the instance says more than one of its machine.
+  // A check of the instance is more specific than one of its node.
   const { service, name, output } = failing.find((check) => check.service !== "") ?? failing[0] ?? NOTHING;
   return { condition: status, line: firstLine(service === "" && name !== "" ? `${name}: ${output}` : output) };
 }
 
 const NOTHING = { service: "", name: "", output: "" };
 
-/** The same for a row of a list. Most rows are well, so that there is nothing to look up. */
+/** The same for a row of a list. Most rows pass, and need no lookup. */
 export function healthOfEntry({ registry }: Pick<KonsulFsm, "registry">, { name, id, row }: ServiceEntry): Health {
   const placed = overallStatus(row) === "passing" ? undefined : registry.instance(name, id);
   return placed === undefined ? { condition: "passing", line: "" } : healthOf(placed);

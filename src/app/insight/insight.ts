@@ -5,21 +5,21 @@ import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { ContactTerms } from "../contact.ts";
 import { addInSteps } from "../past/health-rewinder.ts";
-import type { EarlyChange } from "./early-change.ts";
+import type { RecentChanges } from "./recent-changes.ts";
 import { lastDay } from "./last-day.ts";
-import { Outages } from "./outages.ts";
-import { SharedView } from "./shared-view.ts";
+import { HealthReporter } from "./incidents.ts";
+import { CachedView } from "./cached-view.ts";
 
-const LOOK_MS = 2000;
+const INTERVAL_MS = 2000;
 const ELECTIONS_MAX = 20;
 
-/** A server that began to lead. */
+/** A change of the leader. */
 export interface Election {
   readonly server: string;
-  /** Ms since 1970. */
+  /** In Unix ms. */
   readonly at: number;
   readonly index: LogIndex;
-  /** Who led before. */
+  /** The previous leader. */
   readonly before: string | undefined;
 }
 
@@ -28,13 +28,13 @@ export interface InsightOptions extends ContactTerms {
   readonly history: History | undefined;
   readonly clock: Clock;
   readonly health: { readonly lagEntriesMax: number; readonly lastContactMsMax: number };
-  /** Undefined: nothing is on a disk. */
+  /** Undefined: the state is in memory only. */
   readonly dataDir: string | undefined;
 }
 
 /** A backup that a client has received completely. */
 export interface Backup {
-  /** Ms since 1970. */
+  /** In Unix ms. */
   readonly at: number;
   readonly index: LogIndex;
   readonly sizeBytes: number;
@@ -42,24 +42,26 @@ export interface Backup {
   readonly actor: string;
 }
 
-/** What this server sees of the cluster: for people, and for the metrics. */
+/** This server's observations of the cluster, for the web UI, the status and the metrics. */
 export class Insight {
   readonly day: ReturnType<typeof lastDay>;
-  readonly outages: Outages;
-  /** When any key changed last, as far as this server has seen. */
+  readonly health: HealthReporter;
+  /** The index of the last change of any key that this server has seen. */
   keysChangedAt: LogIndex;
-  /** What `/cluster/servers` tells. */
-  readonly serversView: SharedView<Readonly<Record<string, unknown>>>;
-  /** How many services did not pass at the last look. */
+  /** The response of `/cluster/servers`. */
+  readonly serversView: CachedView<Readonly<Record<string, unknown>>>;
+  /** The number of services that did not pass at the last count. */
   failingServices = 0;
-  /** Since when servers have been behind, as the leader sees it. By id. */
+  /** Since when servers have been lagging, as the leader sees it, by ID. */
   readonly behindSince = new Map<string, number>();
-  /** The elections that this server has seen since its start, the newest first. Of use until leaders note them for all. */
+  /**
+   * The elections that this server has seen since its start, newest first. Used until the cluster version records them.
+   */
   readonly elections: Election[] = [];
-  /** Backups whose note is still on its way to the other servers. */
-  readonly unnoted = new Set<Backup>();
-  /** What was changed right before a failure. */
-  readonly earlier = new Map<string, Promise<readonly EarlyChange[] | undefined>>();
+  /** Backups whose record is not committed yet. */
+  readonly unrecordedBackups = new Set<Backup>();
+  /** An LRU cache of the changes of keys around outages. */
+  readonly recentChanges = new Map<string, Promise<RecentChanges | undefined>>();
   readonly #options: InsightOptions;
   /** The index of the registry at which failing services were counted. */
   #countedAt: LogIndex = 0;
@@ -69,32 +71,32 @@ export class Insight {
     this.#options = options;
     const { clock, replica } = options;
     this.day = lastDay(options);
-    this.outages = new Outages({ replica, clock });
-    this.serversView = new SharedView(clock);
+    this.health = new HealthReporter({ replica, clock });
+    this.serversView = new CachedView(clock);
     this.keysChangedAt = Math.max(1, replica.fsm.stateIndex);
-    const leave = replica.fsm.changes.onChange(({ index }) => (this.keysChangedAt = index));
-    const rest = repeat(clock, LOOK_MS, () => {
-      this.#lookAtServers();
+    const unsubscribe = replica.fsm.changes.onChange(({ index }) => (this.keysChangedAt = index));
+    const stopTimer = repeat(clock, INTERVAL_MS, () => {
+      this.#observeServers();
       void this.#countFailing();
     });
     this.#stop = () => {
-      leave();
-      rest();
+      unsubscribe();
+      stopTimer();
     };
   }
 
-  /** Undefined: the file system does not tell. */
+  /** Undefined: the file system does not report it. */
   freeBytes(): number | undefined {
     return this.space()?.freeBytes;
   }
 
-  /** The disk with the data folder; undefined: the file system does not tell. */
+  /** The file system of the data directory; undefined: it reports no size. */
   space(): { readonly freeBytes: number; readonly sizeBytes: number } | undefined {
     const { dataDir } = this.#options;
     if (dataDir === undefined) return undefined;
     try {
       const { blocks, bavail, bsize, files, ffree } = statfsSync(dataDir);
-      // Without a free inode no new file can be made.
+      // Without a free inode, no file can be created.
       const isOutOfFiles = files > 0 && ffree === 0;
       return blocks === 0 ? undefined : { freeBytes: isOutOfFiles ? 0 : bavail * bsize, sizeBytes: blocks * bsize };
     } catch {
@@ -106,7 +108,7 @@ export class Insight {
     this.#stop();
   }
 
-  #lookAtServers(): void {
+  #observeServers(): void {
     const { replica, clock, health, hasFullDisk } = this.#options;
     const { core } = replica.status();
     const server = core.leader === undefined ? undefined : parseMemberKey(core.leader).id;

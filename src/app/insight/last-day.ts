@@ -2,19 +2,13 @@ import type { Clock, LogIndex } from "../../base/index.ts";
 import type { PlacedInstance } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import {
-  conditionIn,
-  HealthRewinder,
-  rewindHealth,
-  type InstanceEvent,
-  type PastService,
-} from "../past/health-rewinder.ts";
+import { rewindHealth, HealthRewinder, type InstanceEvent, type PastService } from "../past/health-rewinder.ts";
 import type { Period } from "../past/state-timeline.ts";
-import type { Condition } from "./condition.ts";
-import { SharedLook } from "./shared-look.ts";
+import { conditionOf, type Condition } from "./condition.ts";
+import { SharedScan } from "./shared-scan.ts";
 
 export const DAY_MS = 86_400_000;
-/** Entries that changed the health of a service. Where there are more, the day begins with the oldest of them. */
+/** The most log entries that are undone. If there are more, the day begins at the oldest of these. */
 const ENTRIES_MAX = 20_000;
 
 interface LastDayOptions {
@@ -24,27 +18,27 @@ interface LastDayOptions {
   readonly history?: History | undefined;
 }
 
-/** What became of services in the last 24 hours. */
+/** The health of services in the last 24 hours. */
 export interface Day {
-  /** Ms since 1970 and the index from which on it is known. */
+  /** Its start, in Unix ms and as an index. */
   readonly from: number;
   readonly afterIndex: LogIndex;
-  /** Up to this index. A day may be some seconds old. */
+  /** Its end. A day may be some seconds old. */
   readonly until: LogIndex;
-  /** Those that changed. */
+  /** The services that changed. */
   readonly services: ReadonlyMap<string, PastService>;
 }
 
-/** The last 24 hours as the history has them: the same on every server, and after a restart. */
-export function lastDay(options: LastDayOptions): SharedLook<Day> {
-  return new SharedLook(options.clock, async () => see(options));
+/** The last 24 hours from the history: the same on every server, and after a restart. */
+export function lastDay(options: LastDayOptions): SharedScan<Day> {
+  return new SharedScan(options.clock, async () => scan(options));
 }
 
-async function see({ replica, clock, history }: LastDayOptions): Promise<{ found: Day; count: number }> {
+async function scan({ replica, clock, history }: LastDayOptions): Promise<{ found: Day; count: number }> {
   const { stateIndex: until } = replica.fsm;
   const now = clock.wall();
   if (history === undefined) return { found: { from: now, afterIndex: until, until, services: new Map() }, count: 0 };
-  const back = new HealthRewinder(replica);
+  const rewinder = new HealthRewinder(replica);
   const [{ index: yesterday }, { floor, gaps, begun }] = await Promise.all([
     history.indexAt(now - DAY_MS),
     history.state(),
@@ -52,17 +46,17 @@ async function see({ replica, clock, history }: LastDayOptions): Promise<{ found
   let afterIndex = Math.max(yesterday ?? floor, ...gaps.map((gap) => gap.until));
   let from = afterIndex === yesterday ? now - DAY_MS : (begun ?? now);
   let count = 0;
-  for await (const { index, time } of rewindHealth(history, back, { afterIndex, until })) {
+  for await (const { index, time } of rewindHealth(history, rewinder, { afterIndex, until })) {
     count += 1;
     if (count < ENTRIES_MAX) continue;
     [afterIndex, from] = [index, time];
     break;
   }
-  // One silent server touches all services there.
-  return { found: { from, afterIndex, until, services: back.services }, count: count + back.services.size };
+  // A single entry, such as a node's failure, can touch many services.
+  return { found: { from, afterIndex, until, services: rewinder.services }, count: count + rewinder.services.size };
 }
 
-/** The line of a service. `critical`: it was down or hurt. */
+/** The timeline of a service. `critical`: it was down or degraded. */
 export function dayOfService({ from }: Day, { line }: PastService): readonly Period<Condition>[] {
   const joined: Period<Condition>[] = [];
   for (const [level, since, to] of line.stretches(from)) {
@@ -74,17 +68,17 @@ export function dayOfService({ from }: Day, { line }: PastService): readonly Per
   return joined;
 }
 
-/** Since when a line is what it is now; undefined: since before the day began. */
+/** The start of a timeline's current state; undefined: before the day began. */
 export function sinceIn({ from }: Day, line: readonly Period[]): number | undefined {
   const [, since = from, to] = line.at(-1) ?? [];
   return to === null && since > from ? since : undefined;
 }
 
-/** Since when an instance is as it is now, in cluster time. Undefined: it has no check. */
+/** The start of an instance's current condition, in cluster time. Undefined: it has no check. */
 export function conditionSince(placed: PlacedInstance): number | undefined {
-  const condition = conditionIn(placed);
+  const condition = conditionOf(placed);
   const times = placed.checks
-    .filter((check) => condition === "passing" || conditionIn({ checks: [check], status: check.status }) === condition)
+    .filter((check) => condition === "passing" || conditionOf({ checks: [check], status: check.status }) === condition)
     .map(({ statusAt }) => statusAt);
   if (times.length === 0) return undefined;
   return condition === "passing" ? Math.max(...times) : Math.min(...times);

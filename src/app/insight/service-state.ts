@@ -1,79 +1,116 @@
-import { isMaintenance, type CheckRow, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
-import type { Condition } from "./condition.ts";
+import { SERVERS, type CheckRow, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
+import type { Failure } from "./common-cause.ts";
+import { conditionOf, type Condition } from "./condition.ts";
 
-/** `down`: clients get no instance. `hurt`: they get only some. The worst first. */
+/** `down`: an instance is critical, and none is usable. `hurt` (degraded): some are usable. The worst first. */
 const LEVELS = ["down", "hurt", "warning", "maintenance"] as const;
 export type ServiceLevel = (typeof LEVELS)[number];
 
-/** An instance that does not pass, with the check that says why. */
-export interface Failure {
-  readonly instance: string;
-  /** The node on which it runs. */
-  readonly machine: string;
-  readonly check: CheckRow;
+/** The number of a service's instances in each condition. */
+export type InstanceCounts = Record<Condition, number>;
+
+/** `from` is in cluster time. */
+export interface CurrentFailure extends Failure {
+  readonly checkName: string;
 }
 
 /** A service of which at least one instance does not pass. */
 export interface ServiceState {
   readonly name: string;
   readonly level: ServiceLevel;
+  readonly counts: Readonly<InstanceCounts>;
   readonly instances: number;
-  readonly passing: number;
-  /** Instances that are as bad as the level says. */
-  readonly failing: number;
-  /** Since when, in ms, by cluster time or the wall clock: the first of them fails. Undefined: not known, or all are in maintenance. */
-  readonly since: number | undefined;
-  /** Some of them. */
-  readonly failures: readonly Failure[];
+  /** One for each instance in the worst condition. For maintenance, the output is its reason. */
+  readonly failures: readonly CurrentFailure[];
 }
 
-/** More of them would tell no more about the cause. */
-const FAILURES_MAX = 8;
-
-/** How a service is, by the number of its instances of each condition. Undefined: it has none. */
-export function levelOf(counts: Readonly<Record<Condition, number>>): ServiceLevel | "passing" | undefined {
+/** Undefined: the service has no instance. */
+export function levelOf(counts: Readonly<InstanceCounts>): ServiceLevel | "passing" | undefined {
   const { critical, warning, maintenance, passing } = counts;
   if (critical > 0) return passing + warning > 0 ? "hurt" : "down";
   if (warning > 0) return "warning";
   return maintenance > 0 ? "maintenance" : passing > 0 ? "passing" : undefined;
 }
 
-/** How a service is, by its instances. Undefined: all pass, or none is left. In small steps. */
+/** Whether the service has no usable instance while some are in maintenance. */
+export function isDrained({ warning, maintenance, passing }: Readonly<InstanceCounts>): boolean {
+  return maintenance > 0 && passing + warning === 0;
+}
+
+/** Undefined: all instances pass, or there is none. Runs in small steps. */
 export function* stateOf(moment: RegistryMoment, name: string): Generator<undefined, ServiceState | undefined> {
-  const found = { critical: new Failing(), warning: new Failing() };
   const counts = { critical: 0, warning: 0, maintenance: 0, passing: 0 };
+  const found: Record<Condition, CurrentFailure[]> = { critical: [], warning: [], maintenance: [], passing: [] };
   for (const located of moment.instances(name)) {
     const placed = moment.place(located);
-    // An operator took it out on purpose.
-    const condition = placed.checks.some(isMaintenance) ? "maintenance" : placed.status;
+    const condition = conditionOf(placed);
     counts[condition] += 1;
-    if (condition === "critical" || condition === "warning") found[condition].add(placed);
+    if (condition !== "passing") found[condition].push(...failureOf(placed, condition));
     yield undefined;
   }
   const level = levelOf(counts);
   if (level === undefined || level === "passing") return undefined;
-  const { since, failures } = counts.critical > 0 ? found.critical : found.warning;
   const { critical, warning, maintenance, passing } = counts;
-  const instances = critical + warning + maintenance + passing;
-  return { name, level, instances, passing, failing: critical || warning, since, failures };
+  const failures = found[level === "down" || level === "hurt" ? "critical" : level];
+  return { name, level, counts, instances: critical + warning + maintenance + passing, failures };
 }
 
-/** Instances of one status. */
-class Failing {
-  since: number | undefined;
-  readonly failures: Failure[] = [];
+function failureOf({ instance, node, checks }: PlacedInstance, condition: Condition): readonly CurrentFailure[] {
+  return checks
+    .filter((check) => conditionOf({ checks: [check], status: check.status }) === condition)
+    .toSorted(oldestCheckFirst)
+    .slice(0, 1)
+    .map(({ id, name, output, notes, statusAt }) => ({
+      service: instance.service,
+      instance: instance.instance,
+      node: node.name,
+      check: id,
+      checkName: name,
+      output: condition === "maintenance" ? notes : output,
+      from: statusAt,
+      to: Infinity,
+    }));
+}
 
-  add({ instance, node, checks, status }: PlacedInstance): void {
-    const failing = checks.filter((check) => check.status === status);
-    // A check of the instance says more than one of its node.
-    const check = failing.find(({ service }) => service !== "") ?? failing[0];
-    if (check === undefined) return;
-    this.since = Math.min(this.since ?? Infinity, ...failing.map(({ statusAt }) => statusAt));
-    if (this.failures.length < FAILURES_MAX)
-      this.failures.push({ instance: instance.instance, machine: node.name, check });
-  }
+/** Of checks that failed together, that of the node comes first. */
+function oldestCheckFirst(a: CheckRow, b: CheckRow): number {
+  return a.statusAt - b.statusAt || Number(a.service !== "") - Number(b.service !== "");
 }
 
 export function worstFirst(a: ServiceState, b: ServiceState): number {
   return LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level) || (a.name < b.name ? -1 : 1);
+}
+
+/** Finds the services that depend on a single node. It looks at each service once, however many nodes are asked about. */
+export class MaintenanceImpact {
+  readonly #moment: RegistryMoment;
+  /** By service: up to two nodes with a usable instance. */
+  readonly #usableNodes = new Map<string, ReadonlySet<string>>();
+
+  constructor(moment: RegistryMoment) {
+    this.#moment = moment;
+  }
+
+  /** The services that have no usable instance during the node's maintenance, or would lose their last one by it. */
+  *of(node: string, isInMaintenance: boolean): Generator<undefined, readonly string[]> {
+    const found: string[] = [];
+    for (const service of this.#moment.servicesOn(node)) {
+      const nodes = this.#usableNodes.get(service) ?? (yield* this.#findUsable(service));
+      this.#usableNodes.set(service, nodes);
+      const isAffected = isInMaintenance ? nodes.size === 0 : nodes.size === 1 && nodes.has(node);
+      if (isAffected && service !== SERVERS) found.push(service);
+    }
+    return found.toSorted();
+  }
+
+  *#findUsable(service: string): Generator<undefined, ReadonlySet<string>> {
+    const nodes = new Set<string>();
+    for (const located of this.#moment.instances(service)) {
+      yield undefined;
+      if (!nodes.has(located.node.name) && this.#moment.place(located).status !== "critical")
+        nodes.add(located.node.name);
+      if (nodes.size > 1) break;
+    }
+    return nodes;
+  }
 }

@@ -8,9 +8,10 @@ import {
   type RecordedRow,
   type RecordedTable,
 } from "../../fsm/index.ts";
-import type { RowChange } from "../../history/index.ts";
+import { type RowChange, isFirstResult } from "../../history/index.ts";
+import { LAST_BACKUP } from "../insight/backup-records.ts";
 import { firstLine } from "../insight/condition.ts";
-import { LAST_BACKUP } from "../insight/noted.ts";
+
 
 /** Describes a change of anything but a key. */
 export interface ChangeDescription {
@@ -48,11 +49,16 @@ const DESCRIBERS: ReadonlyMap<number, (change: Changed) => ChangeDescription | u
       service === ""
         ? ({ of: "machines", name: node } as const)
         : ({ of: "services", name: service, instance } as const);
-    const [isOut, wasOut] = [after, before].map((row) => row !== undefined && isMaintenance(row));
-    if (isOut !== wasOut)
-      return { ...subject, kind: isOut === true ? "maintenance" : "back", text: firstLine(after?.notes ?? "") };
-    // A new check that passes is of no interest.
-    if (after === undefined || after.status === (before?.status ?? "passing")) return undefined;
+    const [isInMaintenance, wasInMaintenance] = [after, before].map((row) => row !== undefined && isMaintenance(row));
+    if (isInMaintenance !== wasInMaintenance)
+      return {
+        ...subject,
+        kind: isInMaintenance === true ? "maintenance" : "back",
+        text: firstLine(after?.notes ?? ""),
+      };
+    // A new check that passes is no event.
+    if (after === undefined || (after.status === (before?.status ?? "passing") && !isFirstResult(before, after)))
+      return undefined;
     return { ...subject, kind: after.status, text: firstLine(after.output) };
   }),
   describer("instances", (before, after) => {
@@ -98,7 +104,7 @@ function verbOf(before: unknown, after: unknown): string {
   return after === undefined ? "delete" : before === undefined ? "create" : "change";
 }
 
-/** The release of an instance, according to its metadata. */
+/** The version of an instance, from its metadata. */
 export function releaseOf(row: RecordedRow<"instances"> | undefined): string {
   const meta = new Map(row?.meta);
   return meta.get("release") ?? meta.get("version") ?? "";

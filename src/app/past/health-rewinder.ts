@@ -3,46 +3,49 @@ import {
   isLookedAfter,
   isMaintenance,
   SERF_HEALTH,
+  type CheckRow,
   type PlacedInstance,
   type RegistryMoment,
 } from "../../fsm/index.ts";
 import type { HealthChange, History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { firstLine, worse, type Condition } from "../insight/condition.ts";
-import { levelOf, type ServiceLevel } from "../insight/service-state.ts";
+import { conditionOf, firstLine, worse, type Condition } from "../insight/condition.ts";
+import { isDrained, levelOf, type InstanceCounts, type ServiceLevel } from "../insight/service-state.ts";
 import { StateTimeline } from "./state-timeline.ts";
 
-/** The page size. Other requests are served between pages. */
-const STEP = 1000;
+/** The checks of a node or an instance. */
+export interface PastChecks {
+  /** Those that do not pass at the point that the rewinder has reached, by ID. */
+  readonly failing: Map<string, Condition>;
+  /** Those that do not pass now, by ID. */
+  readonly current: Map<string, CheckRow>;
+  /** The changes that were undone, newest first. */
+  readonly changes: HealthChange[];
+}
 
-/** The checks that are not passing, by ID. */
-type Failing = Map<string, Condition>;
-
-interface PastNode {
+interface PastNode extends PastChecks {
   readonly name: string;
-  readonly failing: Failing;
   readonly instances: Set<PastInstance>;
 }
 
-interface PastInstance {
+export interface PastInstance extends PastChecks {
   readonly instance: string;
   readonly service: PastService;
   readonly node: PastNode;
-  readonly failing: Failing;
-  /** It stays usable while its server is unreachable. */
-  readonly isLookedAfter: boolean;
+  /** It is not affected when its node, a server, is unreachable. */
+  readonly outlivesNode: boolean;
   readonly line: StateTimeline<Condition>;
-  isThere: boolean;
+  isRegistered: boolean;
   /** Undefined: it was not registered. */
   condition: Condition | undefined;
 }
 
-/** An instance was registered (without `from`), deregistered (without `to`), or changed its condition. */
+/** An instance was registered (no `from`), was deregistered (no `to`), or changed its condition. */
 export interface InstanceEvent {
   readonly index: LogIndex;
-  /** The position within its log entry, from 0. */
+  /** Counts the changes of one log entry from 0. */
   readonly sub: number;
-  /** Ms since 1970. */
+  /** In Unix ms. */
   readonly time: number;
   readonly instance: string;
   readonly from: Condition | undefined;
@@ -53,18 +56,17 @@ export interface InstanceEvent {
 export interface PastService {
   readonly name: string;
   readonly instances: Map<string, PastInstance>;
-  /** The number of instances in each condition. */
-  readonly counts: Record<Condition, number>;
+  readonly counts: InstanceCounts;
   line: StateTimeline<ServiceLevel | "passing">;
-  /** The checks that turned critical, newest first. */
-  readonly failures: HealthChange[];
+  /** When it had no usable instance while some were in maintenance. */
+  drained: StateTimeline<"unavailable">;
   /** Newest first. */
   readonly events: InstanceEvent[];
 }
 
 /**
- * Reconstructs past service health by undoing changes, newest first. A service is loaded from the catalog when its
- * first change is undone.
+ * Reconstructs past service health from the current one by undoing changes, newest first. A service is read from the
+ * registry when its first change is undone.
  */
 export class HealthRewinder {
   readonly #moment: RegistryMoment;
@@ -77,30 +79,29 @@ export class HealthRewinder {
     this.#lists = lists;
   }
 
-  /** The services that were loaded. */
+  /** The services that have been read. */
   get services(): ReadonlyMap<string, PastService> {
     return this.#services;
   }
 
-  /** Loads the current state of the services that are not loaded yet. */
+  /** Reads the current state of services, unless they have been read. */
   async read(names: Iterable<string>): Promise<void> {
-    for (const name of names) if (!this.#services.has(name)) await this.#lists.run(this.#readAll(name));
+    for (const name of names) if (!this.#services.has(name)) await this.#lists.run(this.#readService(name));
   }
 
-  /** Loads all services that are not passing now. */
+  /** Reads all services that do not pass now. */
   async readFailing(): Promise<void> {
     const names = new Set<string>();
     await this.#lists.run(addInSteps(this.#moment.failingServices(), names));
     await this.read(names);
   }
 
-  /** Undoes all changes of one entry, given newest first. */
+  /** Undoes all changes of one log entry, newest first. */
   async undo(entry: readonly HealthChange[]): Promise<void> {
     for (const { service, node } of entry) await this.read(service === "" ? this.#moment.servicesOn(node) : [service]);
     const touched = new Map<PastInstance, HealthChange[]>();
     for (const change of entry) {
       for (const one of this.#undoOne(change)) {
-        if (change.now === "critical") one.service.failures.push(change);
         const own = touched.get(one);
         if (own === undefined) touched.set(one, [change]);
         else own.push(change);
@@ -109,73 +110,71 @@ export class HealthRewinder {
     let sub = touched.size;
     for (const [instance, changes] of touched) {
       sub -= 1;
-      settle(instance, changes, sub);
+      recordEvent(instance, changes, sub);
     }
-    const services = new Set(Array.from(touched.keys(), ({ service }) => service));
-    for (const { line, counts } of services) line.back(levelOf(counts), entry[0]?.time ?? 0);
+    const time = entry[0]?.time ?? 0;
+    for (const { line, drained, counts } of new Set(Array.from(touched.keys(), ({ service }) => service))) {
+      line.back(levelOf(counts), time);
+      drained.back(isDrained(counts) ? "unavailable" : undefined, time);
+    }
   }
 
-  *#readAll(name: string): Steps {
+  *#readService(name: string): Steps {
     const counts = { critical: 0, warning: 0, maintenance: 0, passing: 0 };
-    const service = {
-      name,
-      instances: new Map(),
-      counts,
-      line: new StateTimeline(levelOf(counts)),
-      failures: [],
-      events: [],
-    };
+    const service: PastService = { name, instances: new Map(), counts, ...linesOf(counts), events: [] };
     for (const located of this.#moment.instances(name)) {
-      this.#addPresent(service, this.#moment.place(located));
+      this.#addCurrent(service, this.#moment.place(located));
       yield;
     }
-    service.line = new StateTimeline(levelOf(counts));
-    this.#services.set(name, service);
+    this.#services.set(name, Object.assign(service, linesOf(counts)));
   }
 
   /** Returns the affected instances. */
   #undoOne(change: HealthChange): Iterable<PastInstance> {
-    const { service, node: on, check, was } = change;
+    const { service, check, was } = change;
     if (service === "") {
-      const node = this.#node(on);
-      set(node.failing, check, was);
+      const node = this.#node(change.node);
+      node.changes.push(change);
+      setStatus(node, check, was);
       return node.instances;
     }
     const known = this.#services.get(service);
-    assert(known !== undefined, () => `${service} must be read before its changes are taken back`);
-    const instance = known.instances.get(change.instance) ?? this.#addGone(known, change);
-    if (check === "") instance.isThere = was !== null;
-    else set(instance.failing, check, was);
+    assert(known !== undefined, () => `${service} must be read before its changes are undone`);
+    const instance = known.instances.get(change.instance) ?? this.#addDeregistered(known, change);
+    instance.changes.push(change);
+    if (check === "") instance.isRegistered = was !== null;
+    else setStatus(instance, check, was);
     return [instance];
   }
 
-  #addPresent(service: PastService, placed: PlacedInstance): void {
+  #addCurrent(service: PastService, placed: PlacedInstance): void {
     const node = this.#node(placed.node.name);
-    const failing: Failing = new Map();
-    for (const check of placed.checks)
-      set(check.service === "" ? node.failing : failing, check.id, isMaintenance(check) ? "maintenance" : check.status);
-    const own = placed.checks.filter((check) => check.service !== "");
-    const condition = conditionIn(placed);
+    const outlivesNode = isLookedAfter({ ...placed, checks: placed.checks.filter((check) => check.service !== "") });
+    const condition = conditionOf(placed);
     service.counts[condition] += 1;
-    const { instance } = placed.instance;
-    add({ service, instance, node, failing, isLookedAfter: isLookedAfter({ ...placed, checks: own }) }, condition);
+    const instance = add({ service, instance: placed.instance.instance, node, outlivesNode }, condition);
+    for (const check of placed.checks) {
+      if (check.status === "passing") continue;
+      const owner = check.service === "" ? node : instance;
+      owner.current.set(check.id, check);
+      setStatus(owner, check.id, isMaintenance(check) ? "maintenance" : check.status);
+    }
   }
 
-  /** Adds an instance that has since been deregistered. */
-  #addGone(service: PastService, { instance, node: on, was, now }: HealthChange): PastInstance {
-    const isOnMachine = (this.#moment.node(on)?.kind ?? "machine") === "machine";
-    const isKept = !isOnMachine && ["native", "agent"].includes(was ?? now ?? "");
-    return add({ service, instance, node: this.#node(on), failing: new Map(), isLookedAfter: isKept }, undefined);
+  #addDeregistered(service: PastService, { instance, node, was, now }: HealthChange): PastInstance {
+    const isOnMachine = (this.#moment.node(node)?.kind ?? "machine") === "machine";
+    const outlivesNode = !isOnMachine && ["native", "agent"].includes(was ?? now ?? "");
+    return add({ service, instance, node: this.#node(node), outlivesNode }, undefined);
   }
 
   #node(name: string): PastNode {
-    const node = this.#nodes.get(name) ?? { name, failing: new Map(), instances: new Set() };
+    const node = this.#nodes.get(name) ?? { name, ...noChecks(), instances: new Set() };
     this.#nodes.set(name, node);
     return node;
   }
 }
 
-/** Adds one name in each step. */
+/** Adds the names, one in each step. */
 export function* addInSteps(names: Iterable<string>, into: Set<string>): Steps {
   for (const name of names) {
     into.add(name);
@@ -183,20 +182,35 @@ export function* addInSteps(names: Iterable<string>, into: Set<string>): Steps {
   }
 }
 
-type Standing = Pick<PastInstance, "service" | "instance" | "node" | "failing" | "isLookedAfter">;
-
-function add(standing: Standing, condition: Condition | undefined): PastInstance {
-  const known = { ...standing, line: new StateTimeline(condition), condition, isThere: condition !== undefined };
-  known.service.instances.set(known.instance, known);
-  known.node.instances.add(known);
-  return known;
+function linesOf(counts: InstanceCounts): Pick<PastService, "line" | "drained"> {
+  return { line: new StateTimeline(levelOf(counts)), drained: new StateTimeline(isDrained(counts) ? "unavailable" : undefined) };
 }
 
-/** Records the condition of an instance before its changes in one entry. */
-function settle(one: PastInstance, changes: readonly HealthChange[], sub: number): void {
+function noChecks(): PastChecks {
+  return { failing: new Map(), current: new Map(), changes: [] };
+}
+
+function add(
+  identity: Pick<PastInstance, "service" | "instance" | "node" | "outlivesNode">,
+  condition: Condition | undefined,
+): PastInstance {
+  const added = {
+    ...identity,
+    ...noChecks(),
+    line: new StateTimeline(condition),
+    condition,
+    isRegistered: condition !== undefined,
+  };
+  added.service.instances.set(added.instance, added);
+  added.node.instances.add(added);
+  return added;
+}
+
+/** Records the condition that an instance had before its changes in one entry. */
+function recordEvent(one: PastInstance, changes: readonly HealthChange[], sub: number): void {
   const [last] = changes;
   const { service, instance, line, condition: to } = one;
-  const from = one.isThere ? conditionOf(one) : undefined;
+  const from = one.isRegistered ? pastCondition(one) : undefined;
   if (last === undefined || from === to) return;
   const { index, time } = last;
   const reason = changes.find(({ check, now }) => (from === undefined ? check === "" : now === to));
@@ -208,22 +222,17 @@ function settle(one: PastInstance, changes: readonly HealthChange[], sub: number
   line.back(from, time);
 }
 
-function set(failing: Failing, check: string, status: string | null): void {
+function setStatus({ failing }: PastChecks, check: string, status: string | null): void {
   if (status === "critical" || status === "warning" || status === "maintenance") failing.set(check, status);
   else failing.delete(check);
 }
 
-/** The condition of an instance, by its checks and those of its node. */
-export function conditionIn({ checks, status }: Pick<PlacedInstance, "checks" | "status">): Condition {
-  return checks.some(isMaintenance) ? "maintenance" : status;
-}
-
-function conditionOf({ failing, node, isLookedAfter: isKept }: PastInstance): Condition {
+function pastCondition({ failing, node, outlivesNode }: PastInstance): Condition {
   let worst: Condition = "passing";
   for (const [check, status] of [...failing, ...node.failing]) {
-    // Maintenance is deliberate, so it takes precedence over failures.
+    // Maintenance takes precedence over every failure.
     if (status === "maintenance") return status;
-    if (!isKept || check !== SERF_HEALTH) worst = worse(worst, status);
+    if (!outlivesNode || check !== SERF_HEALTH) worst = worse(worst, status);
   }
   return worst;
 }
@@ -235,6 +244,9 @@ interface RewindRange {
   readonly services?: readonly string[];
   readonly nodes?: readonly string[];
 }
+
+/** The page size. Other requests are served between pages. */
+const STEP = 1000;
 
 /**
  * Undoes the health changes in a range of indexes, newest first, as far as the caller iterates. Yields the last change

@@ -1,46 +1,69 @@
 import type { LogIndex } from "../../base/index.ts";
-import { SERF_HEALTH } from "../../fsm/index.ts";
-import type { HealthChange } from "../../history/index.ts";
+import { SERVERS } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
-import { groupByCause, type Cause } from "../insight/common-cause.ts";
-import { firstLine } from "../insight/condition.ts";
-import { HealthRewinder, rewindHealth, type PastService } from "./health-rewinder.ts";
-import { mergeShortPeriods } from "./merge-short-periods.ts";
+import {
+  causeOf,
+  consecutive,
+  endOf,
+  groupByCause,
+  oldestFirst,
+  textSign,
+  type Cause,
+} from "../insight/common-cause.ts";
+import { inSteps, instanceAt } from "../insight/incidents.ts";
+import { rewindHealth, HealthRewinder, type PastService } from "./health-rewinder.ts";
+import type { Period } from "./state-timeline.ts";
 import { historyOf, knownSince, whileKnown } from "./point-in-time.ts";
+import { failuresOf, type PastFailure } from "./past-failures.ts";
+import { mergeShortPeriods } from "./merge-short-periods.ts";
 
-/** A period in which a service was down or degraded. */
-interface PastOutage {
+/** A period during which an outage affected a service, and the service's state. Times are in Unix ms. */
+export interface Impact {
   readonly service: string;
-  readonly state: "down" | "hurt";
-  /** Unix time in ms; 0: it began before the oldest change. */
+  /** `unavailable`: it had no usable instance during a maintenance. */
+  readonly state: "down" | "hurt" | "unavailable";
+  /** 0: before the oldest retained change. */
   readonly from: number;
-  /** Null: it is ongoing. */
-  readonly to: number | null;
-  readonly cause: Cause;
-  /** The output of the check that failed first. */
+  /** Infinity: it is ongoing. */
+  readonly to: number;
+  /** The first line of the output of the service's own check. */
   readonly output: string;
 }
 
-interface Span {
+/** All failures with one cause. A service with several causes at once is in several outages. */
+export interface PastOutage extends Pick<Impact, "from" | "to" | "output"> {
+  readonly cause: Cause | { readonly kind: "maintenance" | "machine_maintenance"; readonly name: string };
+  /** Of the entry with which it began; 0: unknown. */
+  readonly index: LogIndex;
+  /** Oldest first. */
+  readonly impacts: readonly Impact[];
+}
+
+interface IndexRange {
   readonly since: LogIndex;
   readonly until: LogIndex;
 }
 
-/** The maximum number of entries to examine. */
+/** The most log entries that one request undoes. */
 const ENTRIES_MAX = 100_000;
-/** More checks would add nothing about the cause. */
-const FAILURES_MAX = 8;
+/** A shorter recovery does not end an outage. */
+const PAUSE_MS = 10_000;
 
 /**
- * The outages that overlap a range of indexes, newest first. `isWhole`: no early ones are left out.
+ * The outages that overlap a range of indexes, newest first. `overlaps` tells whether a period does. `isComplete`: no
+ * early ones are missing.
  *
- * @throws ApiError if the history does not cover the range
+ * @throws ApiError if the range is no longer retained
  */
 export async function pastOutages(
   context: ServerContext,
-  { since, until }: Span,
-  isWanted: (service: string) => boolean,
-): Promise<{ readonly outages: readonly PastOutage[]; readonly isWhole: boolean }> {
+  { since, until }: IndexRange,
+  mayRead: (service: string) => boolean,
+): Promise<{
+  readonly outages: readonly PastOutage[];
+  readonly overlaps: (period: Pick<Impact, "from" | "to">) => boolean;
+  readonly isComplete: boolean;
+}> {
   const { stateIndex: now } = context.replica.fsm;
   const rewinder = new HealthRewinder(context.replica);
   await rewinder.readFailing();
@@ -54,18 +77,21 @@ export async function pastOutages(
       count += 1;
       if (count > ENTRIES_MAX) break;
     }
-    const isWhole = count <= ENTRIES_MAX;
-    const services = [...rewinder.services.values()].filter(({ name }) => isWanted(name));
-    if (isWhole) await findBeginnings(context, rewinder, { until: since, services });
-    const found = services
-      .flatMap(outagesOf)
-      .filter(({ from, to }) => from < first.until && (to === null || to >= first.since));
-    return { outages: withCauses(found).toSorted((a, b) => b.from - a.from), isWhole };
+    const isComplete = count <= ENTRIES_MAX;
+    const services = [...rewinder.services.values()].filter(({ name }) => name !== SERVERS && mayRead(name));
+    if (isComplete) await findStarts(context, rewinder, { until: since, services });
+    const overlaps = ({ from, to }: Pick<Impact, "from" | "to">): boolean => from < first.until && to >= first.since;
+    const outages = await inSteps(context.replica, outagesOf(context, services));
+    return {
+      outages: outages.filter(overlaps).toSorted((a, b) => b.from - a.from || b.index - a.index),
+      overlaps,
+      isComplete,
+    };
   });
 }
 
 /** Rewinds further for the services that were already failing at the start of the range. */
-async function findBeginnings(
+async function findStarts(
   context: ServerContext,
   rewinder: HealthRewinder,
   { until, services }: { readonly until: LogIndex; readonly services: readonly PastService[] },
@@ -88,37 +114,107 @@ async function findBeginnings(
   }
 }
 
-function isFailing({ line }: PastService): boolean {
-  return line.first === "down" || line.first === "hurt";
+function isFailing({ counts, drained }: PastService): boolean {
+  return counts.critical > 0 || drained.first !== undefined;
 }
 
-type Found = Omit<PastOutage, "cause" | "output"> & { readonly failures: readonly Failure[] };
-type Failure = ReturnType<typeof failureOf>;
+type States = ReadonlyMap<string, readonly Period<Impact["state"]>[]>;
 
-function outagesOf({ name, line, failures }: PastService): readonly Found[] {
-  return mergeShortPeriods(line.stretches(0)).flatMap(([state, from, to]) => {
-    if (state !== "down" && state !== "hurt") return [];
-    const own = failures.filter(({ time }) => time >= from && (to === null || time < to));
-    return [{ service: name, state, from, to, failures: own.slice(-FAILURES_MAX).toReversed().map(failureOf) }];
-  });
+function* outagesOf(
+  { replica }: ServerContext,
+  services: readonly PastService[],
+): Generator<undefined, readonly PastOutage[]> {
+  const all: (readonly PastFailure[])[] = [];
+  for (const { instances } of services) {
+    for (const instance of instances.values()) {
+      all.push(failuresOf(instance));
+      yield;
+    }
+  }
+  const failures = all.flat().toSorted(oldestFirst);
+  const { groups, others } = yield* groupByCause(
+    failures.filter(({ maintenance }) => maintenance === undefined),
+    { instanceAt: (address) => instanceAt(replica.fsm.registry, address)?.instance },
+  );
+  const separate = runsBy(others, ({ service, output }) => `${service}\0${textSign(output)}`);
+  const failing: States = new Map(
+    services.map(({ name, line }) => [name, mergeShortPeriods(line.stretches(0)).filter(isOutage)]),
+  );
+  const drained: States = new Map(services.map((service) => [service.name, service.drained.stretches(0)]));
+  const outages: (PastOutage | undefined)[] = [];
+  for (const group of [...groups, ...separate.map((run) => ({ kind: "text", sign: "", failures: run }) as const)]) {
+    outages.push(outageOf(causeOf(group).cause, group.failures, failing));
+    yield;
+  }
+  const inMaintenance = failures.filter(({ maintenance }) => maintenance !== undefined);
+  for (const run of runsBy(inMaintenance, (one) => JSON.stringify(maintenanceCause(one))))
+    if (run[0] !== undefined) outages.push(outageOf(maintenanceCause(run[0]), run, drained));
+  return outages.filter((outage) => outage !== undefined);
 }
 
-function failureOf({ node, check, text, time }: HealthChange): {
-  readonly machine: string;
-  readonly check: { readonly id: string; readonly output: string; readonly statusAt: number };
-} {
-  return { machine: node, check: { id: check, output: text, statusAt: time } };
+function maintenanceCause({ maintenance, node, service }: PastFailure): PastOutage["cause"] {
+  return maintenance === "node" ? { kind: "machine_maintenance", name: node } : { kind: "maintenance", name: service };
 }
 
-function withCauses(found: readonly Found[]): readonly PastOutage[] {
-  const { groups } = groupByCause(found, new Set());
-  const common = new Map(groups.flatMap(({ cause, services }) => services.map((one) => [one, cause] as const)));
-  return found.map((outage) => {
-    const { failures, ...rest } = outage;
-    const [first] = failures;
-    const output = firstLine(first?.check.output ?? "");
-    const own: Cause =
-      first?.check.id === SERF_HEALTH ? { kind: "machine", name: first.machine } : { kind: "text", name: output };
-    return { ...rest, cause: common.get(outage) ?? own, output };
-  });
+function isOutage(stretch: Period): stretch is Period<"down" | "hurt"> {
+  return stretch[0] === "down" || stretch[0] === "hurt";
+}
+
+/** Groups sorted failures by a key, and splits each group at its pauses. */
+function runsBy(
+  sorted: readonly PastFailure[],
+  keyOf: (failure: PastFailure) => string,
+): readonly (readonly PastFailure[])[] {
+  return [...Map.groupBy(sorted, keyOf).values()].flatMap((same) => consecutive(same, PAUSE_MS));
+}
+
+/** Undefined: the failures affected no service. */
+function outageOf(
+  cause: PastOutage["cause"],
+  failures: readonly PastFailure[],
+  states: States,
+): PastOutage | undefined {
+  const impacts = runsBy(failures, ({ service }) => service)
+    .flatMap((run) => impactsOf(run, states))
+    .toSorted(oldestFirst);
+  if (impacts[0] === undefined) return undefined;
+  return {
+    cause,
+    output: outputOf(failures),
+    index: failures[0]?.index ?? 0,
+    from: impacts[0].from,
+    to: endOf(impacts),
+    impacts,
+  };
+}
+
+function outputOf(failures: readonly PastFailure[]): string {
+  return causeOf({ kind: "text", sign: "", failures }).output;
+}
+
+/** The states of a service during a run of its failures. */
+function impactsOf(run: readonly PastFailure[], states: States): readonly Impact[] {
+  const { service = "", from: start = 0 } = run[0] ?? {};
+  const [end, output] = [endOf(run), outputOf(run)];
+  const stretches = states.get(service) ?? [];
+  const impacts: Impact[] = [];
+  for (let at = firstEndingAfter(stretches, start); at < stretches.length; at += 1) {
+    const [state, since, until] = stretches[at] ?? ["hurt", Infinity, null];
+    if (since > end) break;
+    const [from, to] = [Math.max(start, since), Math.min(end, until ?? Infinity)];
+    // A stretch that only touches the run is not part of it.
+    if (from < to || start === end || since === until) impacts.push({ service, state, from, to, output });
+  }
+  return impacts;
+}
+
+/** A binary search: a flapping service has thousands of stretches. */
+function firstEndingAfter(stretches: readonly Period[], time: number): number {
+  let [low, high] = [0, stretches.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((stretches[middle]?.[2] ?? Infinity) < time) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -4,7 +4,7 @@ import type { Key } from "../api/keys.ts";
 import { timeOf } from "../state/index-times.ts";
 import type { Draft } from "../state/drafts.ts";
 import type { SyntaxProblem } from "../text/check-syntax.ts";
-import { mergeChanges, difference, type Hunk } from "../text/diff.ts";
+import { mergeChanges, difference, type Hunk } from "../../base/line-diff.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { at, clock } from "../text/times.tsx";
 import { Hunks, linesOf } from "./hunks.tsx";

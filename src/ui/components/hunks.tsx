@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { changedPart, type Hunk } from "../text/diff.ts";
+import { changedPart, type Hunk } from "../../base/line-diff.ts";
 
 /** More lines would slow down each keystroke. */
 const LINES_MAX = 200;

@@ -7,7 +7,7 @@ import { discardDraft, saveDraft, type Draft } from "../state/drafts.ts";
 import { serverTime } from "../state/server-time.ts";
 import { checkSyntax, type SyntaxProblem } from "../text/check-syntax.ts";
 import { syntaxOf, type Syntax } from "../text/highlight.tsx";
-import { difference } from "../text/diff.ts";
+import { difference } from "../../base/line-diff.ts";
 import { ChangePanel, Conflict, type Outcome } from "./change-panel.tsx";
 import { TextEditor } from "./text-editor.tsx";
 

@@ -21,7 +21,7 @@ export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element
       <b>{causeText(cause, to !== null)}</b>
       <Period from={from} to={to} />
       {cause.kind === "address" && <p>{output}</p>}
-      {cause.kind === "maintenance" && output !== "" && <p>Reason: {output}</p>}
+      {cause.kind.endsWith("maintenance") && output !== "" && <p>Reason: {output}</p>}
       <ServiceNames state="down" names={down} />
       <ServiceNames state="unavailable" names={unavailable} />
       <ServiceNames state="degraded" names={hurt} expandedMax={3} />

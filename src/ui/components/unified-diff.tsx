@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { difference } from "../text/diff.ts";
+import { difference } from "../../base/line-diff.ts";
 import { plural } from "../text/numbers.tsx";
 
 /** Lines of context around a change. */

@@ -5,7 +5,7 @@ import { go, to } from "../router.ts";
 import { recordKeyAction, type Action } from "../state/undo.ts";
 import { useLive } from "../state/live.ts";
 import { syntaxOf } from "../text/highlight.tsx";
-import { mergeChanges, difference } from "../text/diff.ts";
+import { mergeChanges, difference } from "../../base/line-diff.ts";
 import { errorMessage } from "../api/request.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime } from "../text/times.tsx";

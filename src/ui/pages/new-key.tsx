@@ -12,7 +12,7 @@ import { hasPolled } from "../state/poll.ts";
 import { usePermissions } from "../state/permissions.ts";
 import { discardDraft, drafts, saveDraft } from "../state/drafts.ts";
 import { syntaxOf } from "../text/highlight.tsx";
-import { difference } from "../text/diff.ts";
+import { difference } from "../../base/line-diff.ts";
 
 /** No key has an empty name, so the draft of a new key cannot collide with another. */
 const DRAFT = "";

@@ -22,7 +22,7 @@ export function clockItems({ clocks, replica }: Pick<ServerContext, "clocks" | "
       kind: "clock_wrong",
       subject: { server: id },
       title: `${text} the others`,
-      text: `It uses their time while a majority agrees. ${ADVICE}`,
+      text: `It uses the other servers' time while a majority agrees. ${ADVICE}`,
     }));
   }
   const own = parseMemberKey(replica.status().self).id;

@@ -1,16 +1,23 @@
 import type { ServiceLevel } from "../../../app/index.ts";
 
-/** A problem that an operator should look at. */
+/** A problem that needs an operator's attention. */
 export interface Item {
   readonly kind: string;
   readonly level: "warning" | "critical";
-  readonly subject: { readonly server?: string; readonly service?: string };
-  /** Wall clock in ms; undefined: this server does not know. */
+  readonly subject: { readonly server?: string; readonly service?: string; readonly machine?: string };
+  /** In Unix ms; undefined: unknown. */
   readonly since: number | undefined;
   readonly title: string;
   readonly text: string;
-  /** A command line that helps if it is run on a server. */
+  /** A helpful command to run on a server. */
   readonly command: string | null;
-  /** How a service is for its clients. */
+  /** The state of a failing service. */
   readonly state?: ServiceLevel;
+  /** Incidents already report all of it. */
+  readonly in_incident?: boolean;
+}
+
+/** Such as `a, b and 3 more`. */
+export function nameList(names: readonly string[], max = 5): string {
+  return `${names.slice(0, max).join(", ")}${names.length > max ? ` and ${names.length - max} more` : ""}`;
 }

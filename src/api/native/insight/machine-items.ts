@@ -1,37 +1,37 @@
-import type { ServerContext } from "../../../app/index.ts";
-import type { Item } from "./item.ts";
+import type { ServerContext, HealthReport } from "../../../app/index.ts";
+import { nameList, type Item } from "./item.ts";
+import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
 
-/** Names in one item. */
-const NAMES_MAX = 5;
-
-/** What is wrong with one machine, and with several. */
+/** The predicate for one machine, and for several. */
 const TITLES: Readonly<Record<string, readonly [one: string, more: string]>> = {
-  machine_name_taken: ["has a name that another machine has", "have names that other machines have"],
-  machine_not_listed: ["is not in the registry", "are not in the registry"],
-  machine_not_synced: ["has services that the cluster does not take", "have services that the cluster does not take"],
+  machine_name_taken: ["has a duplicate node name", "have duplicate node names"],
+  machine_not_listed: ["is not in the catalog", "are not in the catalog"],
+  machine_not_synced: ["has services that the cluster rejects", "have services that the cluster rejects"],
   machine_too_old: [
-    "cannot read what the servers send, and asks them for everything",
-    "cannot read what the servers send, and ask them for everything",
+    "runs too old a release for its local cache, and forwards all requests",
+    "run too old a release for their local cache, and forward all requests",
   ],
 };
 const OTHER = ["reports a problem", "report a problem"] as const;
 
-const HIDDEN = "the log of the agent names the services and the cause.";
+const HIDDEN = "the agent's log names the services and the cause.";
 
-/** Machines that do not answer, and those that cannot do their part. `seesServices`: the client may read all of them. */
+/** Unreachable machines, and client agents that report a problem. `seesServices`: the caller may read all services. */
 export function* machineItems(
-  { machines }: Pick<ServerContext, "machines">,
+  { machines, replica }: Pick<ServerContext, "machines" | "replica">,
+  { incidents }: HealthReport,
   seesServices: boolean,
 ): IterableIterator<Item> {
   const { held, critical: dead } = machines.silent();
+  const explained = new Set(incidents.filter(({ kind }) => kind === "machine").map(({ sign }) => sign));
   if (held.length > 0) {
     yield {
       kind: "machines_held",
       level: "critical",
       subject: {},
       since: undefined,
-      title: `${counted(held)} silent at once`,
-      text: `They are taken for cut off, and what runs there counts as before: ${list(held)}. Look at the network between them and the servers.`,
+      title: `Suspected partition: ${counted(held)} disconnected`,
+      text: `Their instances keep their status for now: ${nameList(held)}. Check the network between them and the servers.`,
       command: "konsul machine list",
     };
   }
@@ -40,9 +40,10 @@ export function* machineItems(
       kind: "machine_silent",
       level: "warning",
       subject: {},
-      since: undefined,
-      title: `${counted(dead)} silent`,
-      text: `All that runs there counts as critical: ${list(dead)}.`,
+      since: firstFailure(replica.fsm, dead),
+      in_incident: dead.every((name) => explained.has(name)),
+      title: `${counted(dead)} unreachable`,
+      text: `All instances are critical on ${nameList(dead)}.`,
       command: "konsul machine list",
     };
   }
@@ -55,17 +56,18 @@ export function* machineItems(
       subject: {},
       since: undefined,
       title: names.length === 1 ? `1 machine ${one}` : `${names.length} machines ${more}`,
-      text: `${list(names)}: ${kind === "machine_not_synced" && !seesServices ? HIDDEN : (found[0]?.text ?? "")}`,
+      text: `${nameList(names)}: ${kind === "machine_not_synced" && !seesServices ? HIDDEN : (found[0]?.text ?? "")}`,
       command: null,
     };
   }
 }
 
-function counted({ length }: readonly string[]): string {
-  return length === 1 ? "1 machine is" : `${length} machines are`;
+/** When the first of the nodes became unreachable, in Unix ms. */
+export function firstFailure(fsm: KonsulFsm, nodes: readonly string[]): number | undefined {
+  const times = nodes.flatMap((node) => fsm.registry.checkOn(node, SERF_HEALTH)?.statusAt ?? []);
+  return times.length === 0 ? undefined : fsm.dateOf(times.reduce((a, b) => Math.min(a, b)));
 }
 
-function list(names: readonly string[]): string {
-  const more = names.length - NAMES_MAX;
-  return [...names.slice(0, NAMES_MAX), ...(more > 0 ? [`${more} more`] : [])].join(", ");
+function counted({ length }: readonly string[]): string {
+  return length === 1 ? "1 machine is" : `${length} machines are`;
 }

@@ -18,12 +18,12 @@ function iso(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toISOString();
 }
 
-/** Collects the worst of the instances of each service. */
+/** Collects the worst condition among the instances of each service. */
 export class ServiceDetails {
   readonly #context: Context;
   readonly #day: Day;
   readonly #worst = new Map<string, Health & { readonly since: number | undefined }>();
-  /** Services of which clients still get an instance. */
+  /** Services with a usable instance. */
   readonly #served = new Set<string>();
 
   constructor(context: Context, day: Day) {
@@ -43,12 +43,12 @@ export class ServiceDetails {
     this.#worst.set(entry.name, { ...(isWorse ? health : before), since: first });
   }
 
-  /** A day is told only of a service that does not pass. */
+  /** Only a service that does not pass gets a timeline. */
   fieldsOf(name: string): Fields {
     const { condition, line, since } = this.#worst.get(name) ?? { condition: "passing", line: "", since: undefined };
     const past = this.#day.services.get(name);
     const day = past === undefined ? [] : dayOfService(this.#day, past);
-    // A service that has always passed does so since its registration, which is no news.
+    // A service that has passed since its registration has no `since`.
     const hasChanged = condition !== "passing" || day.length > 1;
     return {
       status: condition,
@@ -60,14 +60,14 @@ export class ServiceDetails {
   }
 }
 
-/** Since when an instance is as it is, as the registry has it. Undefined: the state has no dates yet. */
+/** The start of an instance's condition, from the catalog. Undefined: the state has no dates yet. */
 function sinceOf({ replica: { fsm } }: Pick<Context, "replica">, { name, id }: ServiceEntry): number | undefined {
   const placed = fsm.registry.instance(name, id);
   const since = placed && conditionSince(placed);
   return since === undefined ? undefined : fsm.dateOf(since);
 }
 
-/** An instance now and in the last 24 hours, for people. */
+/** An instance's status, and its timeline of the last 24 hours. */
 export function instanceDetail(context: Context, day: Day, entry: ServiceEntry): Fields {
   const { condition: status } = healthOfEntry(context.replica.fsm, entry);
   const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
@@ -85,7 +85,7 @@ interface ServiceEvent extends Fields {
   readonly instance: string;
 }
 
-/** The last changes of status of a service's instances, newest first. */
+/** The last status changes of a service's instances, newest first. */
 export function serviceEvents({ services }: Day, name: string): readonly ServiceEvent[] {
   return (services.get(name)?.events ?? [])
     .filter(({ from, to }) => from !== undefined && to !== undefined)

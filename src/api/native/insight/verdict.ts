@@ -1,57 +1,72 @@
 import {
   freeSpaceAdvice,
-  goneSince,
+  unreachableSince,
   isUnreachable,
   isWorking,
   leadingSince,
   type ServerContext,
-  type ServicesNow,
+  type HealthReport,
 } from "../../../app/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
 import { failureTolerance } from "../../../cluster/index.ts";
 import { clockItems } from "./clock-problems.ts";
-import { servicesVerdict, type Verdict } from "./services-sentence.ts";
+import { maintenanceSentence, servicesVerdict, type Verdict } from "./services-verdict.ts";
+import { firstFailure } from "./machine-items.ts";
 
 /**
- * What people are woken for: services, then servers. The page, its title and icon, and `konsul cluster status` say it.
- * `services`: undefined if the client may not know of them.
+ * The cluster status: loss of quorum or disk space first, then services, machines and servers. The web UI and `konsul
+ * cluster status` show it. `services` covers those that the caller may read.
  */
-export function verdictOf(context: ServerContext, services: ServicesNow | undefined): Verdict {
-  const stopped = standstill(context);
+export function verdictOf(context: ServerContext, services: HealthReport): Verdict {
+  const stopped = outageVerdict(context);
   if (stopped !== undefined) return stopped;
   const servers = withClocks(context, serversVerdict(context));
-  if (services === undefined || services.count === 0) return servers;
-  const all = services.count === 1 ? "The service works" : `All ${services.count} services work`;
+  if (services.names.length === 0) return servers;
   const isAlone = context.replica.status().core.membership.voters.length === 1;
-  const found = servicesVerdict(services, isAlone ? "" : servers.text);
+  const found = servicesVerdict(services, isAlone ? "" : withoutSince(servers.text));
   if (found !== undefined) return found;
-  const silent = machinesVerdict(context);
-  if (silent !== undefined) return { ...silent, text: `${silent.text} ${all}. ${servers.text}` };
+  const { length } = services.names;
+  // Some instances may be in maintenance.
+  const state = services.states.length === 0 ? "healthy" : "available";
+  const all = length === 1 ? `The service is ${state}` : `All ${length} services are ${state}`;
+  const rest = `${maintenanceSentence(services)} ${servers.text}`.trim();
+  const machines = machinesVerdict(context);
+  if (machines !== undefined) return { ...machines, text: `${machines.text} ${all}. ${withoutSince(rest)}`.trim() };
   return servers.level === "ok"
-    ? { ...servers, title: all, short: all.replace(/ \d+/, "") }
-    : { ...servers, text: `${servers.text} ${all}.` };
+    ? { ...servers, title: all, short: `Services ${state}`, text: rest }
+    : { ...servers, text: `${rest} ${all}.` };
 }
 
-/** Machines that give no sign of life. Undefined: none is silent. */
-function machinesVerdict({ machines }: ServerContext): Verdict | undefined {
+/** A verdict has one time. When it is that of the services or machines, the servers' text must not refer to it. */
+function withoutSince(text: string): string {
+  return text.replace(" since {since}", "").replace("Since {since}. ", "");
+}
+
+/** Undefined: no machine is unreachable. */
+function machinesVerdict({ machines, replica }: ServerContext): Verdict | undefined {
   const { held, critical } = machines.silent();
   const count = held.length > 0 ? held.length : critical.length;
   if (count === 0) return undefined;
-  const [who, are] = count === 1 ? ["1 machine", "is"] : [`${count} machines`, "are"];
-  const short = `${who} ${are} silent`;
-  return held.length > 0
-    ? {
-        level: "critical",
-        title: `${who} fell silent at once`,
-        short,
-        text: "What runs there stays in the lists for some minutes, in case it is only a network.",
-        since: undefined,
-      }
-    : { level: "warning", title: short, short, text: "What ran there counts as critical.", since: undefined };
+  const who = `${count} machine${count === 1 ? "" : "s"}`;
+  if (held.length > 0) {
+    const text = "Their instances keep their status for some minutes, in case only the network has failed.";
+    return {
+      level: "critical",
+      title: `Suspected partition: ${who} disconnected`,
+      short: "Suspected partition",
+      text,
+      since: undefined,
+    };
+  }
+  const title = `${who} unreachable`;
+  const since = firstFailure(replica.fsm, critical);
+  return { level: "warning", title, short: title, text: since === undefined ? "" : "Since {since}.", since };
 }
 
-/** Nothing can be written, or this server does not know how the others are. What it knows of services may be old. */
-function standstill(context: ServerContext): Verdict | undefined {
+/**
+ * Writes are impossible, or this server cannot know the state of the others. What it knows of services may be stale.
+ */
+function outageVerdict(context: ServerContext): Verdict | undefined {
   const { datacenter: name } = context;
   const status = context.replica.status();
   const { core } = status;
@@ -60,9 +75,9 @@ function standstill(context: ServerContext): Verdict | undefined {
   if (core.leader === undefined) {
     return {
       level: "critical",
-      title: `${name} has no leader and takes no writes`,
+      title: `${name} has no leader and rejects writes`,
       short: "No leader, no writes",
-      text: `${quorum} of ${voters.length} voters must agree on one. Reads go on and may be old.`,
+      text: `${quorum} of ${voters.length} voters are needed to elect one. Reads continue, but may be stale.`,
       since: undefined,
     };
   }
@@ -75,30 +90,30 @@ function standstill(context: ServerContext): Verdict | undefined {
       return {
         level: "unknown",
         title: `${name} is being upgraded`,
-        short: "An upgrade is under way",
-        text: `${leader} leads with an older release, which does not tell how the servers are. Upgrade it, too.`,
+        short: "Upgrade in progress",
+        text: `The leader, ${leader}, runs an older release, which does not report the servers' health. Upgrade it, too.`,
         since,
       };
     }
     return {
       level: "unknown",
-      title: `The leader of ${name} does not answer`,
-      short: "The leader does not answer",
-      text: "This server cannot say how the others are.",
+      title: `The leader of ${name} is not responding`,
+      short: "Leader not responding",
+      text: "The health of the other servers is unknown.",
       since,
     };
   }
   if (voters.filter(context.hasFullDisk).length <= voters.length - quorum) return undefined;
-  const text = `${quorum} of ${voters.length} servers must have space on their disks. ${whatWorks(context, voters.length - quorum)}`;
-  return { level: "critical", title: `${name} takes no more data`, short: "Disk full, no more data", text, since };
+  const text = `${quorum} of ${voters.length} servers need free disk space. ${remainingService(context, voters.length - quorum)}`;
+  return { level: "critical", title: `${name} is out of disk space`, short: "Disk full", text, since };
 }
 
-/** On the leader, while a majority has full disks. `tolerance`: how many voters a write can do without. */
-function whatWorks({ replica, fullDisks }: ServerContext, tolerance: number): string {
+/** What still works while a majority has full disks. `tolerance`: how many voters a write can do without. */
+function remainingService({ replica, fullDisks }: ServerContext, tolerance: number): string {
   const { core, self } = replica.status();
   const toFree = (key: MemberKey): number => fullDisks.bytesToFree(key);
   const exhausted = core.membership.voters.filter((key) => toFree(key) > 0);
-  if (exhausted.length <= tolerance && !exhausted.includes(self)) return "Reads and deletes go on.";
+  if (exhausted.length <= tolerance && !exhausted.includes(self)) return "Reads and deletes continue.";
   const amount = freeSpaceAdvice(Math.max(...exhausted.map(toFree)));
   const names = exhausted.map((key) => parseMemberKey(key).id).join(", ");
   return `Reads continue. Deletes are rejected, too: first free ${amount} on ${names}.`;
@@ -119,32 +134,45 @@ function serversVerdict(context: ServerContext): Verdict {
   const { core } = status;
   const { voters } = core.membership;
   if (voters.length === 1) {
-    const text = "The cluster has 1 server. When that server stops, the cluster stops.";
+    const text = "The cluster has 1 server. If it stops, the cluster stops.";
     return { level: "ok", title: `${name} is healthy`, short: "Healthy", text, since: undefined };
   }
   const working = voters.filter((key) => isWorking(context, status, key)).length;
-  const silentKeys = voters.filter((key) => isUnreachable(context, status, key));
-  const silent = silentKeys.map((key) => parseMemberKey(key).id);
-  const first = Math.min(...silentKeys.map((key) => goneSince(context.replica, key) ?? Infinity));
+  const unreachableKeys = voters.filter((key) => isUnreachable(context, status, key));
+  const unreachable = unreachableKeys.map((key) => parseMemberKey(key).id);
+  const first = Math.min(...unreachableKeys.map((key) => unreachableSince(context.replica, key) ?? Infinity));
   const since = Number.isFinite(first) ? first : undefined;
-  const when = since === undefined ? "" : "Since {since}. ";
-  const who = `${silent.length > 2 ? `${silent.length} servers` : silent.join(" and ")} ${silent.length === 1 ? "is" : "are"} silent`;
-  const more = failureTolerance(core, (key) => isWorking(context, status, key));
-  const servers = `${more} more server${more === 1 ? "" : "s"}`;
-  if (more === 0) {
-    const text = `${when}${silent.length === 0 ? "" : `${who}. `}${working} of ${voters.length} servers work.`;
-    return { level: "critical", title: `One more loss stops ${name}`, short: "One more loss stops it", text, since };
-  }
-  if (silent.length > 0) {
-    return { level: "warning", title: who, short: who, text: `${when}${servers} may fail.`, since };
-  }
+
+  const isOne = unreachable.length === 1;
+  const who =
+    unreachable.length > 2 ? `${unreachable.length} servers` : `Server${isOne ? "" : "s"} ${unreachable.join(" and ")}`;
+  const lost = unreachable.length === 0 ? "" : `${who} ${isOne ? "is" : "are"} unreachable`;
+  const tolerance = failureTolerance(core, (key) => isWorking(context, status, key));
   const late = core.peers.filter(
-    (one) => voters.includes(one.key) && core.lastIndex - one.match > health.lagEntriesMax,
+    (one) =>
+      voters.includes(one.key) &&
+      !unreachableKeys.includes(one.key) &&
+      core.lastIndex - one.match > health.lagEntriesMax,
   );
-  const text =
-    late.length === 0
-      ? `All ${voters.length} servers keep up, so ${more} may fail.`
-      : `${late.length} of ${voters.length} servers ${late.length === 1 ? "is" : "are"} behind, and ${more} may fail.`;
-  const level = working === voters.length ? "ok" : "warning";
-  return { level, title: `${name} can lose ${servers}`, short: `Can lose ${servers}`, text, since };
+  const figures = `${working} of ${voters.length} servers healthy${late.length > 0 ? `, ${late.length} lagging` : ""}; failure tolerance ${tolerance}.`;
+
+  const text = lost === "" ? figures : `${lost}${since === undefined ? "" : " since {since}"}. ${figures}`;
+  if (tolerance === 0)
+    return {
+      level: "critical",
+      title: `One more server failure stops ${name}`,
+      short: "Failure tolerance 0",
+      text,
+      since,
+    };
+  if (working === voters.length && lost === "")
+    return { level: "ok", title: `${name} is healthy`, short: "Healthy", text, since };
+  const title = lost === "" ? `${name} has unhealthy servers` : lost;
+  return {
+    level: "warning",
+    title,
+    short: lost === "" ? "Unhealthy servers" : lost,
+    text: lost === "" || since === undefined ? figures : `Since {since}. ${figures}`,
+    since,
+  };
 }

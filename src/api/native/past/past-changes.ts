@@ -7,7 +7,7 @@ import {
   diffValues,
   historyOf,
   knownSince,
-  pastOutages,
+  
   permissionToSee,
   type Caller,
   type Context,
@@ -17,6 +17,7 @@ import {
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
+import { outageFields, serviceChangeFields } from "../insight/outage-fields.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import { countFields } from "./count-changes.ts";
@@ -43,10 +44,11 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
     for (const name of ["by", "kind", "prefix", "differences", "from"])
       if (query.has(name)) throw badRequest(name, "does not go with outages");
     const known = await listStart(context, query, since);
-    const text = query.raw("filter")?.toLowerCase() ?? "";
-    const fields = await outageFields(context, caller, { since: known, until, limit, text });
+    const fields = await outageFields(context, caller, query, { since: known, until, limit });
     return known === since ? fields : { ...fields, is_complete: false };
   }
+  if (query.has("with_changes")) throw badRequest("with_changes", "requires outages");
+  if (query.has("service")) return serviceChangeFields(context, caller, query, { afterIndex: since ?? 0, until });
   if (query.flag("differences")) {
     if (since === undefined) throw badRequest("since", "must name the first of the two moments");
     for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
@@ -110,35 +112,6 @@ async function differenceFields(
   );
   const { since, until } = between;
   return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
-}
-
-interface OutageQuery {
-  readonly since: LogIndex;
-  readonly until: LogIndex;
-  /** In small letters: a part of the service's name. */
-  readonly text: string;
-  readonly limit: number;
-}
-
-/** Outages of services that the client may read. */
-async function outageFields(
-  context: ServerContext,
-  caller: Caller,
-  { since, until, text, limit }: OutageQuery,
-): Promise<KeyFields> {
-  const mayHear = (name: string): boolean =>
-    name.toLowerCase().includes(text) && caller.may(permissionToSee({ of: "services", name, kind: "" }));
-  const { outages, isWhole } = await pastOutages(context, { since, until }, mayHear);
-  const { gate } = caller;
-  return {
-    outages: outages.slice(0, limit).map(({ from, to, ...outage }) => ({
-      ...outage,
-      service: gate.service(outage.service),
-      from: from === 0 ? null : new Date(from).toISOString(),
-      to: to === null ? null : new Date(to).toISOString(),
-    })),
-    is_complete: isWhole && outages.length <= limit,
-  };
 }
 
 /** Services and machines that the client may know of. */

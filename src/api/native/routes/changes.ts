@@ -1,7 +1,7 @@
 import { refuseIfUntrusted, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
 import { eventId, positionOf } from "../event-id.ts";
-import { lastChanges } from "../insight/changes.ts";
+import { lastChanges } from "../insight/latest-changes.ts";
 import { KINDS } from "../past/every-change.ts";
 import { pastChanges } from "../past/past-changes.ts";
 import { MOMENT } from "../past/time-parameter.ts";
@@ -36,7 +36,13 @@ export function changesRoute(router: Router): void {
       parameter(
         "outages",
         "boolean",
-        "the times between the two moments in which services were down or hurt, with the cause, newest first",
+        "the outages between since and until, newest first: by service in outages, and by cause in incidents",
+      ),
+      parameter("with_changes", "boolean", "with outages: the changes of keys before and during each incident"),
+      parameter(
+        "service",
+        "string",
+        "with outages: only those of this service; otherwise the changes, with diffs, of keys whose name contains it",
       ),
       parameter("from", "string", "with differences: the next of the page before"),
     ],
@@ -47,7 +53,18 @@ export function changesRoute(router: Router): void {
   });
 }
 
-const OF_THE_PAST = ["since", "until", "prefix", "by", "kind", "differences", "outages", "counts"];
+const OF_THE_PAST = [
+  "since",
+  "until",
+  "prefix",
+  "by",
+  "kind",
+  "differences",
+  "outages",
+  "counts",
+  "service",
+  "with_changes",
+];
 
 async function changes(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const { caller, respond } = call;

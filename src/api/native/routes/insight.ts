@@ -4,27 +4,32 @@ import {
   isUnreachable,
   lastBackup,
   leadingSince,
-  serverDays,
+  serverTimelines,
   type Caller,
   type ServerContext,
+  type HealthReport,
 } from "../../../app/index.ts";
 import { isObject, parseMemberKey } from "../../../base/index.ts";
 import { registryScope, type AclNeed } from "../../../fsm/index.ts";
 import { serverNodeNames } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
-import { clusterItems, serviceItems } from "../insight/attention.ts";
-import { beforeFields, incidentFields } from "../insight/incident.ts";
+import { clusterItems } from "../insight/cluster-items.ts";
+import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
 import { verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService } from "../rights.ts";
+import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { changesBefore } from "../insight/change-fields.ts";
+import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
+import { servicesByState } from "../insight/services-verdict.ts";
+import { ReadableNames } from "../readable.ts";
 
-/** The figures of the servers count as changed this often. */
-const CLUSTER_REST_MS = 2000;
+/** The servers' figures count as changed this often. */
+const CLUSTER_REFRESH_MS = 2000;
 
 export function insightRoutes(router: Router): void {
   router
@@ -51,14 +56,10 @@ export function insightRoutes(router: Router): void {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function iso(ms: number | undefined): string | null {
-  return ms === undefined ? null : new Date(ms).toISOString();
-}
+/** This many of the worst services outside of incidents get the changes before their failure. */
+const EXPLAINED_MAX = 10;
 
-/** So many of the worst services are told with what was changed before they failed. */
-const EXPLAINED_MAX = 5;
-
-/** The leader's list, as only the leader hears from all members. The index and the time are this server's own. */
+/** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.refuseNobody();
   const seen = await leaderView(context, call);
@@ -68,7 +69,7 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
     cluster: context.datacenter,
     server: parseMemberKey(context.replica.status().self).id,
     now: new Date(context.clock.wall()).toISOString(),
-    // Indexes can be compared only within one.
+    // Indexes are comparable only within a lineage.
     lineage: context.replica.freshness().lineage,
     ...(call.caller.isOff ? {} : { open: openTo(call.caller) }),
     changed: {
@@ -76,65 +77,76 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
       services: fsm.indexOf(registryScope.everything),
       sessions: fsm.indexOf({ all: "sessions" }),
       acl: fsm.indexOf({ all: "acl" }),
-      // How far each server is, and whether it answers, changes without an entry in the log.
-      cluster: Math.floor(context.clock.wall() / CLUSTER_REST_MS),
+      // Replication lag and reachability change without a log entry.
+      cluster: Math.floor(context.clock.wall() / CLUSTER_REFRESH_MS),
     },
   });
 }
 
-/** Of what the token may know anything. */
+
+
+/** The resources of which the token may read at least a part. */
 function openTo(caller: Caller): readonly string[] {
   const named = (["kv", "service"] as const).filter((resource) => caller.reach(resource).beginnings.length > 0);
-  const others = [...CLUSTER_READ(), ...ACL_ADMIN()].filter((need) => caller.may(need));
+  const others = [...SESSION_READ(), ...CLUSTER_READ(), ...ACL_ADMIN()].filter((need) => caller.may(need));
   return [...named, ...others.map(({ resource }) => resource)];
 }
 
-async function ownView(context: ServerContext, call: Call): Promise<Fields> {
-  const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && call.caller.may(need);
-  const services = mayRead(onEveryService("service")()) ? await context.insight.outages.look() : undefined;
-  const { since, ...verdict } = verdictOf(context, services);
-  const { states = [], outages = [] } = services ?? {};
-  const { gate } = call.caller;
-  for (const { name } of states) gate.service(name);
-  for (const { culprit } of outages) if (culprit !== undefined) gate.service(culprit.instance.service);
-  const grouped = new Set(outages.flatMap((outage) => outage.services));
-  const explained = new Set(
-    states
-      .filter((one) => !grouped.has(one))
-      .slice(0, EXPLAINED_MAX)
-      .map(({ name }) => name),
-  );
+async function ownView(context: ServerContext, { caller }: Call): Promise<Fields> {
+  const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && caller.may(need);
+  const [seesCluster, seesServices] = [mayRead(CLUSTER_READ()), mayRead(onEveryService("service")())];
+  const report = await readableReport(context, caller, { seesCluster, seesServices });
+  const { since, ...verdict } = verdictOf(context, report);
+  const { fsm } = context.replica;
   const items = [
-    ...(mayRead(CLUSTER_READ()) ? [...clusterItems(context), ...machineItems(context, services !== undefined)] : []),
-    ...serviceItems(states),
-  ];
+    ...(seesCluster ? [...clusterItems(context), ...machineItems(context, report, seesServices)] : []),
+    ...serviceItems(fsm, report),
+    ...maintenanceItems(fsm, report),
+  ].toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"));
+  const explained = new Set(
+    items.filter((item) => item.kind === "service" && item.in_incident === false).slice(0, EXPLAINED_MAX),
+  );
+  const itemFields = async (item: (typeof items)[number]): Promise<Fields> => {
+    const suspects = { since: item.since, names: [item.subject.service ?? ""], withOthers: true };
+    const before = explained.has(item) ? await changesBefore(context, caller, suspects) : undefined;
+    return {
+      ...item,
+      since: iso(item.since),
+      ends: null,
+      before: before?.changes,
+      changes_truncated: before?.isTruncated,
+    };
+  };
   return {
-    // Where nothing is wrong, programs get the time since which the leader leads.
+    // Without a time of its own, `since` is that of the leader's election.
     verdict: { ...verdict, since: iso(since ?? leadingSince(context)) },
-    items: await Promise.all(
-      items
-        .toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"))
-        .map(async ({ since: from, ...item }) => {
-          const { service = "" } = item.subject;
-          const before = explained.has(service)
-            ? await beforeFields(context, call, { key: service, since: from, services: [service] })
-            : undefined;
-          return { ...item, since: iso(from), ends: null, before };
-        }),
-    ),
-    incidents: await Promise.all(outages.map(async (outage) => incidentFields(context, call, outage))),
+    counts: Object.fromEntries(Object.entries(servicesByState(report)).map(([state, { length }]) => [state, length])),
+    items: await Promise.all(items.map(itemFields)),
+    incidents: await Promise.all(report.incidents.map(async (one) => incidentFields(context, caller, report, one))),
     ...(context.replica.status().core.role === "leader" ? {} : { partial: true }),
   };
 }
 
-async function servers(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  if (query.flag("own")) return call.respond.json(await seeServers(context, call, true));
-  const see = async (): Promise<Fields> => (await leaderView(context, call)) ?? seeServers(context, call, false);
-  const ageMsMax = Math.min(ageMsMaxOf(query) ?? 0, CLUSTER_REST_MS);
-  return call.respond.json(await context.insight.serversView.get(ageMsMax, see));
+/** The health of the services that the caller may read. */
+async function readableReport(
+  { insight }: ServerContext,
+  caller: Caller,
+  { seesCluster, seesServices }: { readonly seesCluster: boolean; readonly seesServices: boolean },
+): Promise<HealthReport> {
+  const names = new ReadableNames(caller.reach("service"), "service");
+  const report = await insight.health.report(seesServices ? undefined : (name) => names.allows(name));
+  for (const { name } of report.states) caller.gate.service(name);
+  return { ...report, maintenance: report.maintenance.filter(({ services }) => seesCluster || services.length > 0) };
 }
 
-async function seeServers(context: ServerContext, call: Call, isOwn: boolean): Promise<Fields> {
+async function servers(context: ServerContext, call: Call, query: Query): Promise<Response> {
+  if (query.flag("own")) return call.respond.json(await serverFields(context, call, true));
+  const load = async (): Promise<Fields> => (await leaderView(context, call)) ?? serverFields(context, call, false);
+  const ageMsMax = Math.min(ageMsMaxOf(query) ?? 0, CLUSTER_REFRESH_MS);
+  return call.respond.json(await context.insight.serversView.get(ageMsMax, load));
+}
+
+async function serverFields(context: ServerContext, call: Call, isOwn: boolean): Promise<Fields> {
   const { replica, insight, limits } = context;
   const status = replica.status();
   const { core, self } = status;
@@ -142,19 +154,19 @@ async function seeServers(context: ServerContext, call: Call, isOwn: boolean): P
   const free = isOwn ? new Map<string, unknown>() : await freeBytesOfOthers(context, call);
   const past = await context.history?.state();
   const names = serverNodeNames(members);
-  const heard = new Set([...members.keys()].filter((key) => !isUnreachable(context, status, key)));
-  const days = await serverDays(
+  const reachable = new Set([...members.keys()].filter((key) => !isUnreachable(context, status, key)));
+  const days = await serverTimelines(
     context,
     [...members].map(([key, { id }]) => {
       const node = names.get(key) ?? "";
-      return { id, node, isHeard: heard.has(key), behindSince: insight.behindSince.get(id) };
+      return { id, node, isReachable: reachable.has(key), behindSince: insight.behindSince.get(id) };
     }),
   );
   const rows = [...members].map(([key, member]) => {
     const peer = core.peers.find((one) => one.key === key);
     const match = key === self ? core.durableIndex : peer?.match;
     const isVoter = voters.includes(key);
-    const isHeard = heard.has(key);
+    const isReachable = reachable.has(key);
     return {
       id: member.id,
       name: member.name,
@@ -163,7 +175,7 @@ async function seeServers(context: ServerContext, call: Call, isOwn: boolean): P
       zone: member.zone === "" ? null : member.zone,
       version: member.version,
       voter: isVoter,
-      state: key === core.leader ? "leader" : isHeard ? (isVoter ? "follower" : "learner") : "unreachable",
+      state: key === core.leader ? "leader" : isReachable ? (isVoter ? "follower" : "learner") : "unreachable",
       lag_entries: match === undefined ? null : Math.max(0, core.lastIndex - match),
       disk_free_bytes: (key === self ? insight.freeBytes() : free.get(member.id)) ?? null,
       day: days.get(member.id) ?? [],
@@ -173,7 +185,7 @@ async function seeServers(context: ServerContext, call: Call, isOwn: boolean): P
     servers: rows,
     elections: (await elections(context)).map(({ at, server }) => ({
       time: iso(at),
-      title: `${server} leads`,
+      title: `${server} became the leader`,
       text: "",
     })),
     facts: {
@@ -192,13 +204,15 @@ async function seeServers(context: ServerContext, call: Call, isOwn: boolean): P
   };
 }
 
-/** By the id of the server. Each one knows its own disk alone, so the leader asks those that it hears. */
+/** By server ID. Each server knows only its own disk, so the leader asks those that it can reach. */
 async function freeBytesOfOthers(context: ServerContext, call: Call): Promise<ReadonlyMap<string, unknown>> {
   const status = context.replica.status();
   const { core, self } = status;
   if (core.role !== "leader") return new Map();
-  const heard = [...core.membership.members].filter(([key]) => key !== self && !isUnreachable(context, status, key));
-  const found = heard.map(async ([key, { id }]) => {
+  const reachable = [...core.membership.members].filter(
+    ([key]) => key !== self && !isUnreachable(context, status, key),
+  );
+  const found = reachable.map(async ([key, { id }]) => {
     const seen = await serverView(context, call, { server: key, path: "/cluster/servers?own" });
     const rows: readonly unknown[] = Array.isArray(seen?.["servers"]) ? seen["servers"] : [];
     return [id, rows.find((row) => isObject(row) && row["id"] === id)] as const;
@@ -221,7 +235,7 @@ async function times({ history }: ServerContext, { respond }: Call, query: Query
   const after = query.index("after") ?? 0;
   const { floor, begun } = await history.state();
   const found = await history.times(after);
-  // What changed in the first minute lies between the beginning and the first pair.
+  // The changes of the first minute lie between the start of the history and its first pair.
   const first = begun === undefined || after > floor || found.length === 0 ? [] : [[floor, begun]];
   return respond.json({ times: [...first, ...found] });
 }

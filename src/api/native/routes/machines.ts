@@ -1,9 +1,17 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, withoutIdempotency, write, type Context, type ServerContext } from "../../../app/index.ts";
+import {
+  ApiError,
+  withoutIdempotency,
+  write,
+  type Context,
+  type ServerContext,
+  conditionOf,
+  MaintenanceImpact,
+} from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
-import { runsOn } from "../insight/runs-on.ts";
+import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { asLeaderSees } from "../leader-view.ts";
 import { lookOnce } from "../lists.ts";
@@ -50,7 +58,9 @@ function* rows(
   names: ReadableNames,
   gate: OutputGate,
 ): Generator<undefined, readonly object[]> {
-  const moment = context.replica.fsm.registry.moment();
+  const { registry } = context.replica.fsm;
+  const moment = registry.moment();
+  const [impact, failing] = [new MaintenanceImpact(moment), new Set(moment.failingServices())];
   const fieldsOf = machineFields(context);
   const found: object[] = [];
   for (const node of moment.nodes()) {
@@ -60,7 +70,18 @@ function* rows(
     const services = [...new Set(own.map(({ instance }) => instance.service))]
       .filter((name) => names.allows(name))
       .map((name) => gate.service(name));
-    found.push({ ...fieldsOf(node), instances: own.length, services });
+    const conditions = own
+      .filter(({ instance }) => failing.has(instance.service))
+      .map((one) => conditionOf(moment.place(one)));
+    const count = (wanted: string): number => conditions.filter((condition) => condition === wanted).length;
+    found.push({
+      ...fieldsOf(node),
+      instances: own.length,
+      critical: count("critical"),
+      warning: count("warning"),
+      services,
+      last_instance_of: yield* lastInstanceOf(impact, { registry, machine: node.name, names, gate }),
+    });
   }
   return found;
 }
@@ -80,7 +101,7 @@ function machineFields({ replica, clock, machines: held }: ServerContext): (node
       version: new Map(meta).get("konsul_version") ?? null,
       since: forMs === undefined ? null : new Date(clock.wall() - forMs).toISOString(),
       zone: new Map(meta).get("zone") ?? null,
-      maintenance: replica.fsm.registry.checkOn(name, "_node_maintenance")?.notes ?? null,
+      maintenance: replica.fsm.registry.checkOn(name, NODE_MAINTENANCE)?.notes ?? null,
     };
   };
 }
@@ -98,7 +119,7 @@ async function oneMachine(context: ServerContext, { rawName, caller }: Call): Pr
   const runs = await lookOnce(context, {
     key: `machine ${name} ${reach.rules}`,
     isOfNow: true,
-    look: () => runsOn(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
+    look: () => machineInstances(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
   });
   return {
     ...machineFields(context)(node),

@@ -17,23 +17,23 @@ import { KEYS_TABLE, type OutputGate } from "../../../fsm/index.ts";
 import type { DatedEntry } from "../../../history/index.ts";
 import { kindOf } from "../past/versions.ts";
 
-/** The place of a change in the order of all changes. */
-export interface Place {
+/** The position of a change in the order of all changes. */
+export interface Position {
   readonly index: number;
   readonly sub: number;
 }
 
 export interface ChangeQuery {
   /** Only changes after this one; undefined: the latest. */
-  readonly after: Place | undefined;
+  readonly after: Position | undefined;
   readonly limit: number;
   readonly mayRead: (resource: "kv" | "service", name: string) => boolean;
   readonly gate: OutputGate;
-  /** Whether a name is asked for. */
+  /** The name filter. */
   readonly isWanted: (name: string) => boolean;
 }
 
-export interface FoundChange extends Place, Pick<DatedEntry, "time" | "dating"> {
+export interface FoundChange extends Position, Pick<DatedEntry, "time" | "dating"> {
   readonly kind: string;
   readonly name: string;
   readonly text: string | null;
@@ -43,16 +43,16 @@ type Found = Promise<{ readonly changes: readonly FoundChange[]; readonly isComp
 
 /** Within one log entry, changes of services come after those of keys. */
 const SERVICE_SUB = 100_000_000;
-const LOOKED_AT_MAX = 50_000;
+const SCANNED_MAX = 50_000;
 
 /**
- * The last changes of keys, locks and services, newest first. `isComplete`: there are no others after the place. @throws
- * ApiError if this server remembers none
+ * The latest changes of keys, locks and services, newest first. `isComplete`: there are no others after the position.
+ * @throws ApiError if this server has no history
  */
 export async function lastChanges(context: ServerContext, query: ChangeQuery): Found {
   const { after, limit } = query;
   const day = await context.insight.day.get();
-  // Both up to this moment: a client goes on behind the newest change, and would never hear of an older one.
+  // Both must end at the same index: a client continues after the newest change, and would miss an older one.
   const [keys, services] = await Promise.all([lastOfKeys(context, query), lastOfServices(context, query, day)]);
   const all = [...keys.changes, ...services.changes].toSorted((a, b) => b.index - a.index || b.sub - a.sub);
   const isComplete = after === undefined || (keys.isComplete && services.isComplete && all.length <= limit);
@@ -80,16 +80,16 @@ async function lastOfKeys(context: ServerContext, { after, limit, mayRead, gate,
         name: gate.key(name),
         text,
       });
-      // One more than is asked for shows that there are more.
+      // One more than the limit shows that the list is incomplete.
       if (changes.length > limit) return { changes, isComplete: false };
     }
     count += entry.length;
-    if (count > LOOKED_AT_MAX) return { changes, isComplete: false };
+    if (count > SCANNED_MAX) return { changes, isComplete: false };
   }
   return { changes, isComplete: knownSince(await history.state()) <= index };
 }
 
-/** What came after the day is read in addition. */
+/** The cached day may be old, so newer changes are read in addition. */
 async function lastOfServices(context: ServerContext, query: ChangeQuery, day: Day): Found {
   const { after = { index: 0, sub: 0 }, mayRead, gate, isWanted } = query;
   const newer = new HealthRewinder(context.replica);
@@ -116,6 +116,6 @@ function changeOf(event: InstanceEvent & { readonly service: string }, gate: Out
   };
 }
 
-function isAfter(place: Place, after: Place): boolean {
-  return place.index > after.index || (place.index === after.index && place.sub > after.sub);
+function isAfter(position: Position, after: Position): boolean {
+  return position.index > after.index || (position.index === after.index && position.sub > after.sub);
 }

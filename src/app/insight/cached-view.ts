@@ -1,7 +1,7 @@
 import type { Clock } from "../../base/index.ts";
 
-/** A view that takes some work, for all who accept one of a moment ago. */
-export class SharedView<View> {
+/** Caches an expensive view for the callers that accept a slightly older one. */
+export class CachedView<View> {
   readonly #clock: Pick<Clock, "now">;
   #last: { readonly at: number; readonly view: Promise<View> } | undefined;
 
@@ -9,11 +9,11 @@ export class SharedView<View> {
     this.#clock = clock;
   }
 
-  /** A view that was begun at most so long ago. One that failed is not kept. */
-  async get(ageMsMax: number, see: () => Promise<View>): Promise<View> {
+  /** A view that was started at most `ageMsMax` ago. A failed one is not cached. */
+  async get(ageMsMax: number, load: () => Promise<View>): Promise<View> {
     const now = this.#clock.now();
     if (this.#last !== undefined && now - this.#last.at < ageMsMax) return this.#last.view;
-    const last = { at: now, view: see() };
+    const last = { at: now, view: load() };
     this.#last = last;
     last.view.catch(() => {
       if (this.#last === last) this.#last = undefined;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { mergeChanges, changedPart, difference } from "./diff.ts";
+import { mergeChanges, changedPart, difference } from "./line-diff.ts";
 
 /** A seeded pseudo-random generator. */
 function numbers(seed: number): (below: number) => number {

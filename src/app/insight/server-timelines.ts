@@ -5,40 +5,40 @@ import type { ServerContext } from "../context.ts";
 import { StateTimeline, type Period } from "../past/state-timeline.ts";
 import type { Election } from "./insight.ts";
 
-/** Who leads, since when in ms since 1970. */
-interface LeaderNote {
+/** The leader, and its election time in Unix ms. */
+interface LeaderRecord {
   readonly server: string;
   readonly at: number;
 }
 
 type State = Pick<Replica, "fsm" | "status">;
 
-function parseNote(text: string | undefined): LeaderNote | undefined {
-  const note: unknown = text === undefined ? undefined : JSON.parse(text);
-  if (!isObject(note)) return undefined;
-  const { server, at } = note;
+function parseRecord(text: string | undefined): LeaderRecord | undefined {
+  const record: unknown = text === undefined ? undefined : JSON.parse(text);
+  if (!isObject(record)) return undefined;
+  const { server, at } = record;
   return typeof server === "string" && typeof at === "number" ? { server, at } : undefined;
 }
 
-/** What the leader has written down of itself, or one before it. */
-export function noteOfLeader({ fsm }: Pick<State, "fsm">): LeaderNote | undefined {
-  return parseNote(fsm.settings(LEADER));
+/** What the current leader, or an earlier one, has recorded about its election. */
+export function leaderRecord({ fsm }: Pick<State, "fsm">): LeaderRecord | undefined {
+  return parseRecord(fsm.settings(LEADER));
 }
 
-/** Whether leaders write down that they lead. */
-function isNoted(replica: Pick<Replica, "clusterVersion">): boolean {
+/** Whether leaders record their election. */
+function isRecorded(replica: Pick<Replica, "clusterVersion">): boolean {
   return replica.clusterVersion() >= commandSince("authored");
 }
 
-/** Since when the present leader leads; undefined: nobody leads, or it has not written that down. */
+/** When the current leader was elected; undefined: there is none, or it has not recorded that yet. */
 export function leadingSince({ replica, insight }: Pick<ServerContext, "replica" | "insight">): number | undefined {
   const { leader } = replica.status().core;
-  const note = isNoted(replica) ? noteOfLeader(replica) : insight.elections[0];
-  return leader !== undefined && note?.server === parseMemberKey(leader).id ? note.at : undefined;
+  const record = isRecorded(replica) ? leaderRecord(replica) : insight.elections[0];
+  return leader !== undefined && record?.server === parseMemberKey(leader).id ? record.at : undefined;
 }
 
-/** Since when a server is silent, as the leader has it in the registry; undefined: it is not. */
-export function goneSince(replica: State, server: MemberKey): number | undefined {
+/** Since when a server is unreachable, according to the catalog; undefined: it is reachable. */
+export function unreachableSince(replica: State, server: MemberKey): number | undefined {
   const { fsm } = replica;
   const node = serverNodeNames(replica.status().core.membership.members).get(server) ?? "";
   const check = fsm.registry.checkOn(node, SERF_HEALTH);
@@ -46,18 +46,18 @@ export function goneSince(replica: State, server: MemberKey): number | undefined
 }
 
 const ELECTIONS_MAX = 20;
-/** Of the health of servers. */
+/** The most changes of the servers' health that are read. */
 const CHANGES_MAX = 2000;
 
 /** Newest first, as far as the history goes back. */
 export async function elections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
-  if (!isNoted(replica)) return insight.elections;
+  if (!isRecorded(replica)) return insight.elections;
   const { fsm } = replica;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), afterIndex: 0, until: fsm.stateIndex };
   const found = await history?.changes({ ...query, isNewestFirst: true, limit: ELECTIONS_MAX });
   return (found?.changes ?? []).flatMap(({ index, before, after }) => {
     const [was, now] = [before, after].map((row) =>
-      row instanceof Uint8Array ? parseNote(readRecorded.settings(row).text) : undefined,
+      row instanceof Uint8Array ? parseRecord(readRecorded.settings(row).text) : undefined,
     );
     return now === undefined || now.server === was?.server ? [] : [{ ...now, index, before: was?.server }];
   });
@@ -66,17 +66,17 @@ export async function elections({ history, replica, insight }: ServerContext): P
 /** A server as its leader sees it. */
 interface ServerNow {
   readonly id: string;
-  /** Its node in the registry. */
+  /** Its node in the catalog. */
   readonly node: string;
-  readonly isHeard: boolean;
-  /** Since when it has been behind; undefined: it is not. */
+  readonly isReachable: boolean;
+  /** Since when it has been lagging; undefined: it is not. */
   readonly behindSince: number | undefined;
 }
 
 type Kind = "leads" | "follows" | "behind";
 
-/** The last 24 hours of servers, by their ids. A gap: it was silent, or no member. */
-export async function serverDays(
+/** The last 24 hours of the servers, by ID. A gap: the server was unreachable, or not a member. */
+export async function serverTimelines(
   context: ServerContext,
   servers: readonly ServerNow[],
 ): Promise<ReadonlyMap<string, readonly Period[]>> {
@@ -95,10 +95,8 @@ export async function serverDays(
   const kindOf = ({ id, isAlive, isMember }: (typeof days)[number]): Kind | undefined =>
     !isAlive || !isMember ? undefined : id === leader ? "leads" : "follows";
   for (const day of days) {
-    const { isHeard, behindSince } = day;
-    day.line = new StateTimeline(
-      isHeard ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined,
-    );
+    const { isReachable, behindSince } = day;
+    day.line = new StateTimeline(isReachable ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined);
     day.line.back(kindOf(day), behindSince ?? clock.wall());
   }
   for (const event of [...changes, ...elected].toSorted((a, b) => b.index - a.index)) {

@@ -3,39 +3,36 @@ import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import type { Backup } from "./insight.ts";
 
-/**
- * The last complete backup, as JSON in the settings that all servers share. The history of this setting lists the
- * earlier ones.
- */
+/** The cluster-wide setting that holds the last complete backup, as JSON. Its history lists the earlier ones. */
 export const LAST_BACKUP = "last-backup";
 
 const BACKUPS_MAX = 50;
 
-export async function noteBackup(context: ServerContext, backup: Backup, by: string | undefined): Promise<void> {
+export async function recordBackup(context: ServerContext, backup: Backup, by: string | undefined): Promise<void> {
   const { replica, logger, insight } = context;
-  insight.unnoted.add(backup);
+  insight.unrecordedBackups.add(backup);
   const command = { kind: "settings-set", name: LAST_BACKUP, text: JSON.stringify(backup) } as const;
   const outcome = await replica.write(command, { forwards: true, by });
-  insight.unnoted.delete(backup);
-  if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not note its time");
+  insight.unrecordedBackups.delete(backup);
+  if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not record its time");
 }
 
-/** Undefined: none was taken since the cluster began to note them. */
+/** Undefined: none has been recorded. */
 export function lastBackup({ replica }: Pick<Context, "replica">): Backup | undefined {
   return backupIn(replica.fsm.settings(LAST_BACKUP));
 }
 
 /** Newest first, as far as the history goes back. */
 export async function backups(context: ServerContext): Promise<readonly Backup[]> {
-  // While the history is read, their notes may arrive.
-  const [unnoted, last] = [[...context.insight.unnoted], lastBackup(context)];
+  // Their records may be committed while the history is read.
+  const [unrecordedBackups, last] = [[...context.insight.unrecordedBackups], lastBackup(context)];
   const { stateIndex: until } = context.replica.fsm;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), afterIndex: 0, until };
   const found = await context.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
   const earlier = (found?.changes ?? []).flatMap(
     ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
   );
-  return [...unnoted, ...(last === undefined ? [] : [last]), ...earlier];
+  return [...unrecordedBackups, ...(last === undefined ? [] : [last]), ...earlier];
 }
 
 function backupIn(text: string | undefined): Backup | undefined {

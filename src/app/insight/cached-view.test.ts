@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { SharedView } from "./shared-view.ts";
+import { CachedView } from "./cached-view.ts";
 
 test("a view is shared by those who accept its age, and a failed one by nobody who comes later", async () => {
   const clock = { at: 0, now: () => clock.at };
-  const view = new SharedView(clock);
+  const view = new CachedView(clock);
   let count = 0;
   const get = async (ageMsMax) => view.get(ageMsMax, async () => Promise.resolve((count += 1)));
   expect(await Promise.all([get(0), get(2000), get(2000)])).toEqual([1, 1, 1]);

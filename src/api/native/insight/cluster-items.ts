@@ -1,24 +1,15 @@
-import {
-  DAY_MS,
-  firstLine,
-  freeSpaceAdvice,
-  goneSince,
-  isUnreachable,
-  type ServerContext,
-  type ServiceState,
-} from "../../../app/index.ts";
+import { DAY_MS, freeSpaceAdvice, unreachableSince, isUnreachable, type ServerContext } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
-import type { CheckRow } from "../../../fsm/index.ts";
+
 import { clockItems } from "./clock-problems.ts";
 import type { Item } from "./item.ts";
 
-const SERVICES_MAX = 100;
 const FULL_SHARE = 0.8;
-/** With less than both, a disk is filling up: a small one may be nearly empty. */
+/** A disk is filling up if it is below both limits: a small one may be nearly empty. */
 const FREE_BYTES_MIN = 2 * 1024 ** 3;
 const FREE_SHARE_MIN = 0.25;
 
-/** Servers that are silent or late, and dangers that would soon stop the cluster. */
+/** Unreachable and lagging servers, and risks that would soon stop the cluster. */
 export function clusterItems(context: ServerContext): readonly Item[] {
   return [
     ...serverItems(context),
@@ -45,20 +36,20 @@ function* serverItems(context: ServerContext): IterableIterator<Item> {
         text:
           toFree > 0
             ? `It rejects all writes, including deletes. Free ${freeSpaceAdvice(toFree)}: it then accepts deletes again.`
-            : "It takes no more data. Delete keys, or make room on it: then it goes on by itself.",
+            : "It rejects writes that add data. Delete keys or free disk space: it then recovers automatically.",
         command: "df -h",
       };
       continue;
     }
-    const since = goneSince(replica, key);
+    const since = unreachableSince(replica, key);
     if (isUnreachable(context, status, key)) {
       yield {
         kind: "server_gone",
         level: "critical",
         subject: { server: id },
         since,
-        title: `${id} does not answer`,
-        text: "Start it: its disk holds everything. If it runs, look at the network between the servers.",
+        title: `Server ${id} is unreachable`,
+        text: "Restart it with its existing data directory. If it is running, check the network between the servers.",
         command: "systemctl start konsul",
       };
       continue;
@@ -71,8 +62,8 @@ function* serverItems(context: ServerContext): IterableIterator<Item> {
       level: "warning",
       subject: { server: id },
       since: insight.behindSince.get(id),
-      title: `${id} is ${behind} entries behind`,
-      text: "It catches up. Restart no other server until then.",
+      title: `Server ${id} has a replication lag of ${behind} entries`,
+      text: "Do not restart another server until it has caught up.",
       command: null,
     };
   }
@@ -89,7 +80,7 @@ function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): 
       subject: { server },
       since: undefined,
       title: `${server} has ${Math.floor(free / 1e6)} MB left on its disk`,
-      text: "Make room: a server with a full disk takes no more data.",
+      text: "Free disk space: a server with a full disk rejects writes.",
       command: "df -h",
     };
   }
@@ -100,8 +91,8 @@ function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): 
     level: share >= 1 ? "critical" : "warning",
     subject: {},
     since: undefined,
-    title: `The state takes ${Math.floor(share * 100)} % of its limit`,
-    text: "Delete keys that are no longer needed, or raise limits.max_state_bytes on all servers. At 100 % writes are refused.",
+    title: `The state is at ${Math.floor(share * 100)} % of its size limit`,
+    text: "Delete keys that are no longer needed, or raise limits.max_state_bytes on all servers. At 100 % writes are rejected.",
     command: null,
   };
 }
@@ -119,8 +110,8 @@ function* certificateItems({ certificateEnds, clock, replica }: ServerContext): 
       level: leftMs < DAY_MS ? "critical" : "warning",
       subject: { server: parseMemberKey(replica.status().self).id },
       since: isOver ? at : undefined,
-      title: `The certificate ${subject} of the ${use} port ${isOver ? "has ended" : "ends"} at ${new Date(at).toISOString()}`,
-      text: `${use === "peer" ? "Then the servers no longer trust each other" : "Then clients no longer trust this server"}. Replace the files: no restart is needed.`,
+      title: `The certificate ${subject} of the ${use} port ${isOver ? "expired" : "expires"} at ${new Date(at).toISOString()}`,
+      text: `${use === "peer" ? "Servers reject an expired peer certificate" : "Clients reject an expired certificate"}. Replace the files: no restart is needed.`,
       command: null,
     };
   }
@@ -134,7 +125,7 @@ function* settingItems({ unrunChecks, replica }: ServerContext): IterableIterato
       level: "warning",
       subject: { server: parseMemberKey(replica.status().self).id },
       since: undefined,
-      title: count === 1 ? "1 check is not run" : `${count} checks are not run`,
+      title: count === 1 ? "1 check is not being run" : `${count} checks are not being run`,
       text: reason,
       command: null,
     };
@@ -147,43 +138,8 @@ function* settingItems({ unrunChecks, replica }: ServerContext): IterableIterato
     level: "warning",
     subject: {},
     since: undefined,
-    title: "The upgrade is not finished",
-    text: "All servers run the new release. Its new features come with the next command; there is no way back to the old release then.",
+    title: "The upgrade is not finalized",
+    text: "All servers run the new release. Finalize the upgrade to enable its features. You cannot downgrade after that.",
     command: "konsul cluster upgrade finalize",
   };
-}
-
-/** Services of which an instance fails, the worst first. One in maintenance was taken out on purpose. */
-export function serviceItems(states: readonly ServiceState[]): readonly Item[] {
-  return states
-    .filter(({ level }) => level !== "maintenance")
-    .slice(0, SERVICES_MAX)
-    .map(({ name, level: how, failing, instances, since, failures: [failure] }) => {
-      const level = how === "warning" ? "warning" : "critical";
-      return {
-        kind: "service",
-        level,
-        subject: { service: name },
-        since,
-        title: `${name}: ${countText(failing, instances, level)}`,
-        text: failure === undefined ? "" : reasonText(failure.check),
-        command: null,
-        state: how,
-      };
-    });
-}
-
-function countText(failing: number, all: number, level: "critical" | "warning"): string {
-  const [one, many] = level === "critical" ? ["is critical", "are critical"] : ["warns", "warn"];
-  if (all === 1) return `its instance ${one}`;
-  return `${failing === all ? `all ${all}` : `${failing} of ${all}`} instances ${failing === 1 ? one : many}`;
-}
-
-/** Checks that have no name of their own. */
-const UNNAMED = new Set(["", "reported", "ttl"]);
-
-function reasonText({ name, output }: CheckRow): string {
-  const line = firstLine(output).replace(/\.$/, "");
-  if (line === "") return `${UNNAMED.has(name) ? "Its check" : name} gives no reason.`;
-  return UNNAMED.has(name) ? `${line}.` : `${name}: ${line}.`;
 }

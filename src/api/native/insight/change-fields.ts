@@ -1,0 +1,99 @@
+import { utf8, type LogIndex } from "../../../base/index.ts";
+import {
+  LOOK_BACK_MS,
+  recentChanges,
+  type RecentChanges,
+  type RecentChangesQuery,
+  type Caller,
+  type ServerContext,
+  rowAfter,
+} from "../../../app/index.ts";
+import { authorOf } from "../past/versions.ts";
+import type { History } from "../../../history/index.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface ChangeFields {
+  readonly changes: readonly Fields[];
+  readonly isTruncated: boolean;
+}
+
+/** Which changes can explain an outage. */
+export type Suspects = Pick<RecentChangesQuery, "names" | "withOthers">;
+
+/** The configuration of a node's services does not make the node unreachable: only keys that name the node count. */
+export function suspectsOf(
+  cause: { readonly kind: string; readonly name: string },
+  services: readonly string[],
+): Suspects {
+  return cause.kind === "machine" ? { names: [cause.name], withOthers: false } : { names: services, withOthers: true };
+}
+
+const CACHED_MAX = 200;
+
+/**
+ * The readable changes of keys in the half hour before a failure, given its time and, if known, its index. Undefined:
+ * this server does not know them.
+ */
+export async function changesBefore(
+  context: ServerContext,
+  caller: Caller,
+  { since, index, ...suspects }: Suspects & { readonly since: number | undefined; readonly index?: LogIndex },
+): Promise<ChangeFields | undefined> {
+  if (since === undefined) return undefined;
+  const found = await cached(context, [since, index, suspects], async (history) => {
+    const [end, start] = await Promise.all([history.indexAt(since), history.indexAt(since - LOOK_BACK_MS)]);
+    const until = index ?? end.index;
+    return until === undefined ? undefined : { afterIndex: start.index ?? 0, until, ...suspects };
+  });
+  return found && readableFields(context, caller, found);
+}
+
+/** The changes of keys in a range of indexes. Undefined: this server does not know them. */
+export async function changesIn(
+  context: ServerContext,
+  caller: Caller,
+  query: RecentChangesQuery,
+): Promise<ChangeFields | undefined> {
+  const found = await cached(context, query, async () => Promise.resolve(query));
+  return found && readableFields(context, caller, found);
+}
+
+function readableFields(context: ServerContext, caller: Caller, found: RecentChanges): ChangeFields {
+  const { fsm } = context.replica;
+  const readable = found.changes.filter(({ key }) =>
+    caller.may({ resource: "kv", capability: "read", scope: { exact: key } }),
+  );
+  return {
+    isTruncated: found.isTruncated && readable.length > 0,
+    changes: readable.map(({ time, by, ...change }) => ({
+      ...change,
+      key: caller.gate.key(change.key),
+      is_latest: (fsm.kv.get(utf8(change.key))?.modifyIndex ?? 0) === (change.now === null ? 0 : change.index),
+      ...authorOf(context, { time, by, dating: "exact" }),
+    })),
+  };
+}
+
+/** The UI polls every second, and the past does not change, except by an erasure. */
+async function cached(
+  context: ServerContext,
+  key: object,
+  queryOf: (history: History) => Promise<RecentChangesQuery | undefined>,
+): Promise<RecentChanges | undefined> {
+  const { history, insight, replica } = context;
+  if (history === undefined) return undefined;
+  const search = async (): Promise<RecentChanges | undefined> => {
+    const query = await queryOf(history);
+    return query && recentChanges(history, query, async (change) => rowAfter(context, change));
+  };
+  const { recentChanges: cache } = insight;
+  const id = JSON.stringify([key, replica.freshness().lineage, replica.fsm.erasures().at(-1)?.index]);
+  const found = cache.get(id) ?? search();
+  cache.delete(id);
+  cache.set(id, found);
+  const [oldest] = cache.keys();
+  if (cache.size > CACHED_MAX && oldest !== undefined) cache.delete(oldest);
+  // Changes can expire during the search. The status must be served without them.
+  return found.catch(() => void cache.delete(id));
+}

@@ -1,0 +1,105 @@
+import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
+import {
+  firstLine,
+  oldestFirst,
+  type HealthReport,
+  isDrained,
+  type CurrentFailure,
+  type ServiceState,
+} from "../../../app/index.ts";
+import { nameList, type Item } from "./item.ts";
+
+const SERVICES_MAX = 100;
+
+/**
+ * An item for each failing service, the worst first. If some of its failures belong to no incident, the item reports
+ * those, with their own start.
+ */
+export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly Item[] {
+  const grouped = new Set(incidents.flatMap(({ failures }) => failures));
+  const failing = states
+    .filter(({ level }) => level !== "maintenance")
+    .map((state) => ({ state, own: state.failures.filter((failure) => !grouped.has(failure)) }));
+  // A large incident must not crowd out the services that it does not explain.
+  const rank = ({ state, own }: (typeof failing)[number]): number => Number(state.level !== "down" && own.length === 0);
+  const kept = new Set(failing.toSorted((a, b) => rank(a) - rank(b)).slice(0, SERVICES_MAX));
+  return failing
+    .filter((one) => kept.has(one))
+    .map(({ state, own }) => {
+      const { name, level, failures } = state;
+      const [first] = (own.length > 0 ? own : failures).toSorted(oldestFirst);
+      const isMixed = own.length > 0 && own.length < failures.length;
+      const reason = first === undefined ? "" : reasonText(first);
+      return {
+        kind: "service",
+        level: level === "warning" ? "warning" : "critical",
+        subject: { service: name },
+        since: first && fsm.dateOf(first.from),
+        title: isMixed ? `${name}: ${ownText(own)}` : titleOf(state),
+        text: isMixed ? `${reason} Other instances are part of an incident. The service is ${STATES[level]}.` : reason,
+        command: null,
+        state: level,
+        in_incident: own.length === 0,
+      };
+    });
+}
+
+const STATES = { down: "down", hurt: "degraded", warning: "usable", maintenance: "in maintenance" } as const;
+
+function ownText(own: readonly CurrentFailure[]): string {
+  return own.length === 1 ? `instance ${own[0]?.instance ?? ""} is critical` : `${own.length} instances are critical`;
+}
+
+function titleOf({ name, level, counts, instances }: ServiceState): string {
+  const count = counts.critical || counts.warning;
+  const which =
+    instances === 1 ? "its instance" : `${count === instances ? "all" : `${count} of`} ${instances} instances`;
+  const others = counts.maintenance > 0 ? `, ${counts.maintenance} in maintenance` : "";
+  if (level === "warning") return `${name}: ${which} ${count === 1 ? "has" : "have"} a warning${others}`;
+  return `${name} is ${STATES[level]}: ${which} ${count === 1 ? "is" : "are"} critical${others}`;
+}
+
+/** Checks without a name of their own. */
+const UNNAMED = new Set(["", "reported", "ttl"]);
+
+function reasonText({ check, checkName: name, node, output }: CurrentFailure): string {
+  if (check === SERF_HEALTH) return `Node ${node} is unreachable.`;
+  const line = firstLine(output).replace(/\.$/, "");
+  if (line === "") return `${UNNAMED.has(name) ? "The check" : name} has no output.`;
+  return UNNAMED.has(name) ? `${line}.` : `${name}: ${line}.`;
+}
+
+/** Services that have no usable instance because of a maintenance: by node, or else one by one. */
+export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: HealthReport): readonly Item[] {
+  const common = { level: "warning", command: null } as const;
+  const ofNodes = maintenance
+    .filter(({ services }) => services.length > 0)
+    .map(({ name, reason, since, services }): Item => ({
+      ...common,
+      kind: "machine_maintenance",
+      subject: { machine: name },
+      since,
+      title: `Node ${name} is in maintenance`,
+      text: `${reasonSentence(reason)}No usable instance: ${nameList(services, 20)}.`,
+    }));
+  const named = new Set(maintenance.flatMap(({ services }) => services));
+  const ofServices = states
+    .filter(({ name, level, counts }) => level === "maintenance" && isDrained(counts) && !named.has(name))
+    .map(({ name, failures }): Item => {
+      // The service became unavailable when its last instance did.
+      const last = failures.toSorted(oldestFirst).at(-1);
+      return {
+        ...common,
+        kind: "service_maintenance",
+        subject: { service: name },
+        since: last && fsm.dateOf(last.from),
+        title: `${name} has no usable instance`,
+        text: `${reasonSentence(last?.output ?? "")}All its instances are in maintenance.`,
+      };
+    });
+  return [...ofNodes, ...ofServices].slice(0, SERVICES_MAX);
+}
+
+function reasonSentence(reason: string): string {
+  return reason === "" ? "" : `Reason: ${firstLine(reason).replace(/\.$/, "")}. `;
+}

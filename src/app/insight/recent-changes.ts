@@ -1,0 +1,120 @@
+import { changedPart, difference, fromUtf8, type LogIndex } from "../../base/index.ts";
+import { KEYS_TABLE } from "../../fsm/index.ts";
+import type { History, RowChange } from "../../history/index.ts";
+import { textOf } from "../keys/value-text.ts";
+import { diffValues, type ValueDiff } from "../past/value-diff.ts";
+import { rowOf, type PastRow } from "../past/past-row.ts";
+
+/** A change of a key around an outage. */
+export interface RecentChange extends ValueDiff, Pick<RowChange, "index" | "time" | "by"> {
+  readonly key: string;
+  /** The one of the names that is in the key; empty: none. */
+  readonly service: string;
+  /** Lines that begin with `-` or `+`. Missing if `was` and `now` are the whole values. */
+  readonly diff?: readonly string[];
+  /** The number of further lines. */
+  readonly diff_omitted?: number;
+}
+
+export interface RecentChanges {
+  /** Those with one of the names first, then newest first. */
+  readonly changes: readonly RecentChange[];
+  readonly isTruncated: boolean;
+}
+
+export interface RecentChangesQuery {
+  readonly afterIndex: LogIndex;
+  readonly until: LogIndex;
+  /** Of services or a node. */
+  readonly names: readonly string[];
+  /** Also changes of keys that contain none of the names. */
+  readonly withOthers: boolean;
+}
+
+const RELATED_MAX = 25;
+const OTHERS_MAX = 15;
+const SCANNED_MAX = 2000;
+/** A key that changes more often is probably a counter: it shows only its last changes, and none if it is unrelated. */
+const PER_KEY_MAX = 6;
+const DIFF_LINES_MAX = 20;
+/** A shorter line fits into `was` and `now`. */
+const SHORT_LINE_MAX = 100;
+
+/** The changes of keys in a range of indexes that may explain an outage. `rowAfter` reads the value that a change wrote. */
+export async function recentChanges(
+  history: History,
+  { afterIndex, until, names, withOthers }: RecentChangesQuery,
+  rowAfter: (change: RowChange) => Promise<PastRow>,
+): Promise<RecentChanges> {
+  const { floor } = await history.state();
+  const query = { table: KEYS_TABLE, afterIndex: Math.max(afterIndex, floor), until, isNewestFirst: true, limit: SCANNED_MAX };
+  const changes: RecentChange[] = [];
+  let isTruncated = false;
+  for (const isRelated of withOthers ? [true, false] : [true]) {
+    const found = await history.changes(isRelated ? { ...query, holds: names } : query);
+    isTruncated ||= found.hasMore;
+    const candidates = [...Map.groupBy(found.changes, ({ key }) => fromUtf8(key))]
+      .flatMap(([key, ofKey]) => {
+        const service = names.find((name) => containsWord(key, name)) ?? "";
+        if ((service !== "") !== isRelated) return [];
+        isTruncated ||= ofKey.length > PER_KEY_MAX;
+        const kept = isRelated || ofKey.length <= PER_KEY_MAX ? ofKey.slice(0, PER_KEY_MAX) : [];
+        return kept.map((change) => ({ key, service, change }));
+      })
+      .filter(({ change }) => change.dating === "exact" && !isLock(rowOf(change.before)))
+      .toSorted((a, b) => b.change.index - a.change.index);
+    const end = changes.length + (isRelated ? RELATED_MAX : OTHERS_MAX);
+    for (const { key, service, change } of candidates) {
+      isTruncated ||= changes.length === end;
+      if (changes.length === end) break;
+      const described = describe(rowOf(change.before), await rowAfter(change));
+      const { index, time, by } = change;
+      if (described !== undefined) changes.push({ key, service, index, time, by, ...described });
+    }
+  }
+  return { changes, isTruncated };
+}
+
+/** Undefined: the value stayed the same, was erased, or is that of a lock. */
+function describe(
+  before: PastRow,
+  after: PastRow,
+): Omit<RecentChange, "key" | "service" | "index" | "time" | "by"> | undefined {
+  if (before === "erased" || after === "erased" || isLock(after)) return undefined;
+  if (before !== undefined && after !== undefined && Buffer.compare(before.value, after.value) === 0) return undefined;
+  const summary = diffValues(before, after);
+  const [was, now] = [before && textOf(before.value), after && textOf(after.value)];
+  if (summary.binary === true || (isShort(was) && isShort(now))) return summary;
+  const lines = diffLines(was, now);
+  return { ...summary, diff: lines.slice(0, DIFF_LINES_MAX), diff_omitted: Math.max(0, lines.length - DIFF_LINES_MAX) };
+}
+
+/** A side is undefined if the key did not exist. */
+function diffLines(was: string | undefined, now: string | undefined): readonly string[] {
+  const hunks =
+    was === undefined || now === undefined
+      ? [{ was: was?.split("\n") ?? [], now: now?.split("\n") ?? [] }]
+      : difference(was, now);
+  return hunks.flatMap((hunk) => [
+    ...hunk.was.map((line, at) => `-${changedPart(line, hunk.now[at])}`),
+    ...hunk.now.map((line, at) => `+${changedPart(line, hunk.was[at])}`),
+  ]);
+}
+
+/** Whether a summary shows the value exactly. */
+function isShort(text = ""): boolean {
+  return text.length <= SHORT_LINE_MAX && text === text.trim().replaceAll(/\s+/g, " ");
+}
+
+function isLock(row: PastRow): boolean {
+  return typeof row === "object" && (row.lock?.session ?? "") !== "";
+}
+
+/** Whether a key contains a name as a word: `web` is in `config/web/port`, but not in `config/webhook`. */
+function containsWord(key: string, name: string): boolean {
+  const parts = key.split(name);
+  return parts.some((before, place) => {
+    const after = parts[place + 1];
+    return after !== undefined && !/[\p{L}\d]$/u.test(before) && !/^[\p{L}\d]/u.test(after);
+  });
+}
