@@ -56,7 +56,6 @@ export function isFirstResult(
   before: RecordedRow<"checks"> | undefined,
   after: RecordedRow<"checks"> | undefined,
 ): boolean {
-  
   return (
     before?.status === "critical" &&
     after?.status === "critical" &&
@@ -65,7 +64,9 @@ export function isFirstResult(
   );
 }
 
-function isPending(output: string): boolean { return output === "" || output.startsWith(UNCHECKED); }
+function isPending(output: string): boolean {
+  return output === "" || output.startsWith(UNCHECKED);
+}
 
 function instanceChange(change: RowChange): Details | undefined {
   const [before, after] = sidesOf("instances", change);

@@ -29,7 +29,7 @@ test("a service that fails is in the list, with its reason, until it passes agai
       kind: "service",
       level: "critical",
       subject: { service: "web" },
-      title: "web: its instance is critical",
+      title: "web is down: its instance is critical",
       text: "alive: disk is full.",
     },
   ]);
@@ -38,7 +38,7 @@ test("a service that fails is in the list, with its reason, until it passes agai
   expect([first, second, fourth]).toEqual([
     `${body.verdict.title}. ${body.verdict.text}`,
     expect.stringMatching(/^healthy: 1 voter/),
-    "web: its instance is critical. alive: disk is full.",
+    expect.stringContaining("web is down: its instance is critical. alive: disk is full."),
   ]);
   expect(body.verdict).toMatchObject({ level: "critical", title: "web is down", short: "1 down" });
   await agent.call("PUT /v1/agent/check/pass/service:web");

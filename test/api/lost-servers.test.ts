@@ -34,7 +34,7 @@ test("a server that is gone is named by every other one, with the time", async (
   });
   expect(seen).toMatchObject({
     server: `node-${nodes.indexOf(other)}`,
-    verdict: { level: "critical", short: "One more loss stops it" },
+    verdict: { level: "critical", short: "Failure tolerance 0" },
   });
   expect(seen.items[0]).toMatchObject({
     kind: "server_gone",

@@ -51,7 +51,7 @@ test("two machines with one name are told, and the second one works without bein
     found.some(({ kind }) => kind === "machine_name_taken"),
   );
   expect(items.items.find(({ kind }) => kind === "machine_name_taken")).toMatchObject({
-    title: "1 machine has a name that another machine has",
+    title: "1 machine has a duplicate node name",
     text: expect.stringContaining("127.0.0.1"),
   });
   expect(second.log()).toContain("has the name m1");

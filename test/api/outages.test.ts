@@ -22,7 +22,7 @@ async function startShop() {
 
 test("services that wait for one address are one incident, with the change right before", async () => {
   const { agent, report, ask } = await startShop();
-  expect((await ask()).verdict).toMatchObject({ level: "ok", title: "All 4 services work" });
+  expect((await ask()).verdict).toMatchObject({ level: "ok", title: "All 4 services are healthy" });
   await agent.call("PUT /kv/config/postgres-main/shared_buffers", "16GB");
   await agent.call("PUT /kv/config/postgres-main/shared_buffers", "160GB");
   await agent.call("PUT /kv/flags/new-search", "50%");
@@ -37,8 +37,8 @@ test("services that wait for one address are one incident, with the change right
   const { verdict, incidents, items } = seen;
   expect(verdict).toMatchObject({
     level: "critical",
-    title: "2 services are down, 2 are hurt",
-    short: "2 down, 2 hurt",
+    title: "2 services down, 2 degraded",
+    short: "2 down, 2 degraded",
   });
   expect(incidents).toMatchObject([
     {
@@ -48,6 +48,7 @@ test("services that wait for one address are one incident, with the change right
       all: 4,
       before: [
         { key: "config/postgres-main/shared_buffers", service: "postgres-main", was: "16GB", now: "160GB", lines: 1 },
+        { key: "config/postgres-main/shared_buffers", was: null, now: "16GB", is_latest: false },
         { key: "flags/new-search", service: "", was: null, now: "50%" },
       ],
     },
@@ -55,14 +56,16 @@ test("services that wait for one address are one incident, with the change right
   // Programs that know nothing of incidents still find each service.
   expect(items).toHaveLength(4);
   const { out } = await konsul(["cluster", "status"], { url: agent.url });
-  expect(out).toStartWith("2 services are down, 2 are hurt. Since ");
-  expect(out).toContain("4 services fail together: 10.0.4.77:5432. checkout, postgres-main, orders, web\n");
+  expect(out).toStartWith("2 services down, 2 degraded. Since ");
+  expect(out).toMatch(
+    /^Checks fail on 10.0.4.77:5432 since .* 2 down: checkout, postgres-main. 2 degraded: orders, web.$/m,
+  );
   await report("checkout", "checkout-1", "passing");
   await report("checkout", "checkout-2", "passing");
   expect((await ask()).incidents).toMatchObject([{ all: 4, down: [{ name: "postgres-main" }] }]);
 });
 
-test("what runs on a silent machine is down, and what an operator took out with its machine is not", async () => {
+test("the services of an unreachable node are down, and those of a node in maintenance are not", async () => {
   const agent = await startAgent();
   const put = async (path, body) => expect((await agent.call(`PUT /v1/${path}`, body)).status).toBe(200);
   const [silence, maintenance] = [
@@ -80,13 +83,13 @@ test("what runs on a silent machine is down, and what an operator took out with 
   const ask = async () => (await agent.call("GET /cluster/attention")).body;
   const statusOf = async () => (await agent.call("GET /services/web?detail")).body.instances[0].status;
   await put("catalog/register", { Node: "app-1", SkipNodeUpdate: true, Check: silence });
-  expect((await ask()).verdict.title).toBe("3 services are down");
+  expect((await ask()).verdict.title).toBe("3 services down");
   expect((await ask()).incidents).toMatchObject([{ cause: { kind: "machine", name: "app-1" } }]);
   expect(await statusOf()).toBe("critical");
   await put("catalog/deregister", { Node: "app-1", CheckID: "serfHealth" });
   expect((await ask()).items).toEqual([]);
   await put("catalog/register", { Node: "app-1", SkipNodeUpdate: true, Check: maintenance });
-  expect(await ask()).toMatchObject({ items: [], incidents: [] });
+  expect(await ask()).toMatchObject({ items: [{ kind: "machine_maintenance" }], incidents: [] });
   expect(await statusOf()).toBe("maintenance");
   expect((await agent.call("GET /services/?detail")).body.services).toMatchObject([
     { name: "mail", state: "maintenance", output: "new disk" },

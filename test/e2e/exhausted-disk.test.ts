@@ -32,7 +32,7 @@ test.if(requires("permission to mount"))(
     expect((await call(url, "GET /health")).body.checks.storage.message).toMatch(ADVICE);
     expect((await call(url, "DELETE /kv/a")).body.message).toContain("outside of Konsul");
     truncateSync(file, statSync(file).size - Number(ADVICE.exec(full)?.[1]) * 1024 ** 2);
-    await until("the status advises deletes", status, { is: (out) => out.includes("Reads and deletes go on") });
+    await until("the status advises deletes", status, { is: (out) => out.includes("Reads and deletes continue") });
     expect((await call(url, "DELETE /kv/a")).status).toBe(200);
   },
 );

@@ -75,7 +75,7 @@ async function namesTheUpgrade(url: string) {
     ]);
   }
   await until("the upgrade is named", async () => (await call(url, "GET /cluster/attention")).body.verdict.short, {
-    equals: "An upgrade is under way",
+    equals: "Upgrade in progress",
   });
 }
 

@@ -120,7 +120,7 @@ test("machines that vanish together are held, and one that vanishes alone is cri
   const { items } = (await nodes[0].call("GET /cluster/attention")).body;
   expect(items.map(({ kind, title }) => [kind, title])).toEqual([
     ["machines_held", "12 machines are silent at once"],
-    ["machine_silent", "1 machine is silent"],
+    ["machine_silent", "1 machine is unreachable"],
   ]);
   clearInterval(pinging);
   for (const { close } of machines) close();

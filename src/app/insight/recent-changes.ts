@@ -47,7 +47,13 @@ export async function recentChanges(
   rowAfter: (change: RowChange) => Promise<PastRow>,
 ): Promise<RecentChanges> {
   const { floor } = await history.state();
-  const query = { table: KEYS_TABLE, afterIndex: Math.max(afterIndex, floor), until, isNewestFirst: true, limit: SCANNED_MAX };
+  const query = {
+    table: KEYS_TABLE,
+    afterIndex: Math.max(afterIndex, floor),
+    until,
+    isNewestFirst: true,
+    limit: SCANNED_MAX,
+  };
   const changes: RecentChange[] = [];
   let isTruncated = false;
   for (const isRelated of withOthers ? [true, false] : [true]) {

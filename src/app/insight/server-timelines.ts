@@ -96,7 +96,9 @@ export async function serverTimelines(
     !isAlive || !isMember ? undefined : id === leader ? "leads" : "follows";
   for (const day of days) {
     const { isReachable, behindSince } = day;
-    day.line = new StateTimeline(isReachable ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined);
+    day.line = new StateTimeline(
+      isReachable ? (behindSince === undefined ? (kindOf(day) ?? "follows") : "behind") : undefined,
+    );
     day.line.back(kindOf(day), behindSince ?? clock.wall());
   }
   for (const event of [...changes, ...elected].toSorted((a, b) => b.index - a.index)) {

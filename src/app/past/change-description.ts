@@ -12,7 +12,6 @@ import { type RowChange, isFirstResult } from "../../history/index.ts";
 import { LAST_BACKUP } from "../insight/backup-records.ts";
 import { firstLine } from "../insight/condition.ts";
 
-
 /** Describes a change of anything but a key. */
 export interface ChangeDescription {
   readonly of: "services" | "machines" | "access" | "cluster";

@@ -183,7 +183,10 @@ export function* addInSteps(names: Iterable<string>, into: Set<string>): Steps {
 }
 
 function linesOf(counts: InstanceCounts): Pick<PastService, "line" | "drained"> {
-  return { line: new StateTimeline(levelOf(counts)), drained: new StateTimeline(isDrained(counts) ? "unavailable" : undefined) };
+  return {
+    line: new StateTimeline(levelOf(counts)),
+    drained: new StateTimeline(isDrained(counts) ? "unavailable" : undefined),
+  };
 }
 
 function noChecks(): PastChecks {

@@ -7,6 +7,7 @@ import { UsageError } from "../failures.ts";
 import { paint, paintState } from "../terminal/colours.ts";
 import { answer, counted, fieldTable, rowsOf, table, text } from "../terminal/output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
+import { headline, problems } from "./problems.ts";
 
 const WATCH_EVERY = "2s";
 
@@ -35,41 +36,6 @@ async function attention(client: Client): Promise<Fields> {
   return code === 200 ? toRecord(bytes) : {};
 }
 
-function listOf(value: unknown): readonly Fields[] {
-  return Array.isArray(value) ? value.map(toFields) : [];
-}
-
-/** What people are woken for, as the page says it. */
-function sentence(verdict: unknown): readonly string[] {
-  const { level, title, text: why, since } = toFields(verdict);
-  if (typeof title !== "string") return [];
-  const time = typeof since === "string" ? `${since.slice(11, 16)} UTC` : "";
-  const colour = level === "critical" ? "red" : level === "ok" ? undefined : "yellow";
-  return [`${colour === undefined ? title : paint(colour, title)}. ${text(why).replaceAll("{since}", time)}`];
-}
-
-/** A line for each problem. Services that fail for one reason are in the sentence, and share a line. */
-function problems({ items, incidents }: Fields): readonly string[] {
-  const outages = listOf(incidents).map(({ down, hurt, cause }) => ({
-    names: [...listOf(down), ...listOf(hurt)].map(({ name }) => text(name)),
-    why: text(toFields(cause)["name"]),
-  }));
-  const grouped = new Set(outages.flatMap(({ names }) => names));
-  return [
-    ...outages.map(
-      ({ names, why }) => `${paint("red", `${names.length} services fail together`)}: ${why}. ${names.join(", ")}`,
-    ),
-    ...listOf(items)
-      .filter(({ subject }) => !grouped.has(text(toFields(subject)["service"])))
-      .map(itemLine),
-  ];
-}
-
-function itemLine({ level, title, text: why, command }: Fields): string {
-  const help = typeof command === "string" ? ` Command: ${command}` : "";
-  return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${text(why)}${help}`;
-}
-
 /** The state of the cluster in one screen: its health, its leader, and the nodes that are missing or behind. */
 function overview(body: Fields, known: Fields): string {
   const { state, voters, quorum, healthy_voters: healthy, failure_tolerance: tolerance, leader: led } = body;
@@ -77,7 +43,7 @@ function overview(body: Fields, known: Fields): string {
   const answering =
     healthy === null ? "" : `, ${text(healthy)} ${does(body["nodes"])}, ${text(tolerance)} more may fail`;
   const lines = [
-    ...sentence(known["verdict"]),
+    ...headline(known["verdict"]),
     `${paintState(text(state))}: ${counted(voters, "voter")}, quorum ${text(quorum)}${answering}`,
     `leader ${led === null ? paint("red", "none") : text(toFields(led)["id"])}, term ${text(term)}, commit index ${text(committed)}`,
   ];

@@ -7,7 +7,6 @@ import {
   diffValues,
   historyOf,
   knownSince,
-  
   permissionToSee,
   type Caller,
   type Context,

@@ -83,8 +83,6 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
   });
 }
 
-
-
 /** The resources of which the token may read at least a part. */
 function openTo(caller: Caller): readonly string[] {
   const named = (["kv", "service"] as const).filter((resource) => caller.reach(resource).beginnings.length > 0);
