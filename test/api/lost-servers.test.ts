@@ -28,7 +28,7 @@ test("a server that is gone is named by every other one, with the time", async (
   const [gone, other] = followers;
   const name = `node-${nodes.indexOf(gone)}`;
   await gone.stop();
-  const isNamed = ({ items }) => items.some(({ title }) => title === `${name} does not answer`);
+  const isNamed = ({ items }) => items.some(({ title }) => title === `Server ${name} is unreachable`);
   const seen = await until("the lost server is named", async () => (await other.call("GET /cluster/attention")).body, {
     is: (body) => body.partial !== true && isNamed(body) && body.items[0].since !== null,
   });
