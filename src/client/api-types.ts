@@ -780,6 +780,8 @@ export interface Machine {
   readonly zone: string | null;
   /** The reason for its maintenance; null: it is not in maintenance. */
   readonly maintenance: string | null;
+  /** The readable services that have, or would have, no usable instance during its maintenance. */
+  readonly last_instance_of: ReadonlyArray<string>;
   /** It has a client agent. */
   readonly has_agent: boolean;
   /** The checks that belong to no service. */
@@ -867,8 +869,14 @@ export interface MachineList {
     readonly zone: string | null;
     /** The reason for its maintenance; null: it is not in maintenance. */
     readonly maintenance: string | null;
+    /** The readable services that have, or would have, no usable instance during its maintenance. */
+    readonly last_instance_of: ReadonlyArray<string>;
     /** The number of its service instances. */
     readonly instances: number;
+    /** The number of those that are critical and not in maintenance. */
+    readonly critical: number;
+    /** The number of those with a warning. */
+    readonly warning: number;
     /** The names of its services that the token may read. */
     readonly services: ReadonlyArray<string>;
   }>;

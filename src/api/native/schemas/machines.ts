@@ -17,7 +17,10 @@ const MACHINE_FIELDS = {
   since: nullable(time("since when it is in this state; null: not known")),
   zone: ZONE,
   maintenance: nullable(string("the reason for its maintenance; null: it is not in maintenance")),
-  last_instance_of: array(STRING, "the readable services that have, or would have, no usable instance during its maintenance"),
+  last_instance_of: array(
+    STRING,
+    "the readable services that have, or would have, no usable instance during its maintenance",
+  ),
 };
 
 export const MACHINE_LIST = model("MachineList", "the machines that have a client agent", {
@@ -25,8 +28,8 @@ export const MACHINE_LIST = model("MachineList", "the machines that have a clien
     object("a machine", {
       ...MACHINE_FIELDS,
       instances: integer("the number of its service instances"),
-critical: integer("the number of those that are critical and not in maintenance"),
-warning: integer("the number of those with a warning"),
+      critical: integer("the number of those that are critical and not in maintenance"),
+      warning: integer("the number of those with a warning"),
       services: array(STRING, "the names of its services that the token may read"),
     }),
     "sorted by name",
