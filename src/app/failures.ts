@@ -1,3 +1,4 @@
+import type { ApiRequest } from "./api-request.ts";
 import type { HeartbeatOutcome, ReadFailure, Replica, WriteOutcome } from "../replica/index.ts";
 import { ApiError } from "./errors.ts";
 
@@ -98,8 +99,9 @@ export function refuseIfUntrusted(replica: Pick<Replica, "refusal">): void {
  * A client that has given up may have sent a newer write since, which this one must not overwrite. Nobody reads the
  * response. @throws ApiError
  */
-export function refuseIfCancelled({ signal }: Request): void {
-  if (signal.aborted) throw new ApiError("bad_request", "The client cancelled the request: nothing was done");
+export function refuseIfCancelled(request: ApiRequest): void {
+  if (request.isAborted ?? request.signal.aborted)
+    throw new ApiError("bad_request", "The client cancelled the request: nothing was done");
 }
 
 /** The one mapping of a read that cannot be answered, for all APIs. */

@@ -1,5 +1,6 @@
 import type { FsmResult } from "../fsm/index.ts";
 import { ApiError, badRequest } from "./errors.ts";
+import type { ApiRequest } from "./api-request.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The client's `Idempotency-Key`, made distinct from the keys of other tokens; undefined: none. @throws ApiError */
@@ -16,7 +17,7 @@ export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | 
  * Refuses an idempotency key for writes whose answer cannot be repeated: it is partly random, or not in the replicated
  * state. @throws ApiError
  */
-export function refuseKey({ headers }: Request): void {
+export function refuseKey({ headers }: ApiRequest): void {
   if (!headers.has("idempotency-key")) return;
   throw badRequest("Idempotency-Key", "is taken by writes to keys, services and sessions only");
 }

@@ -1,5 +1,6 @@
 export type { LeftOut } from "../fsm/index.ts";
 export { editAcl, type AclLook, type ComputeAcl } from "./acl-edit.ts";
+export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";

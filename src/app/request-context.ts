@@ -1,3 +1,4 @@
+import type { ApiRequest } from "./api-request.ts";
 import type { Caller } from "./caller.ts";
 import type { Context } from "./context.ts";
 
@@ -20,7 +21,7 @@ export type RequestUrl = Pick<URL, "href" | "pathname" | "search" | "searchParam
 export interface RequestContext {
   /** By this node's clock. */
   readonly startedAt: number;
-  readonly request: Request;
+  readonly request: ApiRequest;
   /** A copy of `request.method`, which would call into the runtime each time. */
   readonly method: string;
   readonly url: RequestUrl;

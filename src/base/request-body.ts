@@ -2,7 +2,7 @@
  * Why a body with these headers is refused: its bytes are not the data itself, but an encoded form or a part of it.
  * Undefined: they are the data.
  */
-export function encodingProblem(headers: Headers): string | undefined {
+export function encodingProblem(headers: Pick<Headers, "get" | "has">): string | undefined {
   if (headers.has("content-range")) return "The body is a part of the data, by its Content-Range: send the whole";
   const encoding = headers.get("content-encoding");
   if (encoding === null || encoding === "" || encoding.toLowerCase() === "identity") return undefined;
@@ -11,7 +11,7 @@ export function encodingProblem(headers: Headers): string | undefined {
 
 /** Reads a body of unknown length, and never holds more than `bytesMax` of it. A longer one throws `tooLarge(size)`. */
 export async function readStream(
-  { body }: Request,
+  { body }: Pick<Request, "body">,
   bytesMax: number,
   tooLarge: (size: number) => Error,
 ): Promise<Uint8Array> {

@@ -45,7 +45,7 @@ export interface FoundList {
 const NOT_ASKED = /^(?:index|wait|min_index|stale|max_stale|max_age|consistent|cached|token)(?:=|$)/;
 
 /** The path and query of a request, without the parameters that do not affect the response. */
-export function cacheKeyOf({ url }: Request): string {
+export function cacheKeyOf({ url }: Pick<Request, "url">): string {
   // A value may have further question marks.
   const [path = "", ...query] = url.slice(url.indexOf("/", url.indexOf("://") + 3)).split("?");
   const asked = query

@@ -26,7 +26,10 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Serves a path below `/ui/`. A path that names no file gets the HTML page, which routes in the browser. */
-export function pageAnswer(request: Request, pathname: string): Response {
+export function pageAnswer(
+  request: { readonly method: string; readonly headers: Pick<Headers, "get"> },
+  pathname: string,
+): Response {
   if (request.method !== "GET" && request.method !== "HEAD")
     return new Response(null, { status: 405, headers: { Allow: "GET, HEAD" } });
   const name = pathname.slice("/ui/".length);

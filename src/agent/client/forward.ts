@@ -1,5 +1,5 @@
 import type { RouteTraits } from "../../api/http/index.ts";
-import type { Effect } from "../../app/index.ts";
+import type { ApiRequest, Effect } from "../../app/index.ts";
 import { EMPTY_BYTES, type Clock } from "../../base/index.ts";
 import type { StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
@@ -34,7 +34,7 @@ export interface Forwarded extends Pick<RouteTraits, "isStream"> {
  */
 export async function forwardToServer(
   { clock, link, leader }: ForwardOptions,
-  request: Request,
+  request: ApiRequest,
   { headers, effect, isStream }: Forwarded,
 ): Promise<ForwardOutcome> {
   const buffered = await buffer(request, headers);
@@ -80,7 +80,7 @@ function closingAtEnd(response: Response, server: ServerConnection): Response {
   return new Response(rest ?? null, { status, headers });
 }
 
-async function buffer(request: Request, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
+async function buffer(request: ApiRequest, headers: StreamHeaders): Promise<Omit<OutgoingRequest, "isRetriable">> {
   const { method, url, signal } = request;
   const path = url.slice(url.indexOf("/", url.indexOf("://") + 3));
   const length = request.headers.get("content-length");

@@ -91,7 +91,7 @@ export class RequestRouter {
     const body = await request.bytes();
     const again = (): RequestContext => {
       const given = body.length === 0 ? {} : { body };
-      const repeated = new Request(request.url, { method, headers, ...given });
+      const repeated = new Request(request.url, { method, headers: [...headers], ...given });
       AuditTrail.of(request)?.follow(repeated);
       return { ...incoming, request: repeated };
     };

@@ -1,5 +1,5 @@
 import { tokenRulesOf, toNeed, type ConsulPermission, type TokenPolicies } from "../../acl/index.ts";
-import type { Caller, Context, RequestUrl } from "../../app/index.ts";
+import type { ApiRequest, Caller, Context, RequestUrl } from "../../app/index.ts";
 import type { AclIdentity } from "../../fsm/index.ts";
 import { bearerOf } from "../http/index.ts";
 import { ConsulError } from "./consul-error.ts";
@@ -92,7 +92,7 @@ export class Access {
 }
 
 /** The first one that is found wins; Go clients may send another scheme of authorization as well. */
-export function secretOf({ headers }: Request, { search }: RequestUrl): string | undefined {
+export function secretOf({ headers }: ApiRequest, { search }: RequestUrl): string | undefined {
   const inQuery = search.includes("token=") ? new Query(search.slice(1)).text("token") : undefined;
   const token = [inQuery, headers.get("x-consul-token"), headers.get("x-konsul-token"), bearerOf(headers)].find(
     (text) => (text ?? "") !== "",

@@ -1,3 +1,4 @@
+import type { ApiRequest } from "../../app/index.ts";
 import { countNested, fromUtf8, messageOf, parseExact, repetitionIn } from "../../base/index.ts";
 import { readBytes as readBody } from "../http/index.ts";
 import { badRequest, ConsulError } from "./consul-error.ts";
@@ -12,7 +13,7 @@ const JSON_BYTES_MAX = 512 * 1024;
 const NESTED_MAX = 8192;
 
 /** The body as it came; never more than that is held in memory. @throws ConsulError 413 */
-export async function readBytes(request: Request, bytesMax: number): Promise<Uint8Array> {
+export async function readBytes(request: ApiRequest, bytesMax: number): Promise<Uint8Array> {
   return readBody(request, bytesMax, (size) => tooLarge(size, bytesMax));
 }
 
@@ -20,12 +21,12 @@ export async function readBytes(request: Request, bytesMax: number): Promise<Uin
  * Reads a JSON object from the body, whatever the content type is. `isOptional`: an empty body counts as an object
  * without fields. @throws ConsulError
  */
-export async function readFields(request: Request, isOptional = false): Promise<Fields> {
+export async function readFields(request: ApiRequest, isOptional = false): Promise<Fields> {
   return fieldsOf(await readBytes(request, JSON_BYTES_MAX), isOptional);
 }
 
 /** As `readFields`, of rules and tokens: no name stands twice in them. @throws ConsulError */
-export async function readAclFields(request: Request, isOptional = false): Promise<Fields> {
+export async function readAclFields(request: ApiRequest, isOptional = false): Promise<Fields> {
   const bytes = await readBytes(request, JSON_BYTES_MAX);
   const fields = fieldsOf(bytes, isOptional);
   const problem = repetitionIn(fromUtf8(bytes));

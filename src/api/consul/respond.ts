@@ -1,4 +1,4 @@
-import type { Context } from "../../app/index.ts";
+import type { ApiRequest, Context } from "../../app/index.ts";
 import type { Freshness } from "../../replica/index.ts";
 import { CommonHeaders } from "../http/index.ts";
 import type { Answer } from "./answer.ts";
@@ -10,7 +10,7 @@ export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
 /** A request, as far as the form of its answer depends on it. */
 export interface Answered {
-  readonly request: Request;
+  readonly request: ApiRequest;
   readonly requestId: string;
   /** Missing: its answer has no parameters. */
   readonly query?: Query;
@@ -73,7 +73,7 @@ function contentOf(
   return [body.bytes instanceof Uint8Array ? new Uint8Array(body.bytes) : body.bytes, body.type];
 }
 
-export function acceptsGzip({ headers }: Request): boolean {
+export function acceptsGzip({ headers }: ApiRequest): boolean {
   const accepted = headers.get("accept-encoding");
   return accepted !== null && /\bgzip\b(?!\s*;\s*q=0(\.0+)?\s*(,|$))/.test(accepted);
 }

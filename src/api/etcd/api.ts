@@ -1,6 +1,14 @@
 import { refuseIfUntrusted, type ServerContext, type RequestContext } from "../../app/index.ts";
-import { bearerOf, type Api, type Handler } from "../http/index.ts";
-import { isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
+import {
+  bearerOf,
+  LightRequest,
+  LightResponse,
+  readBytes,
+  type Api,
+  type ApiResponse,
+  type Handler,
+} from "../http/index.ts";
+import { BODY_BYTES_MAX, isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
 import { VERSION } from "./cluster.ts";
 import { CODE, toEtcdError } from "./errors.ts";
@@ -48,16 +56,20 @@ interface Answering {
   readonly terms: ApiTerms;
 }
 
+const GRPC_HEADERS = statusHeaders(CODE.ok, "");
+const JSON_HEADERS = { "Content-Type": "application/json" };
+
 async function answerCall(
   { method, terms }: Answering,
   context: ServerContext,
   incoming: RequestContext,
-): Promise<Response> {
+): Promise<ApiResponse> {
   const { request, requestId } = incoming;
   refuseIfUntrusted(context.replica);
-  const given = await readMessage(method.request, incoming);
-  const call = new Call(context, incoming, terms);
-  const body = writeMessage(request, method.response, await method.answer(call, given));
-  const headers = isGrpc(request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
-  return new Response(body, { headers: { "X-Request-Id": requestId, ...headers } });
+  const isLight = request instanceof LightRequest;
+  const bytes = isLight ? request.bodyBytes : await readBytes(request, BODY_BYTES_MAX);
+  const given = readMessage(request, method.request, bytes);
+  const body = writeMessage(request, method.response, await method.answer(new Call(context, incoming, terms), given));
+  const response = new LightResponse(body, isGrpc(request) ? GRPC_HEADERS : JSON_HEADERS, requestId);
+  return isLight ? response : response.toResponse();
 }

@@ -1,5 +1,5 @@
-import type { RequestContext } from "../../app/index.ts";
-import { readBytes } from "../http/index.ts";
+import type { ApiRequest } from "../../app/index.ts";
+import { EMPTY_BYTES } from "../../base/index.ts";
 import { CODE, EtcdError, invalid, type Code } from "./errors.ts";
 import { fromJson, toJson } from "./json.ts";
 import { parseJsonBody } from "./json-body.ts";
@@ -9,21 +9,22 @@ import { decode, encode, MalformedMessage } from "./protobuf.ts";
 /** etcd's own limits: for a request, and for what the transport takes. */
 const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
 export const MESSAGE_BYTES_MAX = REQUEST_BYTES_MAX + 512 * 1024;
+/** Base64 and JSON make a message larger. */
+export const BODY_BYTES_MAX = MESSAGE_BYTES_MAX * 2;
 /** The prefix of a gRPC message: whether it is compressed, and its length. */
 export const HEAD_BYTES = 5;
 
 /** gRPC's calls come as HTTP requests with this content type. Everything else is JSON. */
 export const GRPC = "application/grpc";
 
-export function isGrpc({ headers }: Request): boolean {
+export function isGrpc({ headers }: ApiRequest): boolean {
   return headers.get("content-type")?.startsWith(GRPC) === true;
 }
 
 /** Reads the one message of a request. @throws Failure */
-export async function readMessage<M extends AnyMessage>(type: M, { request }: RequestContext): Promise<ValueOf<M>> {
-  const bytes = await readBytes(request, MESSAGE_BYTES_MAX * 2);
-  if (!isGrpc(request)) return fromJson(type, parseJsonBody(bytes));
-  const [message] = takeMessages(bytes).messages;
+export function readMessage<M extends AnyMessage>(request: ApiRequest, type: M, body: Uint8Array): ValueOf<M> {
+  if (!isGrpc(request)) return fromJson(type, parseJsonBody(body));
+  const [message] = takeMessages(body).messages;
   if (message === undefined) throw new EtcdError(CODE.internal, "the request has no message");
   return decodeRequest(type, message);
 }
@@ -58,7 +59,7 @@ export function takeMessages(
     messages.push(bytes.subarray(at + HEAD_BYTES, at + HEAD_BYTES + size));
     at += HEAD_BYTES + size;
   }
-  return { messages, rest: bytes.subarray(at) };
+  return { messages, rest: at === bytes.length ? EMPTY_BYTES : bytes.subarray(at) };
 }
 
 /** The length in the prefix at this offset. */
@@ -75,7 +76,7 @@ export function tooLarge(size: number): EtcdError {
 
 /** The bytes of a message as the client of this request reads it. */
 export function writeMessage<Value, Given>(
-  request: Request,
+  request: ApiRequest,
   type: Message<Value, Given>,
   value: GivenOf<Message<Value, Given>>,
 ): Uint8Array<ArrayBuffer> {
@@ -98,7 +99,7 @@ export function headOf(size: number): Uint8Array {
 }
 
 /** An answer without a message. */
-export function refuseWith(request: Request, error: EtcdError, own: Readonly<Record<string, string>>): Response {
+export function refuseWith(request: ApiRequest, error: EtcdError, own: Readonly<Record<string, string>>): Response {
   const { code, message, status } = error;
   // gRPC's clients get the code alone: the status is for log and metrics.
   if (isGrpc(request)) return new Response(null, { status, headers: { ...own, ...statusHeaders(code, message) } });

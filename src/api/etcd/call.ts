@@ -7,6 +7,7 @@ import {
   type Caller,
   type ServerContext,
   type RequestContext,
+  type ApiRequest,
 } from "../../app/index.ts";
 import type { LogIndex } from "../../base/index.ts";
 import {
@@ -35,7 +36,7 @@ export class Call {
   readonly context: ServerContext;
   readonly incoming: RequestContext;
   readonly caller: Caller;
-  readonly request: Request;
+  readonly request: ApiRequest;
   readonly requestId: string;
   readonly #terms: ApiTerms;
   readonly #demanded = new Set<string>();

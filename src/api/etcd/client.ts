@@ -1,10 +1,12 @@
 import type { Clock } from "../../base/index.ts";
+import type { ApiResponse, LightRequest } from "../http/index.ts";
 
 /** What the calls of one connection to etcd's port share. */
 export interface Client {
   readonly clock: Clock;
   readonly waiting: WaitingCalls;
   readonly fetch: (request: Request) => Response | Promise<Response>;
+  readonly fetchLight: (request: LightRequest) => ApiResponse | Promise<ApiResponse>;
   /** The `Authorization` header of a request without a token: the token for which the client's certificate stands. */
   readonly defaultAuthorization: () => string | undefined;
 }

@@ -3,11 +3,13 @@ import { STREAMS } from "./streams.ts";
 
 /** Where the application serves a call. */
 export interface GrpcRoute {
-  readonly path: string;
+  readonly url: string;
   readonly isStream: boolean;
   /** It may last indefinitely. */
   readonly waits: boolean;
 }
+
+const ORIGIN = "http://localhost";
 
 const PACKAGES: Readonly<Record<string, string>> = {
   Lock: "v3lockpb",
@@ -17,9 +19,10 @@ const PACKAGES: Readonly<Record<string, string>> = {
 
 const NAMED: readonly (readonly [name: string, route: GrpcRoute])[] = [
   ...METHODS.map(
-    ({ name, paths, waits }) => [name, { path: `/v3/${paths[0]}`, isStream: false, waits: waits === true }] as const,
+    ({ name, paths, waits }) =>
+      [name, { url: `${ORIGIN}/v3/${paths[0]}`, isStream: false, waits: waits === true }] as const,
   ),
-  ...STREAMS.map(({ name, path }) => [name, { path: `/v3/${path}`, isStream: true, waits: true }] as const),
+  ...STREAMS.map(({ name, path }) => [name, { url: `${ORIGIN}/v3/${path}`, isStream: true, waits: true }] as const),
 ];
 
 /** By the `:path` of gRPC, such as `/etcdserverpb.KV/Range`. */
@@ -33,5 +36,5 @@ export const GRPC_ROUTES: ReadonlyMap<string, GrpcRoute> = new Map(
 
 /** The paths in JSON of the calls that may last indefinitely. */
 export const WAITING_PATHS: ReadonlySet<string> = new Set(
-  NAMED.flatMap(([, { path, waits }]) => (waits ? [path] : [])),
+  NAMED.flatMap(([, { url, waits }]) => (waits ? [url.slice(ORIGIN.length)] : [])),
 );

@@ -1,4 +1,5 @@
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
+import { LightRequest, LightResponse } from "../http/index.ts";
 import { GRPC } from "./body.ts";
 import type { Client } from "./client.ts";
 import { CODE, EtcdError } from "./errors.ts";
@@ -18,9 +19,6 @@ const STATUS_MESSAGE_MAX = 4096;
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
 const DEADLINE_EXCEEDED = new EtcdError(CODE.deadlineExceeded, "grpc: the deadline was exceeded");
 const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
-
-/** The metadata that concerns the application. */
-const FORWARDED_METADATA = ["origin", "hasleader", "traceparent", "x-request-id"];
 
 /** Serves one gRPC call as a request to the application. A cancellation or the deadline aborts that request. */
 export async function serveGrpc(stream: Http2Stream, client: Client): Promise<void> {
@@ -47,33 +45,41 @@ export async function serveGrpc(stream: Http2Stream, client: Client): Promise<vo
 class GrpcCall {
   readonly #stream: Http2Stream;
   readonly #client: Client;
-  readonly #abort = new AbortController();
+  #request: { abort(): void } | undefined;
   #hasResponded = false;
   #isEnded = false;
 
   constructor(stream: Http2Stream, client: Client) {
     this.#stream = stream;
     this.#client = client;
-    stream.onCancel = () => this.#abort.abort();
+    stream.onCancel = () => this.#request?.abort();
   }
 
-  async serveUnary(route: GrpcRoute): Promise<void> {
+  async serveUnary({ url }: GrpcRoute): Promise<void> {
     const message = await readOnlyMessage(this.#stream);
-    if (this.#abort.signal.aborted) return;
-    const response = await this.#fetch(route, message);
-    const body = await response.bytes();
+    if (this.#isEnded || this.#stream.isCancelled) return;
+    const request = new LightRequest(url, this.#requestHeaders(message.length), message);
+    this.#request = request;
+    const response = await this.#client.fetchLight(request);
+    const body = response instanceof LightResponse ? response.body : await response.bytes();
     if (body.length > 0 && this.#respond()) this.#stream.write(body);
-    this.#endAs(response);
+    if (response instanceof LightResponse) this.#end("0", "");
+    else this.#endAs(response);
   }
 
-  async serveStream(route: GrpcRoute): Promise<void> {
-    const response = await this.#fetch(
-      route,
-      streamMessages(this.#stream, (cause) => this.fail(cause)),
-    );
+  async serveStream({ url }: GrpcRoute): Promise<void> {
+    if (this.#isEnded) return;
+    const controller = new AbortController();
+    this.#request = controller;
+    const { signal } = controller;
+    const headers = new Headers();
+    for (const [name, value] of Object.entries(this.#requestHeaders(undefined)))
+      if (value !== undefined) headers.set(name, value);
+    const body = streamMessages(this.#stream, (cause) => this.fail(cause));
+    const response = await this.#client.fetch(new Request(url, { method: "POST", headers, body, signal }));
     if (response.body !== null) {
       if (response.ok) this.#respond();
-      await sendToStream(response.body, this.#stream, this.#abort.signal);
+      await sendToStream(response.body, this.#stream, signal);
     }
     this.#endAs(response);
   }
@@ -82,23 +88,22 @@ class GrpcCall {
   fail(cause: unknown): void {
     const { code, message } = cause instanceof EtcdError ? cause : { code: CODE.internal, message: String(cause) };
     this.#end(String(code), encodeURI(message.toWellFormed()));
-    this.#abort.abort();
+    this.#request?.abort();
   }
 
-  #fetch({ path }: GrpcRoute, body: Uint8Array<ArrayBuffer> | ReadableStream): Response | Promise<Response> {
+  /** With the metadata that concerns the application. Without a length, a client agent forwards the body as it arrives. */
+  #requestHeaders(bodyBytes: number | undefined): Readonly<Record<string, string | undefined>> {
     const stream = this.#stream;
-    const headers = new Headers({ "content-type": GRPC });
-    if (body instanceof Uint8Array) headers.set("content-length", String(body.length));
-    // A client agent forwards such a body while it arrives.
-    else headers.set("transfer-encoding", "chunked");
-    const token = stream.header("token") ?? stream.header("authorization") ?? this.#client.defaultAuthorization();
-    if (token !== undefined) headers.set("authorization", token);
-    for (const name of FORWARDED_METADATA) {
-      const value = stream.header(name);
-      if (value !== undefined) headers.set(name, value);
-    }
-    const { signal } = this.#abort;
-    return this.#client.fetch(new Request(`http://localhost${path}`, { method: "POST", headers, body, signal }));
+    return {
+      "content-type": GRPC,
+      "content-length": bodyBytes?.toString(),
+      "transfer-encoding": bodyBytes === undefined ? "chunked" : undefined,
+      authorization: stream.header("token") ?? stream.header("authorization") ?? this.#client.defaultAuthorization(),
+      hasleader: stream.header("hasleader"),
+      origin: stream.header("origin"),
+      traceparent: stream.header("traceparent"),
+      "x-request-id": stream.header("x-request-id"),
+    };
   }
 
   /** False: the call has ended. */

@@ -91,6 +91,7 @@ class EtcdServer implements HttpServer {
       clock,
       waiting: this.#waiting,
       fetch: (request) => this.#app.fetch(request, clients),
+      fetchLight: (request) => this.#app.fetchLight?.(request, clients) ?? client.fetch(request.toRequest()),
       defaultAuthorization: () => {
         const secret = commonName === undefined ? undefined : certificateToken?.(commonName);
         return secret === undefined ? undefined : `Bearer ${secret}`;

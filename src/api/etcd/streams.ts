@@ -1,4 +1,10 @@
-import { refuseIfUntrusted, type Effect, type RequestContext, type ServerContext } from "../../app/index.ts";
+import {
+  refuseIfUntrusted,
+  type Effect,
+  type RequestContext,
+  type ServerContext,
+  type ApiRequest,
+} from "../../app/index.ts";
 import { readBytes } from "../http/index.ts";
 import { decodeRequest, isGrpc, MESSAGE_BYTES_MAX, statusHeaders, takeMessages } from "./body.ts";
 import { Call, type ApiTerms } from "./call.ts";
@@ -80,7 +86,7 @@ function stream<Q, QG, R, RG>(
 }
 
 /** @throws Failure */
-async function* requestsOf<Q, QG>(request: Request, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
+async function* requestsOf<Q, QG>(request: ApiRequest, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
   if (!isGrpc(request)) {
     for (const json of parseJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX))) yield fromJson(type, json);
     return;

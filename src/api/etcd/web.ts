@@ -1,13 +1,11 @@
 // Requests on etcd's port that are not gRPC: JSON, probes and metrics, by either version of HTTP.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { encodeHeaders, type Http2Stream } from "../../http2/index.ts";
-import { MESSAGE_BYTES_MAX } from "./body.ts";
+import { BODY_BYTES_MAX } from "./body.ts";
 import type { Client } from "./client.ts";
 import { readAll, sendToStream, sendToWritable } from "./flow.ts";
 import { WAITING_PATHS } from "./grpc-routes.ts";
 
-/** Base64 and JSON make a message larger. */
-const BODY_BYTES_MAX = MESSAGE_BYTES_MAX * 2;
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Where the application serves etcd's paths outside of `/v3/`. */

@@ -1,8 +1,18 @@
-import type { Context, Effect, Failure, Origin, RequestUrl, ServerContext } from "../../app/index.ts";
+import type {
+  ApiRequest,
+  Context,
+  Effect,
+  Failure,
+  Origin,
+  RequestHeaders,
+  RequestUrl,
+  ServerContext,
+} from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
 import type { Described } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
+import type { ApiResponse } from "./light.ts";
 import type { Listener } from "./listener.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics, RouteMetrics } from "./request-metrics.ts";
@@ -18,11 +28,11 @@ export interface Api {
   readonly prefix: `/${string}`;
   readonly addRoutes: (routes: Routes) => void;
   /** The token of a request. */
-  readonly secretOf: (request: Request, url: RequestUrl) => string | undefined;
+  readonly secretOf: (request: ApiRequest, url: RequestUrl) => string | undefined;
   /** The answer to a request without success, in the API's own words. */
   readonly refuse: (failure: Failure, refused: Refused) => Response;
   /** The address of a member that a request names, for this node to join it; undefined: the request wants something else. */
-  readonly memberNamedBy?: (request: Request, pathname: string, ownAddress: string) => string | undefined;
+  readonly memberNamedBy?: (request: ApiRequest, pathname: string, ownAddress: string) => string | undefined;
   /** The route of single keys, for which nearly all requests ask. */
   readonly keys?: KeyRoute;
   /** Takes paths without a name in them with and without a slash at the end. */
@@ -73,13 +83,13 @@ export type Shortcut = (routed: Routed) => Promise<Response> | undefined;
 /** A read of a key. */
 export interface Shown {
   readonly context: Context;
-  readonly request: Request;
+  readonly request: ApiRequest;
   readonly requestId: string;
 }
 
 /** A request that is refused. */
 export interface Refused {
-  readonly request: Request;
+  readonly request: ApiRequest;
   /** Empty: the host is invalid, and the path ambiguous. */
   readonly pathname: string;
   readonly requestId: string;
@@ -104,20 +114,20 @@ export function apiOf(apis: readonly Api[], path: string): Api {
 /** Refuses a request before it reaches a route, in the words of its API. `url` undefined: the host is invalid. */
 export function refuseEarly(
   apis: readonly Api[],
-  { request, url }: { readonly request: Request; readonly url: Pick<RequestUrl, "pathname"> | undefined },
+  { request, url }: { readonly request: ApiRequest; readonly url: Pick<RequestUrl, "pathname"> | undefined },
   failure: Failure,
 ): Response {
   const pathname = url?.pathname ?? "";
   return apiOf(apis, pathname).refuse(failure, { request, pathname, requestId: requestId(request) });
 }
 
-export function bearerOf(headers: Headers): string | undefined {
+export function bearerOf(headers: RequestHeaders): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(headers.get("authorization") ?? "")?.[1];
 }
 
 /** A request whose route is known. */
 export interface Routed {
-  readonly request: Request;
+  readonly request: ApiRequest;
   /** A copy of `request.method`, which would call into the runtime each time. */
   readonly method: string;
   readonly url: RequestUrl;
@@ -131,7 +141,7 @@ export interface Routed {
 }
 
 /** A stage of the request pipeline. Without a wait it returns no promise, which keeps local reads cheap. */
-export type Stage = (routed: Routed) => Response | Promise<Response>;
+export type Stage = (routed: Routed) => ApiResponse | Promise<ApiResponse>;
 
 /** The client's address, or the name of the client agent through which the request came. */
 export function addressOf({ request, origin, listener }: Routed): string {

@@ -1,4 +1,4 @@
-import { FROM_CLIENT, isServer, type Context, type Origin } from "../../app/index.ts";
+import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
 import { endpointOf, type Routed, type Stage, type Target } from "./api.ts";
 import { audited, type AuditLine } from "./audit.ts";
 import { createDispatch, type Execute } from "./dispatch.ts";
@@ -30,7 +30,7 @@ export function createApp(context: Context, options: AppOptions): NodeApp {
   const { table, guards, audit } = options;
   const urls = new RequestUrls();
   const unknown = table.target("/*");
-  const route = (request: Request, origin: Origin, listener: Listener | undefined): Routed => {
+  const route = (request: ApiRequest, origin: Origin, listener: Listener | undefined): Routed => {
     const url = urls.of(request.url) ?? INVALID_URL;
     const found = url === INVALID_URL ? unknown : table.find(request, url.pathname);
     const target = found.api.isForwardedOnly === true && origin === FROM_CLIENT ? unknown : found;
@@ -43,12 +43,19 @@ export function createApp(context: Context, options: AppOptions): NodeApp {
   return {
     fetch: (request, listener) => {
       const routed = route(request, FROM_CLIENT, listener);
-      const response = outer(routed);
+      const response = ofFullRequest(outer(routed));
       if (response instanceof Response || !mayTakeLong(routed.endpoint, routed.url)) return response;
       return listener?.keepOpen?.(request, response) ?? response;
     },
-    fetchForwarded: (request, origin) => inner(route(request, origin, undefined)),
+    fetchForwarded: (request, origin) => ofFullRequest(inner(route(request, origin, undefined))),
+    fetchLight: (request, listener) => outer(route(request, FROM_CLIENT, listener)),
   };
+}
+
+/** Only a `LightRequest` gets a `LightResponse`. To convert at run time would cost every request another promise. */
+function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response> {
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- see above
+  return response as Response | Promise<Response>;
 }
 
 /** Dispatch, and before it the shortcuts for single keys, which only a server has. */

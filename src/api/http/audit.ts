@@ -1,5 +1,6 @@
 import { AUDIT_HEADER, AuditTrail, Caller, type AuditNames, type CallerContext } from "../../app/index.ts";
 import { addressOf, type Routed, type Stage } from "./api.ts";
+import { fullResponse, type ApiResponse } from "./light.ts";
 import { INVALID_URL } from "./request-url.ts";
 
 /** A request that may have changed something, with the names of what it asked to change; or one that was denied. */
@@ -32,7 +33,8 @@ export function audited(next: Stage, context: CallerContext, write: ((line: Audi
     if (log === undefined && !isReported) return next(routed);
     const trail = effect === "read" ? undefined : new AuditTrail();
     trail?.follow(request);
-    const finish = (response: Response): Response => {
+    const finish = (given: ApiResponse): Response => {
+      const response = fullResponse(given);
       const { headers } = response;
       const forwardedNames = headers.get(AUDIT_HEADER);
       if (forwardedNames !== null) {
@@ -45,7 +47,7 @@ export function audited(next: Stage, context: CallerContext, write: ((line: Audi
       return response;
     };
     const response = next(routed);
-    return response instanceof Response ? finish(response) : response.then(finish);
+    return response instanceof Promise ? response.then(finish) : finish(response);
   };
 }
 

@@ -1,4 +1,4 @@
-import { ApiError, type Failure } from "../../app/index.ts";
+import { ApiError, type Failure, type ApiRequest } from "../../app/index.ts";
 import { countNested, encodingProblem, fromUtf8, messageOf, parseExact, readStream } from "../../base/index.ts";
 
 /** Several times the nesting of the largest transaction or policy. */
@@ -9,10 +9,10 @@ function tooLarge(sizeMax: number): ApiError {
 }
 
 /** A body can be read only once, and the leader may need it again. */
-const read = new WeakMap<Request, Promise<Uint8Array>>();
+const read = new WeakMap<ApiRequest, Promise<Uint8Array>>();
 
 /** The body of a request, also after `readBytes`; undefined: it was read as a stream. */
-export async function bodyOf(request: Request): Promise<Uint8Array | undefined> {
+export async function bodyOf(request: ApiRequest): Promise<Uint8Array | undefined> {
   return read.get(request) ?? (request.bodyUsed ? undefined : request.bytes());
 }
 
@@ -21,7 +21,7 @@ export async function bodyOf(request: Request): Promise<Uint8Array | undefined> 
  * take three turns of the queue. `refuse` makes the failure of a larger body. @throws Failure (or rejects with one)
  */
 export function readBytes(
-  request: Request,
+  request: ApiRequest,
   sizeMax: number,
   refuse: (size: number) => Failure = () => tooLarge(sizeMax),
 ): Promise<Uint8Array> {
@@ -36,13 +36,13 @@ export function readBytes(
 }
 
 /** @throws ApiError unsupported_media_type */
-export function refuseEncoded({ headers }: Request): void {
+export function refuseEncoded({ headers }: ApiRequest): void {
   const problem = encodingProblem(headers);
   if (problem !== undefined)
     throw new ApiError("unsupported_media_type", problem, { headers: { "Accept-Encoding": "identity" } });
 }
 
-export function isJson(request: Request): boolean {
+export function isJson(request: ApiRequest): boolean {
   const type = request.headers.get("content-type");
   return type !== null && /^application\/([\w.+-]*\+)?json\b/i.test(type);
 }

@@ -5,6 +5,7 @@ import type { Routed, Stage } from "./api.ts";
 import { refuseEncoded } from "./body.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
 import { hasBody, type Endpoint } from "./endpoint.ts";
+import type { ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
@@ -14,7 +15,7 @@ import { traceRequest } from "./trace-request.ts";
 const SEEN_AS = "X-Konsul-As";
 
 /** Runs the handler of a route. A client agent may forward the request instead. @throws Failure */
-export type Execute = (endpoint: Endpoint, incoming: RequestContext) => Response | Promise<Response>;
+export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiResponse | Promise<ApiResponse>;
 
 /**
  * The last stage, for all APIs: identifies the caller, runs the route, and records metrics, traces, denials and operator
@@ -22,7 +23,7 @@ export type Execute = (endpoint: Endpoint, incoming: RequestContext) => Response
  */
 export function createDispatch(context: Context, metrics: RequestMetrics, execute: Execute): Stage {
   const denials = new DenialLog(context);
-  const finish = (routed: Routed, incoming: RequestContext, response: Response): Response => {
+  const finish = (routed: Routed, incoming: RequestContext, response: ApiResponse): ApiResponse => {
     metrics.inFlight -= 1;
     const { status } = response;
     const { method, effect, endpoint, target } = routed;
@@ -33,20 +34,20 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     recordResponse(context, routed, incoming, status);
     return response;
   };
-  const work = (routed: Routed, incoming: RequestContext): Response | Promise<Response> => {
+  const work = (routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
     const accessor = context.access.isEnabled ? routed.request.headers.get(SEEN_AS) : null;
     if (accessor === null) return run(execute, routed, incoming);
     return seenAs(incoming, accessor).then(async (other) => run(execute, routed, other));
   };
   /** `work` in a span, which also ends after an exception. */
-  const traced = (tracing: Tracing, routed: Routed, incoming: RequestContext): Response | Promise<Response> => {
+  const traced = (tracing: Tracing, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> => {
     const { request, target, endpoint } = routed;
     const failed = (cause: unknown): Response => errorResponse(context, routed, incoming.requestId, cause);
     const span = { request, route: target.path, requestId: incoming.requestId, isPolled: endpoint?.isPolled === true };
     return traceRequest(tracing, span, () => {
       try {
         const response = work(routed, incoming);
-        return response instanceof Response ? response : response.catch(failed);
+        return response instanceof Promise ? response.catch(failed) : response;
       } catch (cause) {
         return failed(cause);
       }
@@ -54,7 +55,7 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
   };
   return (routed) => {
     const incoming = requestContextOf(context, routed);
-    let response: Response | Promise<Response>;
+    let response: ApiResponse | Promise<ApiResponse>;
     // From here on, `finish` must be called exactly once.
     metrics.inFlight += 1;
     try {
@@ -62,12 +63,12 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     } catch (cause) {
       response = errorResponse(context, routed, incoming.requestId, cause);
     }
-    return response instanceof Response
-      ? finish(routed, incoming, response)
-      : response.then(
+    return response instanceof Promise
+      ? response.then(
           (late) => finish(routed, incoming, late),
           (cause: unknown) => finish(routed, incoming, errorResponse(context, routed, incoming.requestId, cause)),
-        );
+        )
+      : finish(routed, incoming, response);
   };
 }
 
@@ -88,15 +89,15 @@ function requestContextOf(context: Context, { request, method, url, target, effe
 }
 
 /** Runs the route, and asserts that it checked a permission. After a wait, a read must still have it. @throws Failure */
-function run(execute: Execute, routed: Routed, incoming: RequestContext): Response | Promise<Response> {
+function run(execute: Execute, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> {
   const { endpoint, method, request } = routed;
   if (endpoint === undefined) throw noEndpoint(routed);
   if (hasBody(method)) refuseEncoded(request);
   const response = execute(endpoint, incoming);
-  return response instanceof Response ? checked(incoming, response) : response.then((late) => checked(incoming, late));
+  return response instanceof Promise ? response.then((late) => checked(incoming, late)) : checked(incoming, response);
 }
 
-function checked({ method, url, effect, caller }: RequestContext, response: Response): Response {
+function checked({ method, url, effect, caller }: RequestContext, response: ApiResponse): ApiResponse {
   assert(caller.isDecided, () => `Nothing asked whether ${method} ${url.pathname} is allowed`);
   if (effect === "read") caller.confirm();
   return response;

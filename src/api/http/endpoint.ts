@@ -1,4 +1,5 @@
 import type { Context, Effect, RequestContext, RequestUrl, ServerContext } from "../../app/index.ts";
+import type { ApiResponse } from "./light.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
 
@@ -31,12 +32,12 @@ export interface RouteTraits {
 }
 
 /** Checks the caller's permissions, and does the work. @throws Failure for every outcome but success */
-export type Handler<C> = (context: C, incoming: RequestContext) => Response | Promise<Response>;
+export type Handler<C, R = Response> = (context: C, incoming: RequestContext) => R | Promise<R>;
 
 /** A handler that a client agent runs cannot use the parts of a server. */
 export type Placement =
   | { readonly atClient: AtClient; readonly handle: Handler<Context> }
-  | { readonly atClient?: undefined; readonly handle: Handler<ServerContext> };
+  | { readonly atClient?: undefined; readonly handle: Handler<ServerContext, ApiResponse> };
 
 /** The route of one method of one path, in any API. */
 export type Endpoint = RouteTraits &

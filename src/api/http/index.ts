@@ -18,6 +18,7 @@ export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { refuseForeignHosts } from "./guard/known-hosts.ts";
 export { RateLimit } from "./guard/rate-limit.ts";
 export { WaitingLimit } from "./guard/waiting-limit.ts";
+export { fullResponse, LightRequest, LightResponse, type ApiResponse } from "./light.ts";
 export type { App } from "./listener.ts";
 export { PROBES } from "./probe.ts";
 export { recordResponse } from "./record-response.ts";

@@ -1,4 +1,5 @@
 import { Elysia } from "elysia";
+import type { ApiRequest } from "../../app/index.ts";
 import { assert, defined } from "../../base/index.ts";
 import { apiOf, type Api, type DescribedRoute, type KeyRoute, type Routes, type Target } from "./api.ts";
 import type { Described } from "./describe-route.ts";
@@ -18,6 +19,8 @@ export class RouteTable implements Routes {
   readonly #elysia = new Elysia({ strictPath: true });
   readonly #requests: RequestMetrics;
   readonly #targets = new Map<string, Target>();
+  /** The paths without a name in them. */
+  readonly #literals = new Map<string, Target>();
   readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], Target])[];
   #found: Target | undefined;
 
@@ -37,8 +40,10 @@ export class RouteTable implements Routes {
   }
 
   /** The target of a request. Every path has one: that of an unknown path has no endpoints. */
-  find(request: Request, pathname: string): Target {
+  find(request: ApiRequest, pathname: string): Target {
     for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
+    const literal = this.#literals.get(pathname);
+    if (literal !== undefined) return literal;
     // Elysia calls the function of the path before this returns.
     void this.#elysia.fetch(withLongHost(request));
     const found = this.#found;
@@ -74,6 +79,7 @@ export class RouteTable implements Routes {
    * nearly every unbound one for asynchronous.
    */
   #route(path: string, target: Target): void {
+    if (!/[:*]/.test(path)) this.#literals.set(path, target);
     this.#elysia.all(path, this.#note.bind(this, target));
   }
 
@@ -91,8 +97,9 @@ function twinOf(path: string, { api, nameAt }: Target): string | undefined {
 }
 
 /** Elysia looks for the path from the 11th character of the URL on: a host of one or two letters would hide it. */
-function withLongHost(request: Request): Request {
+function withLongHost(request: ApiRequest): Request {
   const { url } = request;
   const slash = url.indexOf("/", 8);
-  return slash === -1 || slash >= 11 ? request : new Request(`http://localhost${url.slice(slash)}`, request);
+  const isUsable = request instanceof Request && (slash === -1 || slash >= 11);
+  return isUsable ? request : new Request(`http://localhost${url.slice(slash)}`, { method: request.method });
 }

@@ -1,7 +1,9 @@
+import type { ApiRequest } from "../../app/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
+import type { ApiResponse } from "./light.ts";
 
 export interface Traced {
-  readonly request: Request;
+  readonly request: ApiRequest;
   /** The name of the span: it must never contain a key. */
   readonly route: string;
   readonly requestId: string;
@@ -13,8 +15,8 @@ export interface Traced {
 export function traceRequest(
   tracing: Tracing,
   { request, route, requestId, isPolled }: Traced,
-  work: () => Response | Promise<Response>,
-): Response | Promise<Response> {
+  work: () => ApiResponse | Promise<ApiResponse>,
+): ApiResponse | Promise<ApiResponse> {
   const { method, headers } = request;
   const parent = headers.get("traceparent") ?? undefined;
   if (parent === undefined && isPolled) return work();
@@ -30,11 +32,11 @@ export function traceRequest(
       ...(size === null ? {} : { "http.request.body.size": Number(size) }),
     },
   });
-  const finish = (response: Response): Response => {
+  const finish = (response: ApiResponse): ApiResponse => {
     const { status } = response;
     span.end({ "http.response.status_code": status }, status >= 500 ? `it was answered with ${status}` : undefined);
     return response;
   };
   const answer = tracing.within(span, work);
-  return answer instanceof Response ? finish(answer) : answer.then(finish);
+  return answer instanceof Promise ? answer.then(finish) : finish(answer);
 }

@@ -1,4 +1,4 @@
-import type { ApiError } from "../../app/index.ts";
+import type { ApiRequest, ApiError } from "../../app/index.ts";
 
 export const WATCH_PATH = "/watch";
 export const EVENTS = "text/event-stream; charset=utf-8";
@@ -20,7 +20,7 @@ export function event(name: string, id: string | undefined, data: Readonly<Recor
  */
 export function endInsteadOf(
   { code, status, message }: Pick<ApiError, "code" | "status" | "message">,
-  request: Request,
+  request: ApiRequest,
   path: string,
 ): string | undefined {
   const isTemporary = status === 503 || status === 429 || status === 504;

@@ -1,4 +1,4 @@
-import { ApiError, NotLeading, type Failure } from "../../app/index.ts";
+import { ApiError, NotLeading, type Failure, type ApiRequest } from "../../app/index.ts";
 import { OutputGate } from "../../fsm/index.ts";
 import { bearerOf, type Api, type Refused } from "../http/index.ts";
 import { addRoutes } from "./all-routes.ts";
@@ -47,7 +47,7 @@ export function nativeApi(options: NativeApiOptions): Api {
 }
 
 /** The token of a request to the native API. */
-function secretOf({ headers }: Request): string | undefined {
+function secretOf({ headers }: ApiRequest): string | undefined {
   const own = headers.get("x-konsul-token");
   return own !== null && own !== "" ? own : bearerOf(headers);
 }

@@ -1,4 +1,4 @@
-import { untilReadable } from "../../app/index.ts";
+import { untilReadable, type ApiRequest } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
@@ -12,7 +12,7 @@ const EVERYTHING: StateScope = { prefix: utf8("") };
  */
 export function prepareRead(
   { replica }: { readonly replica: Replica },
-  { request }: { readonly request: Request },
+  { request }: { readonly request: ApiRequest },
   query: Query,
   scope = EVERYTHING,
 ): undefined | Promise<undefined> {

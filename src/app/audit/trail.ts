@@ -1,3 +1,4 @@
+import type { ApiRequest } from "../api-request.ts";
 import { isObject } from "../../base/index.ts";
 import type { Command, KonsulFsm } from "../../fsm/index.ts";
 import type { Caller } from "../caller.ts";
@@ -15,7 +16,7 @@ const NAMES_BYTES_MAX = 32 * 1024;
 /** `omitted`: so many names did not fit into the line. */
 export type AuditNames = Partial<Record<SubjectField, readonly string[]>> & { readonly omitted?: number };
 
-const TRAILS = new WeakMap<Request, AuditTrail>();
+const TRAILS = new WeakMap<ApiRequest, AuditTrail>();
 
 /** Collects the names of what one request changes, from the commands that it writes. */
 export class AuditTrail {
@@ -25,12 +26,12 @@ export class AuditTrail {
   #omitted = 0;
 
   /** Undefined: nobody audits this request. */
-  static of(request: Request): AuditTrail | undefined {
+  static of(request: ApiRequest): AuditTrail | undefined {
     return TRAILS.get(request);
   }
 
   /** From now on, the writes of this request are noted here. */
-  follow(request: Request): void {
+  follow(request: ApiRequest): void {
     TRAILS.set(request, this);
   }
 

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, isObject } from "../../base/index.ts";
 import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
 import { AUDIT_HEADER, AuditTrail } from "../audit/trail.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
+import type { ApiRequest } from "../api-request.ts";
 import type { RequestContext } from "../request-context.ts";
 
 /** The client's headers that go to another server. All others are dropped. */
@@ -49,7 +50,7 @@ export function toForwarded(incoming: Forwardable, outgoing: Outgoing): Forwarde
   return { method, path, headers, body };
 }
 
-export function isForwardable({ headers }: Request): boolean {
+export function isForwardable({ headers }: ApiRequest): boolean {
   const size = headers.get("content-length");
   return size === null ? !headers.has("transfer-encoding") : Number(size) <= FORWARDED_BYTES_MAX;
 }

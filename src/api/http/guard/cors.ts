@@ -1,3 +1,5 @@
+import type { ApiRequest } from "../../../app/index.ts";
+
 /** Which pages of other origins may use the API, as browsers ask it. */
 export class Cors {
   readonly #origins: ReadonlySet<string>;
@@ -13,7 +15,7 @@ export class Cors {
   }
 
   /** The answer to a CORS preflight request; undefined: the request is none, or the page may not use the API. */
-  preflight(request: Request): Response | undefined {
+  preflight(request: ApiRequest): Response | undefined {
     const isAsking = request.method === "OPTIONS" && request.headers.has("access-control-request-method");
     const headers = isAsking ? this.#headers(request) : undefined;
     if (headers === undefined) return undefined;
@@ -33,19 +35,19 @@ export class Cors {
    * Whether the request comes from a page that may not use the API. Browsers send a POST without a preflight request.
    * They hide the answer from the page, but the write has happened by then.
    */
-  isFromStranger(request: Request): boolean {
+  isFromStranger(request: ApiRequest): boolean {
     const origin = request.method === "POST" ? request.headers.get("origin") : null;
     if (origin === null || this.#isNamed(origin)) return false;
     return !URL.canParse(origin) || new URL(origin).host !== request.headers.get("host");
   }
 
   /** Lets the page see the answer, if it may. */
-  allow(request: Request, response: Response): Response {
+  allow(request: ApiRequest, response: Response): Response {
     for (const [name, value] of Object.entries(this.#headers(request) ?? {})) response.headers.set(name, value);
     return response;
   }
 
-  #headers(request: Request): Readonly<Record<string, string>> | undefined {
+  #headers(request: ApiRequest): Readonly<Record<string, string>> | undefined {
     if (this.#origins.size === 0) return undefined;
     const origin = request.headers.get("origin");
     if (origin === null || !this.#isNamed(origin)) return undefined;

@@ -1,6 +1,7 @@
 import { ApiError } from "../../../app/index.ts";
 import { addressOf, type Routed, type Stage } from "../api.ts";
 import { mayWait } from "../endpoint.ts";
+import { fullResponse, type ApiResponse } from "../light.ts";
 import type { App } from "../listener.ts";
 import { requestId } from "../request-id.ts";
 import { INVALID_URL } from "../request-url.ts";
@@ -37,8 +38,8 @@ export function guarded(next: Stage, guards: Guards): Stage {
     const preflight = url === INVALID_URL ? undefined : cors.preflight(request);
     if (preflight !== undefined) return preflight;
     const response = limited(routed);
-    if (response instanceof Response) return cors.allow(request, response);
-    return response.then((late) => cors.allow(request, late));
+    const allow = (given: ApiResponse): Response => cors.allow(request, fullResponse(given));
+    return response instanceof Promise ? response.then(allow) : allow(response);
   };
 }
 

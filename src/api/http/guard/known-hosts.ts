@@ -16,6 +16,8 @@ export function refuseForeignHosts(
   /** With the slash at its end. Most requests have the same host as the last one. */
   let allowed = "";
   return {
+    // The URL of a light request does not come from its client.
+    ...app,
     fetch: (request, listener) => {
       const { url } = request;
       if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, listener);

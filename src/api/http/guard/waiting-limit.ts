@@ -1,4 +1,5 @@
 import type { Routed, Stage } from "../api.ts";
+import { fullResponse, type ApiResponse } from "../light.ts";
 
 const EVENT_STREAM = "text/event-stream";
 
@@ -21,7 +22,8 @@ export class WaitingLimit {
     if (count >= this.#limits.addressWatchersMax) return undefined;
     this.#waiting.set(client, count + 1);
     const end = (): void => this.#end(client);
-    const finish = (response: Response): Response => {
+    const finish = (given: ApiResponse): Response => {
+      const response = fullResponse(given);
       const isStream =
         routed.endpoint?.isStream === true || response.headers.get("content-type")?.startsWith(EVENT_STREAM) === true;
       const body = isStream && response.ok ? response.body : null;
@@ -31,7 +33,7 @@ export class WaitingLimit {
     };
     // The stages behind this one turn every failure into a response.
     const response = next(routed);
-    return response instanceof Response ? finish(response) : response.then(finish);
+    return response instanceof Promise ? response.then(finish) : finish(response);
   }
 
   #end(client: string): void {

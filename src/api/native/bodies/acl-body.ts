@@ -1,4 +1,4 @@
-import { badRequest, durationOf, unknownField, type ObjectSchema } from "../../../app/index.ts";
+import { badRequest, durationOf, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
 import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
 import {
   ACL_CAPABILITIES,
@@ -27,7 +27,7 @@ export interface TokenBody {
 }
 
 /** Reads a body, and rejects duplicate fields. @throws ApiError that names the field */
-async function readStrictly(request: Request, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
+async function readStrictly(request: ApiRequest, schema: ObjectSchema): Promise<Readonly<Record<string, unknown>>> {
   const bytes = await readBytes(request, BODY_BYTES_MAX);
   const fields = fieldsOf(bytes, schema);
   const problem = repetitionIn(fromUtf8(bytes));
@@ -36,7 +36,7 @@ async function readStrictly(request: Request, schema: ObjectSchema): Promise<Rea
 }
 
 /** @throws ApiError that names the field */
-export async function readPolicy(request: Request): Promise<PolicyBody> {
+export async function readPolicy(request: ApiRequest): Promise<PolicyBody> {
   const body = await readStrictly(request, POLICY_BODY);
   const { rules } = body;
   if (!Array.isArray(rules) || rules.length > ACL_LIMITS.rulesMax) {
@@ -46,7 +46,7 @@ export async function readPolicy(request: Request): Promise<PolicyBody> {
 }
 
 /** @throws ApiError that names the field */
-export async function readToken(request: Request): Promise<TokenBody> {
+export async function readToken(request: ApiRequest): Promise<TokenBody> {
   const body = await readStrictly(request, TOKEN_BODY);
   const ttlMs = durationOf("ttl", body["ttl"]);
   if (ttlMs === 0) throw badRequest("ttl", "must be greater than 0; without it the token never expires");
@@ -55,7 +55,7 @@ export async function readToken(request: Request): Promise<TokenBody> {
 
 /** `policies` undefined: they stay unchanged. @throws ApiError that names the field */
 export async function readTokenChange(
-  request: Request,
+  request: ApiRequest,
 ): Promise<Pick<TokenBody, "description"> & { readonly policies: readonly string[] | undefined }> {
   const body = await readStrictly(request, TOKEN_CHANGE_BODY);
   const keepsPolicies = body["policies"] === undefined && body["description"] !== undefined;
@@ -72,7 +72,7 @@ function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly s
 /** The secret that a client chose for the bootstrap token, so that a lost response does not lose it. Undefined: the
  * server generates one. @throws ApiError that names the field
  */
-export async function readFirstSecret(request: Request): Promise<string | undefined> {
+export async function readFirstSecret(request: ApiRequest): Promise<string | undefined> {
   // The body is optional, and may come without a `Content-Length`.
   const bytes = await readBytes(request, BODY_BYTES_MAX);
   if (bytes.length === 0) return undefined;

@@ -1,4 +1,11 @@
-import { ApiError, badRequest, namesOf, refuseUnknown, type ObjectSchema } from "../../../app/index.ts";
+import {
+  ApiError,
+  badRequest,
+  namesOf,
+  refuseUnknown,
+  type ObjectSchema,
+  type ApiRequest,
+} from "../../../app/index.ts";
 import { isBase64, isObject, utf8, type LogIndex } from "../../../base/index.ts";
 import { isJson, parseJson, readBytes } from "../../http/index.ts";
 import { parseFlags } from "../keys/flags.ts";
@@ -14,7 +21,7 @@ export interface WrittenValue {
 
 /** Reads a JSON object, and rejects undeclared fields. @throws ApiError that names the field */
 export async function readFields(
-  request: Request,
+  request: ApiRequest,
   schema: ObjectSchema,
   sizeMax: number,
 ): Promise<Readonly<Record<string, unknown>>> {
@@ -30,7 +37,7 @@ export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Reco
 }
 
 /** Reads the value for a key: an object with fields if the body is JSON, else the raw bytes. */
-export async function readValue(request: Request, valueBytesMax: number): Promise<WrittenValue | Uint8Array> {
+export async function readValue(request: ApiRequest, valueBytesMax: number): Promise<WrittenValue | Uint8Array> {
   if (!isJson(request)) {
     return checkSize(await readBytes(request, valueBytesMax), valueBytesMax);
   }
@@ -47,7 +54,7 @@ export async function readValue(request: Request, valueBytesMax: number): Promis
 const BRACE = 0x7b;
 
 /** For a client that most likely meant JSON: curl sends a body as a form unless it is told its type. */
-export function hintOf({ headers }: Request, value: Uint8Array): string | undefined {
+export function hintOf({ headers }: ApiRequest, value: Uint8Array): string | undefined {
   if (value[0] !== BRACE || headers.get("content-type") !== "application/x-www-form-urlencoded") return undefined;
   return "The whole body was stored. To send its fields, add Content-Type: application/json";
 }

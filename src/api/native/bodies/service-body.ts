@@ -1,4 +1,4 @@
-import { badRequest, durationOf, type ServiceDefaults } from "../../../app/index.ts";
+import { badRequest, durationOf, type ServiceDefaults, type ApiRequest } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isFolderName, type CheckStatus, type ServiceInstance } from "../../../fsm/index.ts";
 import { CHECK_REPORT_BODY, REGISTRATION_BODY } from "./bodies.ts";
@@ -23,7 +23,7 @@ export interface Registration {
 }
 
 /** @throws ApiError that names the field */
-export async function readRegistration(request: Request, defaults: ServiceDefaults): Promise<Registration> {
+export async function readRegistration(request: ApiRequest, defaults: ServiceDefaults): Promise<Registration> {
   const body = await readFields(request, REGISTRATION_BODY, BODY_BYTES_MAX);
   const name = checkName("name", body["name"]);
   if (isFolderName(name)) throw badRequest("name", 'must not be "." or ".."');
@@ -60,7 +60,7 @@ export interface CheckReport {
   readonly output: string;
 }
 
-export async function readCheckReport(request: Request): Promise<CheckReport> {
+export async function readCheckReport(request: ApiRequest): Promise<CheckReport> {
   const { status, output = "" } = await readFields(request, CHECK_REPORT_BODY, BODY_BYTES_MAX);
   if (status !== "passing" && status !== "warning" && status !== "critical") {
     throw badRequest("status", 'must be "passing", "warning" or "critical"');

@@ -1,4 +1,11 @@
-import { AuditTrail, forwardsWrites, plainKey, resultOf, type ServerContext } from "../../../app/index.ts";
+import {
+  AuditTrail,
+  forwardsWrites,
+  plainKey,
+  resultOf,
+  type ServerContext,
+  type ApiRequest,
+} from "../../../app/index.ts";
 import {
   errorResponse,
   isJson,
@@ -64,7 +71,7 @@ export class PlainWrites {
 }
 
 /** Whether the body is nothing but the value, with a known and allowed size. */
-function isPlainValue(request: Request, bytesMax: number): boolean {
+function isPlainValue(request: ApiRequest, bytesMax: number): boolean {
   const { headers } = request;
   const size = headers.get("content-length");
   // Each header lookup costs a write a fraction of a percent. The server rejects a length with `Transfer-Encoding`.

@@ -1,4 +1,4 @@
-import { noRoute, type Context } from "../../../app/index.ts";
+import { noRoute, type Context, type ApiRequest } from "../../../app/index.ts";
 import type { Call, Handle, RouteOptions } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ready } from "./health.ts";
@@ -34,7 +34,7 @@ function redirectToUi(_: Context, { request, url }: Call): Response {
   return redirect("/ui/");
 }
 
-function isBrowser({ headers }: Request): boolean {
+function isBrowser({ headers }: ApiRequest): boolean {
   return headers.get("accept")?.includes("text/html") === true;
 }
 

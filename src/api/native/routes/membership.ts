@@ -8,6 +8,7 @@ import {
   removeMember,
   type Context,
   type ServerContext,
+  type ApiRequest,
 } from "../../../app/index.ts";
 import { fromUtf8, isObject } from "../../../base/index.ts";
 import { parseJson, readBytes } from "../../http/index.ts";
@@ -102,7 +103,7 @@ async function transfer(context: Context, call: Call): Promise<Response> {
  * The target of a transfer; undefined: the most suitable voter. The body is parsed regardless of its content type,
  * because ignoring the target could make another server the leader. @throws ApiError
  */
-async function readTarget(request: Request): Promise<string | undefined> {
+async function readTarget(request: ApiRequest): Promise<string | undefined> {
   const bytes = await readBytes(request, 4096);
   if (bytes.length === 0) return undefined;
   const body = parseJson(bytes);

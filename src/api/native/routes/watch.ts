@@ -1,4 +1,12 @@
-import { ApiError, badRequest, checkKey, checkPrefix, readFailure, type Context } from "../../../app/index.ts";
+import {
+  ApiError,
+  badRequest,
+  checkKey,
+  checkPrefix,
+  readFailure,
+  type Context,
+  type ApiRequest,
+} from "../../../app/index.ts";
 import { CLUSTER_VERSION_MIN, fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
 import type { ReadFailure } from "../../../replica/index.ts";
@@ -13,7 +21,7 @@ import type { Router } from "../router.ts";
 import { WATCH_EVENT } from "../schemas/watch.ts";
 
 export interface WatchCall {
-  readonly request: Request;
+  readonly request: ApiRequest;
   readonly respond: Responder;
   readonly caller: { readonly denial: () => ApiError | undefined; readonly gate: OutputGate };
 }
