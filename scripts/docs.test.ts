@@ -7,13 +7,13 @@ import { Router } from "../src/api/native/router.ts";
 import { STATUS_OF } from "../src/app/index.ts";
 import { checkArguments } from "../src/cli/arguments.ts";
 import { COMMANDS } from "../src/cli/commands.ts";
-import { visit } from "../src/cli/tree.ts";
+import { EXAMPLES } from "../src/cli/examples.ts";
+import { resolveCommand } from "../src/cli/tree.ts";
 import { flagOf, SETTINGS, variableOf } from "../src/config/index.ts";
 import { CATALOGUE } from "../src/telemetry/index.ts";
 import { readPages, strayCommands, unguarded, untagged } from "../test/e2e/runbooks/pages.ts";
 import { API_TYPES, GENERATED, regenerate } from "./docs.ts";
 import { apiTypes } from "./docs/api-types.ts";
-import { EXAMPLES } from "./docs/cli-examples.ts";
 import { anchorOf } from "./docs/markdown.ts";
 import { MODULES } from "./lint/modules.js";
 
@@ -92,7 +92,7 @@ describe("the examples of commands", () => {
     for (const [name, { lines }] of Object.entries(EXAMPLES)) {
       const called: string[] = [];
       for (const [, call = ""] of lines.join("\n").matchAll(/(?:^|[( ])konsul ([^|>)\n]+)/gm)) {
-        await visit(call.match(/'[^']*'|\S+/g) ?? [], async ({ path, command }, rest) => {
+        await resolveCommand(call.match(/'[^']*'|\S+/g) ?? [], async ({ path, command }, rest) => {
           expect(command, call).toBeDefined();
           checkArguments(command, rest);
           called.push(path.join(" "));

@@ -2,6 +2,9 @@ import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeF
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { COMMANDS } from "../src/cli/commands.ts";
+import { completionScript } from "../src/cli/completion.ts";
+import { manPage } from "./man-page.ts";
 
 /** An executable for one target, and where its packages go. */
 export interface Built {
@@ -18,19 +21,18 @@ export interface Built {
   readonly libc?: string;
 }
 
-/** Of systemd. */
-const UNITS = ["konsul.service", "konsul-backup.service", "konsul-backup.timer"];
-/** What the unit reads. */
-const SETTINGS = "konsul.yaml";
+const SYSTEMD_UNITS = ["konsul.service", "konsul-backup.service", "konsul-backup.timer"];
+/** The configuration file of the systemd unit. */
+const CONFIG_FILE = "konsul.yaml";
 
-/** Lays out files in a folder of its own, packs it by a command, and gives the name of the package. */
+/** Lays out files in a temporary directory, packs it with a command, and returns the package's file name. */
 function pack(name: string, layOut: (folder: string) => void, command: (folder: string) => readonly string[]): string {
   const folder = mkdtempSync(join(tmpdir(), "konsul-package-"));
   try {
     chmodSync(folder, 0o755);
     layOut(folder);
     const ran = Bun.spawnSync([...command(folder)], { stdout: "ignore", stderr: "inherit" });
-    if (!ran.success) throw new Error(`Cannot make ${name}: ${command(folder)[0]} ended with ${ran.exitCode}`);
+    if (!ran.success) throw new Error(`Cannot build ${name}: ${command(folder)[0]} exited with ${ran.exitCode}`);
     return name;
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -49,7 +51,39 @@ function write(file: string, text: string | Uint8Array, mode = 0o644): void {
   chmodSync(file, mode);
 }
 
-/** A folder with the executable, the licence, the systemd units and the agent's settings, as a tar. */
+/** A file of both the archives and the Debian package, with its path in each. */
+interface Extra {
+  readonly archive: string;
+  readonly debian: string;
+  readonly content: string | Uint8Array;
+  readonly mode?: number;
+}
+
+function extras(root: string, version: string): readonly Extra[] {
+  const copied = (directory: string, patterns: readonly string[]): readonly Extra[] =>
+    patterns
+      .flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(root)])
+      .map((path) => ({ archive: path, debian: `${directory}/${path}`, content: readFileSync(join(root, path)) }));
+  const completions = [
+    ["bash", "konsul.bash", "bash-completion/completions/konsul"],
+    ["zsh", "_konsul", "zsh/vendor-completions/_konsul"],
+    ["fish", "konsul.fish", "fish/vendor_completions.d/konsul.fish"],
+  ] as const;
+  const upgrade = readFileSync(join(root, "scripts", "rolling-upgrade.sh"));
+  return [
+    { archive: "konsul-rolling-upgrade", debian: "usr/bin/konsul-rolling-upgrade", content: upgrade, mode: 0o755 },
+    { archive: "man/konsul.1", debian: "usr/share/man/man1/konsul.1.gz", content: manPage(version) },
+    ...completions.map(([shell, name, path]) => ({
+      archive: `completion/${name}`,
+      debian: `usr/share/${path}`,
+      content: `${completionScript(shell, COMMANDS)}\n`,
+    })),
+    ...copied("usr/share/konsul", ["monitoring/prometheus/raft-alerts.yaml", "monitoring/grafana/*.json"]),
+    ...copied("usr/share/doc/konsul", ["README.md", "CHANGELOG.md", "docs/**/*"]),
+  ];
+}
+
+/** A tar with the executable, the licence, the extras and, for Linux, the systemd units and their configuration. */
 export function packArchive({ root, folder, executable, version, name, os }: Built): string {
   const top = `konsul-${version}-${name}`;
   const file = `${top}.tar.gz`;
@@ -58,7 +92,8 @@ export function packArchive({ root, folder, executable, version, name, os }: Bui
     (into) => {
       put(executable, join(into, top, os === "win32" ? "konsul.exe" : "konsul"), 0o755);
       put(join(root, "LICENSE"), join(into, top, "LICENSE"));
-      for (const one of os === "linux" ? [...UNITS, SETTINGS] : [])
+      for (const { archive, content, mode } of extras(root, version)) write(join(into, top, archive), content, mode);
+      for (const one of os === "linux" ? [...SYSTEMD_UNITS, CONFIG_FILE] : [])
         put(join(root, "deploy", "systemd", one), join(into, top, "systemd", one));
     },
     (from) => ["tar", "-C", from, "--owner=0", "--group=0", "-czf", join(folder, file), top],
@@ -82,12 +117,12 @@ export function packNpm({ root, folder, executable, version, name, os, cpu, libc
   );
 }
 
-/** Undefined: there is none for this target, or this machine has no dpkg-deb. */
+/** Undefined if this target has no Debian package, or dpkg-deb is not installed. */
 export function packDebian({ root, folder, executable, version, debian }: Built): string | undefined {
   if (debian === undefined) return undefined;
   const file = `konsul_${version}_${debian}.deb`;
   if (Bun.which("dpkg-deb") === null) {
-    process.stderr.write(`${file} is left out: it needs dpkg-deb\n`);
+    process.stderr.write(`${file} is skipped: it needs dpkg-deb\n`);
     return undefined;
   }
   const source = join(root, "deploy", "debian");
@@ -98,9 +133,11 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
       const docs = join(into, "usr", "share", "doc", "konsul");
       put(join(root, "LICENSE"), join(docs, "copyright"));
       write(join(docs, "changelog.gz"), gzipSync(readFileSync(join(root, "CHANGELOG.md"))));
+      for (const { debian: path, content, mode } of extras(root, version))
+        write(join(into, path), path.endsWith(".gz") ? gzipSync(content, { level: 9 }) : content, mode);
       const units = join(root, "deploy", "systemd");
-      put(join(units, SETTINGS), join(into, "etc", "konsul", SETTINGS));
-      for (const unit of UNITS) put(join(units, unit), join(into, "lib", "systemd", "system", unit));
+      put(join(units, CONFIG_FILE), join(into, "etc", "konsul", CONFIG_FILE));
+      for (const unit of SYSTEMD_UNITS) put(join(units, unit), join(into, "lib", "systemd", "system", unit));
       const control = readFileSync(join(source, "control"), "utf8");
       const [kib = ""] = Bun.spawnSync(["du", "--summarize", "--apparent-size", "--block-size=1K", into])
         .stdout.toString()

@@ -1,6 +1,6 @@
-import { AGENT_FLAGS, JSON_FLAG, type Command, type Flag } from "../../src/cli/command.ts";
+import { AGENT_FLAGS, JSON_FLAG, synopsisOf, type Command, type Flag } from "../../src/cli/command.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
-import { EXAMPLES } from "./cli-examples.ts";
+import { EXAMPLES } from "../../src/cli/examples.ts";
 import { anchorOf, blocks, code, plain, sentence, table } from "./markdown.ts";
 
 const COMMON_FLAGS = [JSON_FLAG, ...AGENT_FLAGS];
@@ -21,18 +21,15 @@ function linkTo({ path }: Command): string {
   return `[${path.slice(path.length > 1 ? 1 : 0).join(" ")}](#${anchorOf(`konsul ${path.join(" ")}`)})`;
 }
 
-function sectionOf({ path, summary, positions, flags, note }: Command): string {
+function sectionOf(command: Command): string {
+  const { path, summary, positions, flags, note } = command;
   const name = path.join(" ");
-  const words = positions.map(({ name: word, isOptional, isRepeatable }) => {
-    const all = isRepeatable === true ? `${word}…` : word;
-    return isOptional === true ? `[${all}]` : all;
-  });
   const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
   const own = flags.filter((flag) => flag.isSetting !== true && !(callsAgent && COMMON_FLAGS.includes(flag)));
   const rows = [...positions.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
   const facts = [
     sentence(summary),
-    ...(words.length === 0 ? [] : [`Usage: ${code(["konsul", name, ...words].join(" "))}.`]),
+    ...(positions.length === 0 ? [] : [`Usage: ${code(synopsisOf(command))}.`]),
     ...(callsAgent ? ["Accepts the [common flags](#common-flags)."] : []),
     ...(flags.some(({ isSetting }) => isSetting === true) ? ["Every [setting](settings.md) is also a flag."] : []),
   ];
@@ -41,7 +38,7 @@ function sectionOf({ path, summary, positions, flags, note }: Command): string {
     facts.join(" "),
     rows.length === 0 ? undefined : table(["Argument", "Description"], rows),
     note === undefined ? undefined : plain(note),
-    exampleOf(name, words),
+    exampleOf(name, synopsisOf(command)),
   );
 }
 
@@ -50,12 +47,12 @@ function cellsOf({ name, value, help, isRepeatable }: Flag): readonly string[] {
   return [code(flag), `${plain(help)}${isRepeatable === true ? " (repeatable)" : ""}`];
 }
 
-function exampleOf(name: string, words: readonly string[]): string {
+function exampleOf(name: string, synopsis: string): string {
   const example = EXAMPLES[name];
   if (example === undefined) {
-    const line = `"${name}": { lines: ["${["konsul", name, ...words].join(" ")}"] },`;
+    const line = `"${name}": { lines: ["${synopsis}"] },`;
     throw new Error(
-      `konsul ${name} has no example. Add this to EXAMPLES in scripts/docs/cli-examples.ts, with real arguments:\n` +
+      `konsul ${name} has no example. Add this to EXAMPLES in src/cli/examples.ts, with real arguments:\n` +
         `  ${line}\n` +
         'The runbook "cli" runs it against one agent, in the order of docs/cli.md. If it cannot run there, add\n' +
         '  notRun: "the reason"',

@@ -2,9 +2,7 @@ import { suggestion } from "../config/index.ts";
 import { Call, type Command } from "./command.ts";
 import { UsageError } from "./failures.ts";
 
-/**
- * Checks that the command knows all given flags and positions, and that no required one is missing. @throws UsageError
- */
+/** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
 export function checkArguments(command: Command, rest: readonly string[]): Call {
   const flags = new Map<string, string[]>();
   const positions: string[] = [];
@@ -23,13 +21,13 @@ export function checkArguments(command: Command, rest: readonly string[]): Call 
     const flag = known.get(name);
     if (flag === undefined) throw unknownFlag(command, `--${name}`);
     const value = written.length > 0 ? written.join("=") : flag.value === undefined ? "true" : queue.shift();
-    if (value === undefined) throw new UsageError(`--${name} wants ${flag.value ?? "a value"} behind it`);
+    if (value === undefined) throw new UsageError(`--${name} needs a value: ${flag.value ?? ""}`);
     if (flag.value === undefined && value !== "true" && value !== "false" && flag.isSetting !== true) {
       throw new UsageError(`--${name} is a switch and takes no value: it was given "${value}"`);
     }
     const before = flags.get(name);
     if (before !== undefined && flag.isRepeatable !== true) throw new UsageError(`--${name} is given twice`);
-    // `--flag=false` counts as not given. But for a setting it counts, as it overrides variable and file.
+    // `--flag=false` counts as absent, except for a setting, where it overrides the environment and the file.
     if (flag.value === undefined && value === "false" && flag.isSetting !== true) continue;
     flags.set(name, [...(before ?? []), value]);
   }
@@ -40,17 +38,16 @@ export function checkArguments(command: Command, rest: readonly string[]): Call 
 function checkPositions(command: Command, positions: readonly string[]): void {
   const name = `konsul ${command.path.join(" ")}`;
   const missing = command.positions.slice(positions.length).find(({ isOptional }) => isOptional !== true);
-  if (missing !== undefined) throw new UsageError(`${name} wants ${missing.name}: ${missing.help}`);
+  if (missing !== undefined) throw new UsageError(`${name} needs ${missing.name}: ${missing.help}`);
   const more = positions[command.positions.length];
   if (more === undefined || command.positions.at(-1)?.isRepeatable === true) return;
   if (/^-[a-z]/i.test(more)) throw unknownFlag(command, more);
-  const taken = command.positions.length === 0 ? "nothing" : "no more";
-  throw new UsageError(`${name} takes ${taken} behind it: "${more}" is too much. ${name} --help shows what it takes`);
+  throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
 }
 
 function unknownFlag(command: Command, flag: string): UsageError {
   const name = `konsul ${command.path.join(" ")}`;
   const names = command.flags.map((one) => one.name);
-  const meant = suggestion(flag.replace(/^-+/, ""), names, "--") || `: ${name} --help lists them`;
-  return new UsageError(`${flag} is no flag of ${name}${meant}`);
+  const meant = suggestion(flag.replace(/^-+/, ""), names, "--") || `: see ${name} --help`;
+  return new UsageError(`Unknown flag ${flag} for ${name}${meant}`);
 }

@@ -1,25 +1,26 @@
-/** One flag of a command. */
 export interface Flag {
   readonly name: string;
-  /** Names the value that the flag takes; undefined: the flag is a switch. */
+  /** The placeholder of the flag's value. Undefined for a switch. */
   readonly value?: string;
   readonly help: string;
   /** May be given more than once. */
   readonly isRepeatable?: boolean;
-  /** A switch of the agent. `false` is a value here, as it overrides variable and file. */
+  /** A setting of the agent. `false` is then a value, which overrides the environment and the file. */
   readonly isSetting?: boolean;
+  /** The heading under which the help lists the flag. */
+  readonly section?: string;
 }
 
-/** A value by position. */
+/** A positional argument. */
 export interface Position {
   readonly name: string;
   readonly help: string;
   readonly isOptional?: boolean;
-  /** The last position only: takes all words that follow. */
+  /** Takes all remaining words. Only for the last argument. */
   readonly isRepeatable?: boolean;
 }
 
-/** A command line that was checked against its command. Values are still text. */
+/** A command line that has been validated against its command. The values are still strings. */
 export class Call {
   readonly positions: readonly string[];
   readonly flags: ReadonlyMap<string, readonly string[]>;
@@ -49,63 +50,76 @@ export class Call {
   }
 }
 
-/** Does the command's work. Gives the exit code. */
+/** Runs a command and returns its exit code. */
 export type Handler = (call: Call) => Promise<number>;
 
-/** A command. Running it, its help and its completion follow from this statement. */
+/** A command's definition, from which its parsing, help, completion, man page and reference are derived. */
 export interface Command {
-  /** Words behind `konsul`, such as `kv get`. */
+  /** The words after `konsul`, such as `kv get`. */
   readonly path: readonly string[];
   readonly summary: string;
   readonly positions: readonly Position[];
   readonly flags: readonly Flag[];
   /** Printed at the end of the help: facts to know before using the command. */
   readonly note?: string;
-  /** Imports the handler: the code of a command is read only when it is called. */
+  /** Imports the handler, so that a command's code is loaded only when it runs. */
   readonly load: () => Promise<Handler>;
 }
 
-interface Parts {
+interface CommandOptions {
   readonly positions?: readonly Position[];
   readonly flags?: readonly Flag[];
   readonly note?: string;
   readonly load: Command["load"];
 }
 
-/** States a command. */
-export function command(words: string, summary: string, { positions = [], flags = [], ...more }: Parts): Command {
+/** Defines a command. */
+export function command(
+  words: string,
+  summary: string,
+  { positions = [], flags = [], ...more }: CommandOptions,
+): Command {
   return { path: words.split(" "), summary, positions, flags, ...more };
 }
 
-/** States a command that asks an agent: it takes the common flags as well. */
-export function agentCommand(words: string, summary: string, parts: Parts): Command {
-  return command(words, summary, { ...parts, flags: [...(parts.flags ?? []), JSON_FLAG, ...AGENT_FLAGS] });
+/** Defines a command that calls an agent, and so also takes the common flags. */
+export function agentCommand(words: string, summary: string, options: CommandOptions): Command {
+  return command(words, summary, { ...options, flags: [...(options.flags ?? []), JSON_FLAG, ...AGENT_FLAGS] });
 }
 
-export const JSON_FLAG: Flag = { name: "json", help: "machine-readable output" };
+/** Such as `konsul kv list [PREFIX]`. */
+export function synopsisOf({ path, positions }: Command): string {
+  const words = positions.map(({ name, isOptional, isRepeatable }) => {
+    const word = isRepeatable === true ? `${name}…` : name;
+    return isOptional === true ? `[${word}]` : word;
+  });
+  return ["konsul", ...path, ...words].join(" ");
+}
 
-/** Flags of every command that asks an agent. */
+export const JSON_FLAG: Flag = { name: "json", help: "print JSON" };
+
+/** The flags of every command that calls an agent. */
 export const AGENT_FLAGS: readonly Flag[] = [
   {
     name: "http-addr",
     value: "URL,…",
-    help: "the agent's HTTP API; of several, the first that answers is used (KONSUL_HTTP_ADDR; default: http://127.0.0.1:8888)",
+    help: "the agent's HTTP API; with several, the first reachable one is used (KONSUL_HTTP_ADDR; default: http://127.0.0.1:8888)",
   },
-  { name: "token", value: "TOKEN", help: "secret of the access token (KONSUL_TOKEN)" },
-  { name: "token-file", value: "FILE", help: "file that holds the token" },
-  { name: "ca-cert", value: "FILE", help: "certificate authority of an HTTPS agent (KONSUL_CA_CERT)" },
+  { name: "token", value: "TOKEN", help: "secret of the ACL token (KONSUL_TOKEN)" },
+  { name: "token-file", value: "FILE", help: "file with the token's secret" },
+  { name: "ca-cert", value: "FILE", help: "CA certificate for verifying an HTTPS agent (KONSUL_CA_CERT)" },
   { name: "client-cert", value: "FILE", help: "client certificate for an HTTPS agent (KONSUL_CLIENT_CERT)" },
-  { name: "client-key", value: "FILE", help: "key of the client certificate (KONSUL_CLIENT_KEY)" },
+  { name: "client-key", value: "FILE", help: "private key of the client certificate (KONSUL_CLIENT_KEY)" },
   {
     name: "tls-server-name",
     value: "NAME",
-    help: "name that the agent's certificate must have (default: the host of the URL)",
+    help: "name to verify in the agent's certificate (default: the host of the URL)",
   },
-  { name: "timeout", value: "DURATION", help: "longest wait for an answer, and for a leader (default: 10s)" },
+  { name: "timeout", value: "DURATION", help: "maximum time to wait for a response, or for a leader (default: 10s)" },
 ];
 
 /** For commands that only read. */
 export const CONSISTENT_FLAG: Flag = {
   name: "consistent",
-  help: "linearizable read instead of this node's own state",
+  help: "linearizable read, instead of a possibly stale local one",
 };

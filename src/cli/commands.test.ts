@@ -1,16 +1,19 @@
 import { describe, expect, test } from "bun:test";
+import { flagOf, SETTINGS } from "../config/index.ts";
 import { checkArguments } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
+import { EXAMPLES } from "./examples.ts";
 import { UsageError } from "./failures.ts";
-import { usageOf, visit, type Place } from "./tree.ts";
+import { helpOf } from "./help.ts";
+import { resolveCommand, type CommandNode } from "./tree.ts";
 
 /** Print no data of their own: an agent's log, and a script for a shell. */
 const WITHOUT_JSON = ["agent", "completion"];
 
-async function placeOf(words: readonly string[]): Promise<Place> {
-  const found: Place[] = [];
-  await visit(words, async (place) => void found.push(place));
+async function placeOf(words: readonly string[]): Promise<CommandNode> {
+  const found: CommandNode[] = [];
+  await resolveCommand(words, async (place) => void found.push(place));
   const [place] = found;
   if (place === undefined) throw new Error("no place was visited");
   return place;
@@ -47,27 +50,27 @@ describe("the command table", () => {
   test("passes on values that look like flags", async () => {
     for (const value of ["-nxy_Q", "--_", "-", "--"]) {
       const rest: (readonly string[])[] = [];
-      await visit(["kv", "get", "a", "--token", value], async (_, words) => void rest.push(words));
+      await resolveCommand(["kv", "get", "a", "--token", value], async (_, words) => void rest.push(words));
       expect(rest).toEqual([["a", "--token", value]]);
     }
   });
 
   test("answers a wrong word with the command that was meant", async () => {
     for (const [words, wanted] of [
-      [["kv", "gte"], '"kv gte" is no command (did you mean kv get?): konsul kv --help lists them all'],
-      [["kv", "set", "a", "b"], '"kv set" is no command (did you mean kv put?): konsul kv --help lists them all'],
-      [["kv", "--json", "get"], "konsul kv wants one of get, put, delete, list, "],
-      [["--json", "kv", "get"], "--json stands before the command: put it behind"],
-      [["acl", "tokn", "list"], '"acl tokn list" is no command (did you mean acl token list?)'],
-      [["constructor"], '"constructor" is no command'],
-      [["services"], '"services" is no command (did you mean service?)'],
-      [["put", "a", "1"], '"put" is no command (did you mean kv put?)'],
-      [["status"], '"status" is no command (did you mean cluster status?)'],
-      [["service", "add", "web"], '"service add" is no command (did you mean service register?)'],
-      [["service", "rm", "web"], '"service rm" is no command (did you mean service deregister?)'],
-      [["remove", "a"], '"remove" is no command (did you mean kv delete?)'],
-      [["cluster", "remove", "n1"], '"cluster remove" is no command (did you mean cluster leave?)'],
-      [["start"], '"start" is no command (did you mean agent?)'],
+      [["kv", "gte"], 'Unknown command "kv gte" (did you mean kv get?): see konsul kv --help'],
+      [["kv", "set", "a", "b"], 'Unknown command "kv set" (did you mean kv put?): see konsul kv --help'],
+      [["kv", "--json", "get"], "konsul kv needs a subcommand, one of get, put, delete, list, "],
+      [["--json", "kv", "get"], "Put --json after the command"],
+      [["acl", "tokn", "list"], 'Unknown command "acl tokn list" (did you mean acl token list?)'],
+      [["constructor"], 'Unknown command "constructor"'],
+      [["services"], 'Unknown command "services" (did you mean service?)'],
+      [["put", "a", "1"], 'Unknown command "put" (did you mean kv put?)'],
+      [["status"], 'Unknown command "status" (did you mean cluster status?)'],
+      [["service", "add", "web"], 'Unknown command "service add" (did you mean service register?)'],
+      [["service", "rm", "web"], 'Unknown command "service rm" (did you mean service deregister?)'],
+      [["remove", "a"], 'Unknown command "remove" (did you mean kv delete?)'],
+      [["cluster", "remove", "n1"], 'Unknown command "cluster remove" (did you mean cluster leave?)'],
+      [["start"], 'Unknown command "start" (did you mean agent?)'],
     ] as const) {
       expect(await placeOf(words).catch(String)).toStartWith(`UsageError: ${wanted}`);
     }
@@ -82,14 +85,24 @@ describe("the command table", () => {
     ] as const) {
       expect((await placeOf(words)).command?.path.join(" ")).toBe(path);
     }
-    expect(await placeOf(["debug", "all"]).catch(String)).toContain('takes nothing behind it: "all" is too much');
+    expect(await placeOf(["debug", "all"]).catch(String)).toContain('Unexpected argument "all"');
   });
 
   test("explains each command with its flags, without colours where no terminal is", async () => {
-    const usage = await usageOf(await placeOf(["kv", "get"]));
+    const usage = await helpOf(await placeOf(["kv", "get"]));
     expect(usage).toContain("konsul kv get");
     expect(usage).toContain("--consistent");
     expect(usage).not.toContain("\u001B");
+  });
+
+  test("shows each command's examples in its help, and each setting under its section", async () => {
+    for (const { path } of COMMANDS) {
+      const examples = EXAMPLES[path.join(" ")].lines.map((line) => `  ${line}`).join("\n");
+      expect(await helpOf(await placeOf(path))).toEndWith(`\nEXAMPLES\n\n${examples}`);
+    }
+    const help = await helpOf(await placeOf(["agent"]));
+    expect(help).toMatch(/\nDNS\n\n +--dns-host=<LIST> /);
+    for (const setting of SETTINGS) expect(help.match(new RegExp(`^ +--${flagOf(setting)}[= ]`, "gm"))).toHaveLength(1);
   });
 
   const commandOf = (path: string): Command => {
@@ -101,13 +114,13 @@ describe("the command table", () => {
   test("names a flag that was meant, and none that merely is as short", () => {
     const get = commandOf("kv get");
     expect(() => checkArguments(get, ["--consistnt"])).toThrow(
-      "--consistnt is no flag of konsul kv get (did you mean --consistent?)",
+      "Unknown flag --consistnt for konsul kv get (did you mean --consistent?)",
     );
     expect(() => checkArguments(get, ["--nope"])).toThrow(
-      "--nope is no flag of konsul kv get: konsul kv get --help lists them",
+      "Unknown flag --nope for konsul kv get: see konsul kv get --help",
     );
     expect(() => checkArguments(commandOf("agent"), ["-dev"])).toThrow("(did you mean --dev?)");
-    expect(() => checkArguments(get, ["--timeout"])).toThrow("--timeout wants DURATION behind it");
+    expect(() => checkArguments(get, ["--timeout"])).toThrow("--timeout needs a value: DURATION");
   });
 
   test("takes a switch with true or false and nothing else; off is as if it was not there", () => {

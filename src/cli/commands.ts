@@ -1,38 +1,45 @@
-import type { Command } from "./command.ts";
+import { command, type Command } from "./command.ts";
 import { ACL_COMMANDS } from "./commands/acl.ts";
 import { CLUSTER_COMMANDS } from "./commands/cluster.ts";
 import { KV_COMMANDS } from "./commands/kv.ts";
-import { MAINTENANCE_COMMANDS } from "./commands/maintenance.ts";
-import { MACHINE_COMMANDS } from "./commands/machines.ts";
-import { AGENT, LOCAL_COMMANDS } from "./commands/node.ts";
-import { SERVICE_COMMANDS } from "./commands/services.ts";
+import { AGENT, LOCAL_COMMANDS } from "./commands/local.ts";
+import { OPERATIONS_COMMANDS } from "./commands/operations.ts";
+import { MACHINE_COMMANDS, SERVICE_COMMANDS } from "./commands/services.ts";
+import { SESSION_COMMANDS } from "./commands/sessions.ts";
 
-/** All commands, in the order of help and docs. */
+/** All commands, in the order of the help and the reference. */
 export const COMMANDS: readonly Command[] = [
   AGENT,
   ...KV_COMMANDS,
+  ...SESSION_COMMANDS,
   ...SERVICE_COMMANDS,
   ...CLUSTER_COMMANDS,
   ...MACHINE_COMMANDS,
-  ...MAINTENANCE_COMMANDS,
+  ...OPERATIONS_COMMANDS,
   ...ACL_COMMANDS,
   ...LOCAL_COMMANDS,
+  // Defined here because its handler needs this list.
+  command("completion", "Print a shell completion script", {
+    positions: [{ name: "SHELL", help: "bash, zsh or fish" }],
+    load: async () => async (call) => (await import("./completion.ts")).completion(call, COMMANDS),
+  }),
 ];
 
-/** A summary of each group of commands, for help. */
+/** The summary of each command group. */
 export const GROUPS: ReadonlyMap<string, string> = new Map([
-  ["", "a key-value store and service registry that stays consistent and available"],
-  ["tls", "certificates for a cluster's ports"],
-  ["tls ca", "the authority that signs them"],
-  ["tls cert", "certificates of nodes"],
-  ["config", "settings files"],
-  ["kv", "keys and their values"],
-  ["service", "the registry of services"],
-  ["cluster", "the cluster and its members"],
-  ["cluster autopilot", "the part of the leader that keeps the right servers voting"],
-  ["machine", "machines with an agent that is no server"],
-  ["snapshot", "backups of the whole state"],
-  ["acl", "access control"],
-  ["acl token", "access tokens"],
-  ["acl policy", "policies, which give tokens their rights"],
+  ["", "A key-value store with service discovery and health checks, replicated with Raft"],
+  ["tls", "Create TLS certificates"],
+  ["tls ca", "Create a certificate authority (CA)"],
+  ["tls cert", "Create certificates for agents"],
+  ["config", "Validate configuration files"],
+  ["kv", "Read and write keys, and their history"],
+  ["session", "Manage sessions, which hold locks"],
+  ["service", "Register and discover services"],
+  ["cluster", "Inspect the cluster and manage its servers"],
+  ["cluster autopilot", "Configure automatic promotion and removal of servers"],
+  ["machine", "Manage client agents and node maintenance"],
+  ["snapshot", "Save, inspect and restore backups"],
+  ["acl", "Manage ACL tokens and policies"],
+  ["acl token", "Manage ACL tokens"],
+  ["acl policy", "Manage ACL policies, which grant permissions to tokens"],
 ]);

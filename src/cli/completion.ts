@@ -1,18 +1,21 @@
 import type { Call, Command } from "./command.ts";
-import { COMMANDS } from "./commands.ts";
 import { UsageError } from "./failures.ts";
 import { print } from "./terminal/output.ts";
 
-export async function completion(call: Call): Promise<number> {
-  const [shell = ""] = call.positions;
-  const make = SHELLS.get(shell);
-  if (make === undefined) throw new UsageError(`SHELL must be bash, zsh or fish: it is "${shell}"`);
-  print(make(COMMANDS));
+export async function completion(call: Call, commands: readonly Command[]): Promise<number> {
+  print(completionScript(call.positions[0] ?? "", commands));
   return 0;
 }
 
-/** Words that may follow `words`, from the command table: `kv` → get put …; `kv get` → its flags. */
-function cases(commands: readonly Command[]): string[] {
+/** @throws UsageError */
+export function completionScript(shell: string, commands: readonly Command[]): string {
+  const generate = SHELLS.get(shell);
+  if (generate === undefined) throw new UsageError(`SHELL must be bash, zsh or fish: it is "${shell}"`);
+  return generate(commands);
+}
+
+/** The words that may follow each command prefix: `kv` → get put …; `kv get` → its flags. */
+function candidates(commands: readonly Command[]): readonly (readonly [prefix: string, words: string])[] {
   const next = new Map<string, Set<string>>();
   for (const { path, flags } of commands) {
     path.forEach((word, at) => {
@@ -24,11 +27,11 @@ function cases(commands: readonly Command[]): string[] {
       new Set([...(next.get(path.join(" ")) ?? []), ...flags.map(({ name }) => `--${name}`), "--help"]),
     );
   }
-  return [...next].map(([before, words]) => `    "${before}") words="${[...words].join(" ")}" ;;`);
+  return [...next].map(([before, words]) => [before, [...words].join(" ")]);
 }
 
-/** All that a command may begin with: `acl`, `acl token`, `acl token list` and so on. */
-function begins(commands: readonly Command[]): readonly string[] {
+/** Every command prefix: `acl`, `acl token`, `acl token list` and so on. */
+function prefixes(commands: readonly Command[]): readonly string[] {
   return [...new Set(commands.flatMap(({ path }) => path.map((_, at) => path.slice(0, at + 1).join(" "))))];
 }
 
@@ -37,12 +40,12 @@ function bash(commands: readonly Command[]): string {
     "_konsul() {",
     '  local path="" word words=""',
     '  for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do',
-    `    case "\${path:+$path }$word" in ${begins(commands)
+    `    case "\${path:+$path }$word" in ${prefixes(commands)
       .map((path) => `"${path}"`)
       .join("|")}) path="\${path:+$path }$word" ;; esac`,
     "  done",
     '  case "$path" in',
-    ...cases(commands),
+    ...candidates(commands).map(([prefix, words]) => `    "${prefix}") words="${words}" ;;`),
     "  esac",
     '  COMPREPLY=($(compgen -W "$words" -- "${COMP_WORDS[COMP_CWORD]}"))',
     "}",
@@ -50,8 +53,23 @@ function bash(commands: readonly Command[]): string {
   ].join("\n");
 }
 
+/** Works both as the file `_konsul` in `fpath`, and when it is sourced. */
 function zsh(commands: readonly Command[]): string {
-  return ["#compdef konsul", "autoload -U +X bashcompinit && bashcompinit", bash(commands)].join("\n");
+  const known = prefixes(commands).map((prefix) => `"${prefix}"`);
+  return [
+    "#compdef konsul",
+    "_konsul() {",
+    '  local command="" word candidates=""',
+    '  for word in "${(@)words[2,CURRENT-1]}"; do',
+    `    case "\${command:+$command }$word" in ${known.join("|")}) command="\${command:+$command }$word" ;; esac`,
+    "  done",
+    '  case "$command" in',
+    ...candidates(commands).map(([prefix, words]) => `    "${prefix}") candidates="${words}" ;;`),
+    "  esac",
+    "  compadd -- ${=candidates} || _files",
+    "}",
+    'if [ "${funcstack[1]}" = _konsul ]; then _konsul "$@"; else compdef _konsul konsul; fi',
+  ].join("\n");
 }
 
 function quote(text: string): string {
@@ -65,7 +83,7 @@ function fish(commands: readonly Command[]): string {
     '  set -l path ""',
     "  for word in (commandline -opc)[2..-1]",
     '    switch "$path$word"',
-    `      case ${begins(commands).map(quote).join(" ")}`,
+    `      case ${prefixes(commands).map(quote).join(" ")}`,
     '        set path "$path$word "',
     "    end",
     "  end",
@@ -73,20 +91,22 @@ function fish(commands: readonly Command[]): string {
     "end",
     "complete -c konsul -f",
   ];
-  const begun = new Set<string>();
+  const seen = new Set<string>();
   for (const { path, flags } of commands) {
     path.forEach((word, at) => {
       const [before, whole] = [path.slice(0, at).join(" "), path.slice(0, at + 1).join(" ")];
-      if (begun.has(whole)) return;
-      begun.add(whole);
+      if (seen.has(whole)) return;
+      seen.add(whole);
       const own = commands.find((command) => command.path.join(" ") === whole);
-      const told = own === undefined ? [] : ["-d", quote(own.summary)];
-      lines.push(["complete", "-c", "konsul", "-n", when(before), "-a", quote(word), ...told].join(" "));
+      const description = own === undefined ? [] : ["-d", quote(own.summary)];
+      lines.push(["complete", "-c", "konsul", "-n", when(before), "-a", quote(word), ...description].join(" "));
     });
     for (const { name, help, value } of flags) {
-      const taken = value === undefined ? [] : ["-r"];
+      const takesValue = value === undefined ? [] : ["-r"];
       lines.push(
-        ["complete", "-c", "konsul", "-n", when(path.join(" ")), "-l", name, ...taken, "-d", quote(help)].join(" "),
+        ["complete", "-c", "konsul", "-n", when(path.join(" ")), "-l", name, ...takesValue, "-d", quote(help)].join(
+          " ",
+        ),
       );
     }
   }

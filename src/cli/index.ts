@@ -14,5 +14,5 @@ export type { HeldCommand } from "./lock/held-command.ts";
 export { patient, RETRY_MS, untilLed } from "./lock/patience.ts";
 export { runHeld } from "./lock/run-held.ts";
 export { stopTimes } from "./lock/stop-times.ts";
-export { timeInName, writeBundle } from "./maintenance/support-bundle.ts";
+export { timeInName, writeBundle } from "./operations/support-bundle.ts";
 export { writeNew } from "./new-files.ts";

@@ -2,15 +2,15 @@ import { checkArguments } from "./arguments.ts";
 import { CommandFailed, UsageError } from "./failures.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
-import { missingWord, usageOf, visit, type Place } from "./tree.ts";
+import { missingSubcommand, resolveCommand, type CommandNode } from "./tree.ts";
 
-/** Runs one command line; the exit code: 0 done, 1 it failed, 2 wrong usage. */
+/** Runs a command line and returns the exit code: 0 success, 1 failure, 2 usage error. */
 export async function run(argv: readonly string[]): Promise<number> {
-  const { isHelp, words } = helpWanted(argv);
+  const { isHelp, words } = extractHelpFlag(argv);
   let code = 0;
   try {
-    await visit(words, async (place, rest) => {
-      code = isHelp || place.path.length === 0 ? await explain(place, isHelp) : await execute(place, rest);
+    await resolveCommand(words, async (node, rest) => {
+      code = isHelp || node.path.length === 0 ? await printHelp(node, isHelp) : await execute(node, rest);
     });
     return code;
   } catch (cause) {
@@ -20,20 +20,21 @@ export async function run(argv: readonly string[]): Promise<number> {
   }
 }
 
-async function explain(place: Place, isAsked: boolean): Promise<number> {
-  print(await usageOf(place));
-  return isAsked ? 0 : 2;
+async function printHelp(node: CommandNode, isRequested: boolean): Promise<number> {
+  const { helpOf } = await import("./help.ts");
+  print(await helpOf(node));
+  return isRequested ? 0 : 2;
 }
 
-async function execute(place: Place, rest: readonly string[]): Promise<number> {
-  if (place.command === undefined) throw new UsageError(missingWord(place));
-  const call = checkArguments(place.command, rest);
-  if (place.command.flags.some(({ name }) => name === "http-addr")) await warnOfVariables();
-  const handle = await place.command.load();
+async function execute(node: CommandNode, rest: readonly string[]): Promise<number> {
+  if (node.command === undefined) throw new UsageError(missingSubcommand(node));
+  const call = checkArguments(node.command, rest);
+  if (node.command.flags.some(({ name }) => name === "http-addr")) await warnOfVariables();
+  const handle = await node.command.load();
   return handle(call);
 }
 
-/** Without them a command would quietly ask another agent, or come without its token. */
+/** With a misspelt variable, a command would silently call another agent, or lack its token. */
 async function warnOfVariables(): Promise<void> {
   if (!Object.keys(process.env).some((name) => name.startsWith("KONSUL_"))) return;
   const { misspeltCliVariables } = await import("../config/index.ts");
@@ -44,7 +45,7 @@ async function warnOfVariables(): Promise<void> {
  * Finds `--help` and `--no-color` anywhere before `--`, and accepts `konsul help kv` and `konsul --version` as other
  * programs do.
  */
-function helpWanted(argv: readonly string[]): { readonly isHelp: boolean; readonly words: readonly string[] } {
+function extractHelpFlag(argv: readonly string[]): { readonly isHelp: boolean; readonly words: readonly string[] } {
   const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
   const before = argv.slice(0, end).filter((word) => word !== "--no-color");
   const words = before.filter((word) => word !== "--help" && word !== "-h");

@@ -192,7 +192,11 @@ export class Transport {
     try {
       const bytes = new Uint8Array(await response.arrayBuffer());
       // A response that ends with its connection has no other sign of being complete.
-      if (ok && isJson(headers) && !/(?:[}\]]|^null)\s*$/.test(new TextDecoder().decode(bytes.subarray(-8))))
+      if (
+        ok &&
+        isJson(headers) &&
+        !/(?:[}\]]|^(?:null|true|false))\s*$/.test(new TextDecoder().decode(bytes.subarray(-8)))
+      )
         throw new Error("the response is truncated");
       if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
       return { url, status, headers, bytes };

@@ -56,7 +56,7 @@ describe("konsul", () => {
 
   test("an error names the mistake and its place", async () => {
     for (const [words, code, wanted] of [
-      [["kv", "foo"], 2, '"kv foo" is no command: konsul kv --help lists them all'],
+      [["kv", "foo"], 2, 'Unknown command "kv foo": see konsul kv --help'],
       [["kv", "get", "a", "--http-addr=ftp://x"], 2, 'an http or https URL: it is "ftp://x"'],
       [["kv", "get", "a", "--timeout=5"], 2, "--timeout must be a number with one of the units"],
       [["kv", "get", "a", "--ca-cert=/nowhere"], 1, "Cannot read /nowhere (--ca-cert): there is no such file"],

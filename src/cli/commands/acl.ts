@@ -1,66 +1,65 @@
 import { agentCommand, type Command, type Flag, type Position } from "../command.ts";
 
-const ACCESSOR: Position = { name: "ACCESSOR", help: "id of the token, not its secret" };
+const ACCESSOR: Position = { name: "ACCESSOR", help: "accessor ID of the token, not its secret" };
 const POLICY: Position = { name: "NAME", help: "name of the policy" };
 const TOKEN_FLAGS: readonly Flag[] = [
   {
     name: "policy",
     value: "NAME",
-    help: "a policy of the token; global-management allows everything",
+    help: "a policy to attach; global-management grants all permissions",
     isRepeatable: true,
   },
   { name: "description", value: "TEXT", help: "purpose of the token" },
 ];
 
-/** Tokens and policies. */
 export const ACL_COMMANDS: readonly Command[] = [
-  agentCommand("acl bootstrap", "makes the first token, which may do everything, and prints its secret", {
+  agentCommand("acl bootstrap", "Create the bootstrap token, which has all permissions, and print its secret", {
     load: async () => (await import("../acl.ts")).bootstrap,
   }),
-  agentCommand("acl token create", "makes a token and prints its secret, which is shown only then", {
+  agentCommand("acl token create", "Create a token and print its secret, which is shown only once", {
     flags: [
       ...TOKEN_FLAGS,
       { name: "ttl", value: "DURATION", help: "the token expires after this time (default: never)" },
     ],
     load: async () => (await import("../acl.ts")).tokenCreate,
   }),
-  agentCommand("acl token list", "lists tokens, without their secrets", {
+  agentCommand("acl token list", "List tokens, without their secrets", {
     load: async () => (await import("../acl.ts")).tokenList,
   }),
-  agentCommand("acl token get", "shows a token, or your own", {
+  agentCommand("acl token get", "Show a token; by default, your own", {
     positions: [{ ...ACCESSOR, isOptional: true }],
     load: async () => (await import("../acl.ts")).tokenGet,
   }),
-  agentCommand("acl token update", "gives a token these policies and no others, or another description", {
-    positions: [{ ...ACCESSOR, help: "id of the token; anonymous is for requests without a token" }],
+  agentCommand("acl token update", "Replace the policies or the description of a token", {
+    positions: [{ ...ACCESSOR, help: "accessor ID of the token; anonymous applies to requests without a token" }],
     flags: TOKEN_FLAGS,
     load: async () => (await import("../acl.ts")).tokenUpdate,
   }),
-  agentCommand("acl token delete", "deletes a token, which is refused from then on", {
+  agentCommand("acl token delete", "Delete a token, which revokes it at once", {
     positions: [ACCESSOR],
     load: async () => (await import("../acl.ts")).tokenDelete,
   }),
-  agentCommand("acl policy set", "makes or replaces a policy", {
+  agentCommand("acl policy set", "Create or replace a policy", {
     positions: [POLICY],
     flags: [
       {
         name: "rule",
         value: "RULE",
-        help: "kv:prefix:web/:read,list or cluster:read; a denial wins",
+        help: "kv:prefix:web/:read,list or cluster:read; a deny rule takes precedence",
         isRepeatable: true,
       },
-      { name: "file", value: "FILE", help: 'JSON with "rules", as the API takes it; - reads standard input' },
+      { name: "file", value: "FILE", help: 'JSON with "rules", as in the API; - reads standard input' },
     ],
     load: async () => (await import("../acl.ts")).policySet,
   }),
-  agentCommand("acl policy list", "lists policies", {
+  agentCommand("acl policy list", "List policies", {
     load: async () => (await import("../acl.ts")).policyList,
   }),
-  agentCommand("acl policy get", "shows a policy with its rules", {
+  agentCommand("acl policy get", "Show a policy and its rules", {
     positions: [POLICY],
     load: async () => (await import("../acl.ts")).policyGet,
   }),
-  agentCommand("acl policy delete", "deletes a policy that no token has", {
+  agentCommand("acl policy delete", "Delete a policy that no token uses", {
     positions: [POLICY],
     load: async () => (await import("../acl.ts")).policyDelete,
   }),

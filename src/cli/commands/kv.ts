@@ -5,73 +5,90 @@ const KEY: Position = { name: "KEY", help: "1 to 1024 bytes of UTF-8" };
 const CAS: Flag = {
   name: "cas",
   value: "INDEX",
-  help: "only if the key's modify_index is this; 0: only if it is absent",
+  help: "check-and-set: only if the key's modify_index is INDEX; 0: only if the key does not exist",
 };
 
-const AT: Flag = { name: "at", value: "TIME", help: `as it was then: ${POINT_IN_TIME_FORMS}` };
-const PREFIX: Flag = { name: "prefix", value: "PREFIX", help: "all keys that start with it, instead of KEY" };
+const AT: Flag = { name: "at", value: "TIME", help: `read at this point in time: ${POINT_IN_TIME_FORMS}` };
+const PREFIX: Flag = { name: "prefix", value: "PREFIX", help: "all keys under this prefix, instead of KEY" };
 const DRY_RUN: Flag = { name: "dry-run", help: "count what would be created, changed and deleted, and change nothing" };
 const YES: Flag = { name: "yes", help: "on a terminal, do not ask for confirmation" };
 const TTL_NOTE =
   "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named.";
 const COPIED: readonly Position[] = [
   { name: "FROM", help: "a key, or a prefix that ends with /" },
-  { name: "TO", help: "its new name" },
+  { name: "TO", help: "the new key or prefix" },
 ];
-const OVERWRITE: Flag = { name: "overwrite", help: "also replace keys that are there already" };
+const OVERWRITE: Flag = { name: "overwrite", help: "also replace existing keys" };
 
-/** Keys and locks. */
 export const KV_COMMANDS: readonly Command[] = [
-  agentCommand("kv get", "prints the value of a key", {
+  agentCommand("kv get", "Print the value of a key", {
     positions: [KEY],
     flags: [CONSISTENT_FLAG, AT],
     load: async () => (await import("../kv/keys.ts")).get,
   }),
-  agentCommand("kv put", "sets a key", {
+  agentCommand("kv put", "Write a key", {
     positions: [KEY, { name: "VALUE", help: "the value; - reads standard input, @FILE a file" }],
     flags: [
-      { name: "flags", value: "NUMBER", help: "a number of your own that is stored with the key, 0 to 2^64-1" },
+      { name: "flags", value: "NUMBER", help: "an opaque number to store with the key, 0 to 2^64-1" },
       CAS,
       {
         name: "ttl",
         value: "DURATION",
-        help: "the key is deleted after this time, such as 60s, unless it is put again",
+        help: "the key expires after this time, such as 60s, unless it is written again",
       },
+      {
+        name: "acquire",
+        value: "SESSION",
+        help: "also lock the key with this session; fail if another one holds the lock",
+      },
+      { name: "release", value: "SESSION", help: "also release this session's lock on the key" },
     ],
     load: async () => (await import("../kv/keys.ts")).put,
   }),
-  agentCommand("kv delete", "deletes a key, or with --recurse all keys that start with it", {
+  agentCommand("kv delete", "Delete a key, or with --recurse all keys that start with it", {
     positions: [KEY],
     flags: [
       CAS,
       { name: "recurse", help: "all keys that start with KEY" },
-      { name: "limit", value: "NUMBER", help: "with --recurse: at most this many" },
+      { name: "limit", value: "NUMBER", help: "with --recurse: maximum number of keys" },
       { ...DRY_RUN, help: "with --recurse: count the keys, and delete none" },
       YES,
     ],
     load: async () => (await import("../kv/delete.ts")).remove,
   }),
-  agentCommand("kv list", "lists keys in byte order", {
-    positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
+  agentCommand("kv list", "List keys in byte order", {
+    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [
       { name: "keys", help: "with --json: without values" },
-      { name: "limit", value: "NUMBER", help: "at most this many (default: all)" },
+      { name: "limit", value: "NUMBER", help: "maximum number of keys (default: all)" },
       CONSISTENT_FLAG,
       AT,
     ],
     load: async () => (await import("../kv/keys.ts")).list,
   }),
-  agentCommand("kv history", "shows the versions of a key, or the recent changes under a prefix", {
+  agentCommand("kv txn", "Apply up to 128 operations atomically", {
+    positions: [
+      {
+        name: "FILE",
+        help: "a JSON list of operations, or the body of POST /kv/txn (default: standard input)",
+        isOptional: true,
+      },
+    ],
+    flags: [{ name: "dry-run", help: "show the effect of each set and delete, and change nothing" }],
+    note: "An operation has op and key. The ops are set (with value or value_base64, and optional flags), delete, get, and check-index (with index; 0: the key must not exist). If one fails, nothing is changed and the exit code is 1.",
+    load: async () => (await import("../kv/txn.ts")).txn,
+  }),
+  agentCommand("kv history", "Show the versions of a key, or the recent changes under a prefix", {
     positions: [{ ...KEY, isOptional: true }],
-    flags: [PREFIX, { name: "limit", value: "NUMBER", help: "at most this many, newest first (default: 20)" }],
+    flags: [PREFIX, { name: "limit", value: "NUMBER", help: "maximum number of changes, newest first (default: 20)" }],
     load: async () => (await import("../kv/past.ts")).history,
   }),
-  agentCommand("kv revert", "reverts a key to its previous version, or keys to a point in time", {
+  agentCommand("kv revert", "Revert a key to its previous version, or keys to a point in time", {
     positions: [{ ...KEY, isOptional: true }],
     flags: [
       { name: "to", value: "TIME", help: POINT_IN_TIME_FORMS },
       { ...PREFIX, help: `${PREFIX.help}; needs --to` },
-      { name: "keep-since", value: "TIME", help: "keys that changed after this time stay as they are" },
+      { name: "keep-since", value: "TIME", help: "skip keys that changed after this time" },
       { name: "strict", help: "exit with code 1 if a key is skipped; the other keys are still reverted" },
       DRY_RUN,
       YES,
@@ -79,92 +96,92 @@ export const KV_COMMANDS: readonly Command[] = [
     note: `Keys that did not exist at that time are deleted. ${TTL_NOTE}`,
     load: async () => (await import("../kv/revert.ts")).revert,
   }),
-  agentCommand("kv erase", "erases the past values of a key from the history of all servers", {
+  agentCommand("kv erase", "Erase the past values of a key from the history of all servers", {
     positions: [{ ...KEY, isOptional: true }],
     flags: [PREFIX, YES],
     note: "For a secret that was written by mistake. The current value stays, so overwrite or delete it first. This cannot be undone.",
     load: async () => (await import("../kv/erase.ts")).erase,
   }),
-  agentCommand("kv diff", "shows which keys differ between two points in time", {
-    positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
+  agentCommand("kv diff", "Show the keys that differ between two points in time", {
+    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [
       { name: "from", value: "TIME", help: POINT_IN_TIME_FORMS },
-      { name: "to", value: "TIME", help: "the same (default: now)" },
+      { name: "to", value: "TIME", help: "a point in time, like --from (default: now)" },
     ],
     load: async () => (await import("../kv/past.ts")).diff,
   }),
-  agentCommand("kv copy", "copies a key, or all keys under a prefix", {
+  agentCommand("kv copy", "Copy a key, or all keys under a prefix", {
     positions: COPIED,
     flags: [OVERWRITE, DRY_RUN],
     note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).copy,
   }),
-  agentCommand("kv move", "renames a key, or all keys under a prefix", {
+  agentCommand("kv move", "Rename a key, or all keys under a prefix", {
     positions: COPIED,
     flags: [OVERWRITE, DRY_RUN, YES],
     note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).move,
   }),
-  agentCommand("kv watch", "prints every change of a key, or under a prefix", {
+  agentCommand("kv watch", "Print every change of a key, or under a prefix", {
     positions: [{ ...KEY, isOptional: true }],
-    flags: [{ name: "prefix", value: "PREFIX", help: "all keys that start with it" }],
+    flags: [{ name: "prefix", value: "PREFIX", help: "all keys under this prefix" }],
     load: async () => (await import("../watch/kv-watch.ts")).watch,
   }),
-  agentCommand("kv export", "prints all keys under a prefix as JSON lines", {
-    positions: [{ name: "PREFIX", help: "only keys that start with it", isOptional: true }],
+  agentCommand("kv export", "Print all keys under a prefix as JSON lines", {
+    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [{ name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" }, CONSISTENT_FLAG],
     note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
   }),
-  agentCommand("kv import", "sets keys from JSON lines, or from Consul's export", {
+  agentCommand("kv import", "Write keys from JSON lines, or from a Consul export", {
     positions: [{ name: "FILE", help: "file to read; - is standard input", isOptional: true }],
     flags: [
       {
         name: "consul",
-        help: "read all values as base64, as in Consul's export; default: the file shows their format",
+        help: "read all values as base64, as in a Consul export (default: detect the format)",
       },
       DRY_RUN,
     ],
     note: TTL_NOTE,
     load: async () => (await import("../kv/import.ts")).importKeys,
   }),
-  agentCommand("watch", "runs a command with the present state of keys or services, and again after each change", {
+  agentCommand("watch", "Run a command or render templates whenever keys or services change", {
     positions: [
       {
         name: "-- COMMAND",
-        help: "gets the data on standard input; without a command they are printed",
+        help: "receives the data on standard input; without a command, the data is printed",
         isOptional: true,
         isRepeatable: true,
       },
     ],
     flags: [
       { name: "key", value: "KEY", help: "the value of a key" },
-      { name: "prefix", value: "PREFIX", help: "all keys that start with it, as kv export prints them" },
+      { name: "prefix", value: "PREFIX", help: "all keys under this prefix, as kv export prints them" },
       { name: "service", value: "NAME", help: "the instances of a service, as JSON" },
-      { name: "passing", help: "with --service: only instances that pass" },
+      { name: "passing", help: "with --service: only passing instances" },
       { name: "services", help: "all services, as JSON" },
       {
         name: "template",
         value: "IN:OUT:COMMAND",
-        help: "makes the file OUT from a template, and runs COMMAND in a shell when it has changed; COMMAND may be left out",
+        help: "render the template IN to the file OUT, and run the optional COMMAND in a shell when OUT changes",
         isRepeatable: true,
       },
       {
         name: "wait",
         value: "MIN:MAX",
-        help: "with --template: changes gather until there was none for MIN, but at most for MAX (default: 100ms:100ms)",
+        help: "with --template: render once there was no change for MIN, but at the latest after MAX (default: 100ms:100ms)",
       },
-      { name: "once", help: "ends after the first run" },
+      { name: "once", help: "exit after the first run" },
     ],
-    note: 'A command that fails runs again. Templates are written as for consul-template, such as {{ range service "web" }}{{ .Address }}:{{ .Port }}{{ end }}.',
+    note: 'A command that fails is retried. Templates use the syntax of consul-template, such as {{ range service "web" }}{{ .Address }}:{{ .Port }}{{ end }}.',
     load: async () => (await import("../watch/watch.ts")).watch,
   }),
-  agentCommand("lock", "runs a command while it holds a lock, and stops it when the lock is lost", {
+  agentCommand("lock", "Run a command while holding a distributed lock, and stop it if the lock is lost", {
     positions: [
       KEY,
       {
         name: "-- COMMAND",
-        help: "command to run, with its arguments; its exit code is returned. Flags of konsul stand before the --",
+        help: "command to run, with its arguments; its exit code is returned. Put konsul's own flags before the --",
         isRepeatable: true,
       },
     ],
@@ -172,27 +189,27 @@ export const KV_COMMANDS: readonly Command[] = [
       {
         name: "ttl",
         value: "DURATION",
-        help: "time after which the lock of a dead machine is free, 1s to 24h (default: 15s)",
+        help: "session TTL, after which a dead holder loses the lock, 1s to 24h (default: 15s)",
       },
       {
         name: "lock-delay",
         value: "DURATION",
-        help: "further time in which no other command gets the lock, 0 to 60s (default: 15s); a short one leaves the old command less time to end",
+        help: "how long a lost lock stays unavailable, 0 to 60s (default: 15s); a shorter delay gives the old command less time to stop",
       },
-      { name: "wait", value: "DURATION", help: "longest wait for the lock (default: no limit)" },
+      { name: "wait", value: "DURATION", help: "maximum time to wait for the lock (default: no limit)" },
       {
         name: "once-per",
         value: "DURATION",
-        help: "skip the command if any machine has done it within this time, such as 24h for a daily job in every machine's crontab",
+        help: "skip the command if it succeeded on any machine within this time, such as 24h for a daily job in every machine's crontab",
       },
       {
         name: "conflict-exit-code",
         value: "NUMBER",
-        help: "exit code if another process has the lock or has done the job (default: 1)",
+        help: "exit code if another process holds the lock or has already run the job (default: 1)",
       },
-      { name: "name", value: "TEXT", help: "name of the holder, for people; it is the key's value" },
+      { name: "name", value: "TEXT", help: "a label for the holder, stored as the key's value" },
     ],
-    note: "The command finds the key, the lock index and the session in KONSUL_LOCK_KEY, KONSUL_LOCK_INDEX and KONSUL_LOCK_SESSION. After kill -9 of konsul lock its command is killed as well where the system has /proc (Linux). Elsewhere it goes on, and another one may begin beside it after TTL and lock delay.",
+    note: "The command gets the key, the fencing token and the session in KONSUL_LOCK_KEY, KONSUL_LOCK_INDEX and KONSUL_LOCK_SESSION. If konsul lock gets SIGKILL, its command is also killed on systems with /proc (Linux). Elsewhere it keeps running, and a second one may start after the TTL and lock delay.",
     load: async () => (await import("../lock/lock.ts")).lock,
   }),
 ];

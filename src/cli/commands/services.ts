@@ -1,55 +1,99 @@
-import { CONSISTENT_FLAG, agentCommand, type Command, type Flag, type Position } from "../command.ts";
+import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Position } from "../command.ts";
 
 const SERVICE: Position = { name: "NAME", help: "name of the service" };
 const SERVICE_FILTERS: readonly Flag[] = [
   { name: "tag", value: "TAG", help: "only instances with this tag" },
-  { name: "meta", value: "NAME:VALUE", help: "only instances with this field" },
+  { name: "meta", value: "NAME:VALUE", help: "only instances with this metadata" },
 ];
 
-/** The registry of services. */
+const MAINTENANCE_FLAGS: readonly Flag[] = [
+  { name: "enable", help: "start the maintenance" },
+  { name: "disable", help: "end the maintenance" },
+  { name: "reason", value: "TEXT", help: "with --enable: a note for operators" },
+  { name: "dry-run", help: "with --enable: show which services would have no healthy instance, and change nothing" },
+  { name: "yes", help: "on a terminal, do not ask before leaving a service without a healthy instance" },
+];
+
 export const SERVICE_COMMANDS: readonly Command[] = [
-  agentCommand("service list", "lists services", {
+  agentCommand("service list", "List services", {
     flags: [...SERVICE_FILTERS, CONSISTENT_FLAG],
     load: async () => (await import("../services.ts")).list,
   }),
-  agentCommand("service get", "lists the instances of a service", {
+  agentCommand("service get", "List the instances of a service", {
     positions: [SERVICE],
-    flags: [{ name: "passing", help: "only instances that pass" }, ...SERVICE_FILTERS, CONSISTENT_FLAG],
+    flags: [{ name: "passing", help: "only passing instances" }, ...SERVICE_FILTERS, CONSISTENT_FLAG],
     load: async () => (await import("../services.ts")).get,
   }),
-  agentCommand("service register", "registers an instance of a service, or changes it", {
+  agentCommand("service register", "Register or update a service instance", {
     positions: [SERVICE],
     flags: [
-      { name: "address", value: "HOST", help: "address of the instance (default: that of the agent that is asked)" },
-      { name: "port", value: "PORT", help: "0 to 65535; 0: it has none (required)" },
-      { name: "id", value: "ID", help: "tells instances of one name apart (default: the name)" },
-      { name: "tag", value: "TAG", help: "tag to find it by", isRepeatable: true },
-      { name: "meta", value: "NAME=VALUE", help: "field to find it by", isRepeatable: true },
+      { name: "address", value: "HOST", help: "address of the instance (default: the agent's advertised address)" },
+      { name: "port", value: "PORT", help: "port of the instance; 0 if it has none (required)" },
+      { name: "id", value: "ID", help: "ID of the instance (default: the service name)" },
+      { name: "tag", value: "TAG", help: "a tag", isRepeatable: true },
+      { name: "meta", value: "NAME=VALUE", help: "a metadata entry", isRepeatable: true },
       { name: "ttl", value: "DURATION", help: "time without a heartbeat after which the instance is critical" },
       {
         name: "deregister-after",
         value: "DURATION",
-        help: "remove the instance after being critical for this time (default: ten TTLs); 0: never",
+        help: "deregister the instance once it has been critical for this long (default: ten TTLs); 0: never",
       },
       {
         name: "check-http",
         value: "URL",
-        help: "the cluster requests this URL, and a status of 2xx passes",
+        help: "add an HTTP check, which passes on status 2xx",
         isRepeatable: true,
       },
-      { name: "check-tcp", value: "HOST:PORT", help: "the cluster connects to it", isRepeatable: true },
-      { name: "check-interval", value: "DURATION", help: "time between two runs of these checks (default: 10s)" },
+      {
+        name: "check-tcp",
+        value: "HOST:PORT",
+        help: "add a TCP check, which passes if it can connect",
+        isRepeatable: true,
+      },
+      { name: "check-interval", value: "DURATION", help: "interval of these checks (default: 10s)" },
     ],
     load: async () => (await import("../services.ts")).register,
   }),
-  agentCommand("service deregister", "removes an instance of a service, or all", {
+  agentCommand("service deregister", "Deregister one instance of a service, or all", {
     positions: [SERVICE],
     flags: [{ name: "id", value: "ID", help: "only this instance" }],
     load: async () => (await import("../services.ts")).deregister,
   }),
-  agentCommand("service heartbeat", "renews the TTL of an instance", {
+  agentCommand("service heartbeat", "Renew the TTL of a service instance", {
     positions: [SERVICE],
-    flags: [{ name: "id", value: "ID", help: "id of the instance (default: the service's name)" }],
+    flags: [{ name: "id", value: "ID", help: "ID of the instance (default: the service name)" }],
     load: async () => (await import("../services.ts")).heartbeat,
+  }),
+  agentCommand(
+    "service maintenance",
+    "Start or end the maintenance of a service instance, which removes it from discovery",
+    {
+      positions: [SERVICE],
+      flags: [
+        { name: "id", value: "ID", help: "ID of the instance (default: the service name)" },
+        ...MAINTENANCE_FLAGS,
+      ],
+      load: async () => (await import("../maintenance.ts")).serviceMaintenance,
+    },
+  ),
+];
+
+export const MACHINE_COMMANDS: readonly Command[] = [
+  agentCommand("machine list", "List client agents and their connection state", {
+    load: async () => (await import("../machines.ts")).list,
+  }),
+  agentCommand(
+    "machine maintenance",
+    "Start or end the maintenance of a node, which drains all its service instances",
+    {
+      positions: [{ name: "NAME", help: "name or address of the node: a client agent, a server or an external node" }],
+      flags: MAINTENANCE_FLAGS,
+      note: "With ACLs, the token needs cluster:read and write access to the node. Only services that it can read are named.",
+      load: async () => (await import("../maintenance.ts")).machineMaintenance,
+    },
+  ),
+  agentCommand("machine remove", "Deregister a dead machine and its service instances now", {
+    positions: [{ name: "NAME", help: "name of the machine" }],
+    load: async () => (await import("../machines.ts")).remove,
   }),
 ];

@@ -6,7 +6,7 @@ import { UsageError } from "../failures.ts";
 import { answer, counted } from "../terminal/output.ts";
 import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
-import { limitOf, pathOf } from "./keys.ts";
+import { keyFailure, limitOf, pathOf } from "./keys.ts";
 import { survey, surveyIfAllowed } from "./prefix-survey.ts";
 
 /** Keys that one write deletes, if there are too many for a single write. It holds up no node. */
@@ -18,7 +18,7 @@ export async function remove(call: Call): Promise<number> {
   if (call.has("dry-run")) throw new UsageError("--dry-run goes with --recurse");
   const parameters = { cas: call.one("cas"), limit: call.one("limit") };
   const deleted = await new Client(call).write("DELETE", pathOf(key, parameters));
-  if (deleted.status >= 300) throw failure(deleted);
+  if (deleted.status >= 300) throw keyFailure(deleted, key);
   return answer(call, deleted.bytes, { note: `Deleted ${key}` });
 }
 

@@ -1,6 +1,8 @@
-import { Client, failure } from "../agent-api/client.ts";
+import { printable } from "../../base/index.ts";
+import { Client, failure, type Answer } from "../agent-api/client.ts";
+import { toRecord } from "../agent-api/json-record.ts";
 import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import { CommandFailed, UsageError } from "../failures.ts";
 import { readBytes } from "../given.ts";
 import { answer, print } from "../terminal/output.ts";
 import { write } from "../terminal/standard-output.ts";
@@ -23,6 +25,13 @@ export function scopeOf(call: Call): Scope {
   throw new UsageError("Name a KEY or a --prefix, and not both");
 }
 
+/** The agent's message for a missing key does not name it. */
+export function keyFailure(response: Answer, key: string): CommandFailed {
+  const { error, message } = toRecord(response.bytes);
+  const isMissing = error === "not_found" && message === "There is no such key";
+  return isMissing ? new CommandFailed(`There is no such key: ${printable(key)} (not_found)`) : failure(response);
+}
+
 export async function get(call: Call): Promise<number> {
   const [key = ""] = call.positions;
   const raw = call.has("json") ? undefined : "true";
@@ -30,7 +39,7 @@ export async function get(call: Call): Promise<number> {
     "GET",
     pathOf(key, { raw, consistent: call.one("consistent"), at: timeFlag(call, "at")?.parameter() }),
   );
-  if (found.status >= 300) throw failure(found);
+  if (found.status >= 300) throw keyFailure(found, key);
   if (raw === undefined) return answer(call, found.bytes, {});
   await write(found.bytes);
   // On a terminal a value without line end would glue itself to the prompt.
@@ -40,10 +49,12 @@ export async function get(call: Call): Promise<number> {
 
 export async function put(call: Call): Promise<number> {
   const [key = "", given = ""] = call.positions;
-  const path = pathOf(key, { flags: call.one("flags"), cas: call.one("cas"), ttl: call.one("ttl") });
+  const parameters = ["flags", "cas", "ttl", "acquire", "release"].map((name) => [name, call.one(name)] as const);
+  const path = pathOf(key, Object.fromEntries(parameters));
   const stored = await new Client(call).write("PUT", path, valueOf(given));
   if (stored.status >= 300) throw failure(stored);
-  return answer(call, stored.bytes, { note: `Stored ${key}` });
+  const verb = call.has("acquire") ? "Acquired" : call.has("release") ? "Released" : "Stored";
+  return answer(call, stored.bytes, { note: `${verb} ${key}` });
 }
 
 /** @throws UsageError */

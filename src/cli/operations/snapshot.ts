@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { inspectBackup, type BackupSummary } from "../../app/index.ts";
+import { inspectBackup, type BackupSummary, type LeftOut } from "../../app/index.ts";
 import { messageOf } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { toFields } from "../agent-api/json-record.ts";
@@ -11,8 +11,7 @@ import { say } from "../terminal/messages.ts";
 import { answer, counted, fieldTable } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
 import { write } from "../terminal/standard-output.ts";
-import { giveName } from "./give-name.ts";
-import { leftOutLines } from "./left-out.ts";
+import { renameNoReplace } from "./rename-no-replace.ts";
 
 export async function save(call: Call): Promise<number> {
   const [file = ""] = call.positions;
@@ -49,7 +48,7 @@ async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary>
 /** The file is there only once it was read back and found whole. */
 async function saveTo(file: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
   if (existsSync(file)) throw new CommandFailed(`${file} exists already, and is not overwritten: name another file`);
-  return writeChecked(file, chunks, { check: read, name: giveName });
+  return writeChecked(file, chunks, { check: read, name: renameNoReplace });
 }
 
 export async function inspect(call: Call): Promise<number> {
@@ -138,4 +137,26 @@ function fieldsOf(summary: BackupSummary): Readonly<Record<string, unknown>> {
     state_bytes: stateBytes,
     state_hash: stateHash,
   };
+}
+
+/** Names in one line. `--json` has more. */
+const NAMES_SHOWN = 10;
+
+const KINDS: Readonly<Record<keyof LeftOut, readonly [unit: string, reason: string]>> = {
+  sessions: ["session", "(clients must create new ones)"],
+  locks: ["lock", "(the keys are restored unlocked)"],
+  session_keys: ["key", "tied to a session"],
+  expiring_keys: ["key", "with a TTL or lease (to keep them, run konsul cluster upgrade finalize before the restore)"],
+};
+
+/** One more line for each kind that a restore leaves out. Servers before 0.4.0 do not report it. */
+export function leftOutLines({ left_out: leftOut }: Readonly<Record<string, unknown>>): string {
+  const lines = Object.entries(KINDS).map(([kind, [unit, reason]]) => {
+    const { count, names } = toFields(toFields(leftOut)[kind]);
+    if (!Array.isArray(names) || names.length === 0) return "";
+    const shown = names.slice(0, NAMES_SHOWN).map((name) => JSON.stringify(name));
+    const more = Number(count) > shown.length ? ", …" : "";
+    return `\nLeft out: ${counted(count, unit)} ${reason}: ${shown.join(", ")}${more}`;
+  });
+  return lines.join("");
 }

@@ -5,7 +5,7 @@ import { CommandFailed } from "../failures.ts";
  * Gives a finished file its name, without overwriting another file: making a link fails if the name exists. On file
  * systems without links the file is renamed instead. Any other error makes the renaming fail, too.
  */
-export function giveName(part: string, file: string, link: (from: string, to: string) => void = linkSync): void {
+export function renameNoReplace(part: string, file: string, link: (from: string, to: string) => void = linkSync): void {
   try {
     link(part, file);
   } catch (cause) {

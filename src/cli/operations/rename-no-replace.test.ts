@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
-import { giveName } from "./give-name.ts";
+import { renameNoReplace } from "./rename-no-replace.ts";
 
 let folder = "";
 let [part, file] = ["", ""];
@@ -24,30 +24,30 @@ function refusing(code: string): () => never {
 
 describe("giveName()", () => {
   test("gives the file its name", () => {
-    giveName(part, file);
+    renameNoReplace(part, file);
     expect(readFileSync(file, "utf8")).toBe("new");
   });
 
   for (const code of ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK", "EACCES", "EINVAL", "EIO"]) {
     test(`does so where a link is refused with ${code}, and overwrites nothing there`, () => {
-      giveName(part, file, refusing(code));
+      renameNoReplace(part, file, refusing(code));
       expect([readFileSync(file, "utf8"), existsSync(part)]).toEqual(["new", false]);
       writeFileSync(part, "newer");
-      expect(() => giveName(part, file, refusing(code))).toThrow("not overwritten");
+      expect(() => renameNoReplace(part, file, refusing(code))).toThrow("not overwritten");
       expect(readFileSync(file, "utf8")).toBe("new");
     });
   }
 
   test("overwrites neither a file nor a link that leads nowhere", () => {
     symlinkSync(join(folder, "nothing"), file);
-    expect(() => giveName(part, file)).toThrow("not overwritten");
+    expect(() => renameNoReplace(part, file)).toThrow("not overwritten");
     rmSync(file);
     writeFileSync(file, "old");
-    expect(() => giveName(part, file)).toThrow("not overwritten");
+    expect(() => renameNoReplace(part, file)).toThrow("not overwritten");
     expect([readFileSync(file, "utf8"), readFileSync(part, "utf8")]).toEqual(["old", "new"]);
   });
 
   test("says what is wrong where neither works", () => {
-    expect(() => giveName(part, join(folder, "none", "file"))).toThrow("ENOENT");
+    expect(() => renameNoReplace(part, join(folder, "none", "file"))).toThrow("ENOENT");
   });
 });

@@ -8,17 +8,35 @@ const CLUSTER = "needs several servers";
 const STOPPED = "needs the data directory of a stopped server";
 const SETUP = "part of the setup above";
 
-/** An example for each command. They run in the order of the commands, after the setup in docs/cli.md. */
+/**
+ * Examples for each command, shown in its help, the man page and docs/cli.md. A test runs that page from top to bottom,
+ * so an example can rely on the setup there and on those of earlier commands.
+ */
 export const EXAMPLES: Readonly<Record<string, Example>> = {
-  agent: { lines: ["konsul agent --dev", "konsul agent --config /etc/konsul/konsul.yaml"], notRun: "runs until stopped" },
+  agent: {
+    lines: [
+      "konsul agent --dev",
+      "konsul agent --config /etc/konsul/konsul.yaml",
+      "konsul agent --client --join 10.0.1.10:7000 --join-token-file agents.token",
+    ],
+    notRun: "runs until stopped",
+  },
   "kv get": { lines: ["konsul kv get app/port --consistent"] },
   "kv put": { lines: ["konsul kv put app/port 8080", "konsul kv put app/banner 'Back at noon' --ttl 1h"] },
   "kv delete": { lines: ["konsul kv delete app/banner"] },
   "kv list": { lines: ["konsul kv list app/"] },
+  "kv txn": {
+    lines: [
+      `echo '[{"op": "check-index", "key": "db/host", "index": 0}, {"op": "set", "key": "db/host", "value": "db-1"}]' > create.json`,
+      "konsul kv txn create.json",
+    ],
+  },
   "kv history": { lines: ["konsul kv history app/port"] },
   "kv revert": { lines: ["konsul kv revert app/port"] },
   "kv erase": { lines: ["konsul kv erase app/banner --yes"] },
-  "kv diff": { lines: ["INDEX=$(konsul kv history app/port | awk 'END { print $3 }')", "konsul kv diff app/ --from $INDEX"] },
+  "kv diff": {
+    lines: ["INDEX=$(konsul kv history app/port | awk 'END { print $3 }')", "konsul kv diff app/ --from $INDEX"],
+  },
   "kv copy": { lines: ["konsul kv copy app/ staging/"] },
   "kv move": { lines: ["konsul kv move staging/ test/"] },
   "kv watch": { lines: ["konsul kv watch --prefix app/"], notRun: "runs until stopped" },
@@ -26,11 +44,27 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "kv import": { lines: ["konsul kv import app.jsonl"] },
   watch: { lines: ["konsul watch --key app/port --once -- tee port.txt"] },
   lock: { lines: ["konsul lock jobs/report --wait 1m -- echo 'writing the report'"] },
+  "session list": { lines: ["konsul session list"] },
+  "session create": {
+    lines: [
+      "SESSION=$(konsul session create --ttl 10m --name deploy)",
+      "konsul kv put locks/deploy host-1 --acquire $SESSION",
+    ],
+  },
+  "session get": { lines: ["konsul session get $SESSION"] },
+  "session renew": { lines: ["konsul session renew $SESSION"] },
+  "session delete": { lines: ["konsul kv put locks/deploy '' --release $SESSION", "konsul session delete $SESSION"] },
   "service list": { lines: ["konsul service list"] },
   "service get": { lines: ["konsul service get web --passing"] },
   "service register": { lines: ["konsul service register db --address 192.0.2.5 --port 5432 --tag primary --ttl 30s"] },
   "service deregister": { lines: ["konsul service deregister db"] },
   "service heartbeat": { lines: ["konsul service heartbeat web"] },
+  "service maintenance": {
+    lines: [
+      "konsul service maintenance web --enable --reason deploy --yes",
+      "konsul service maintenance web --disable",
+    ],
+  },
   "cluster autopilot get": { lines: ["konsul cluster autopilot get"] },
   "cluster autopilot set": { lines: ["konsul cluster autopilot set dead_server_after=1h"] },
   "cluster autopilot state": { lines: ["konsul cluster autopilot state"] },
@@ -50,6 +84,14 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "cluster promote": { lines: ["konsul cluster promote node-12"], notRun: CLUSTER },
   "cluster demote": { lines: ["konsul cluster demote node-12"], notRun: CLUSTER },
   "machine list": { lines: ["konsul machine list"] },
+  "machine maintenance": {
+    lines: [
+      "konsul machine maintenance app-04 --enable --dry-run",
+      "konsul machine maintenance app-04 --enable --reason 'kernel upgrade'",
+      "konsul machine maintenance app-04 --disable",
+    ],
+    notRun: "needs a client agent",
+  },
   "machine remove": { lines: ["konsul machine remove app-04"], notRun: "needs a dead client agent" },
   "snapshot save": { lines: ["konsul snapshot save backup.konsul"] },
   "snapshot inspect": { lines: ["konsul snapshot inspect backup.konsul"] },
@@ -63,14 +105,18 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "recover inspect": { lines: ["konsul recover inspect /var/lib/konsul"], notRun: STOPPED },
   recover: { lines: ["konsul recover --from /var/lib/konsul"], notRun: STOPPED },
   "acl bootstrap": { lines: ["export KONSUL_TOKEN=$(konsul acl bootstrap)"], notRun: SETUP },
-  "acl token create": { lines: ["konsul acl token create --policy app --ttl 720h --description deploy > deploy.token"] },
+  "acl token create": {
+    lines: ["konsul acl token create --policy app --ttl 720h --description deploy > deploy.token"],
+  },
   "acl token list": { lines: ["konsul acl token list"] },
   "acl token get": { lines: ["konsul acl token get --token-file deploy.token"] },
   "acl token update": { lines: ["konsul acl token update anonymous --description 'requests without a token'"] },
   "acl token delete": {
     lines: ["ACCESSOR=$(konsul acl token list | awk '/deploy/ { print $1 }')", "konsul acl token delete $ACCESSOR"],
   },
-  "acl policy set": { lines: ["konsul acl policy set web --rule kv:prefix:web/:read,list --rule service:exact:web:register"] },
+  "acl policy set": {
+    lines: ["konsul acl policy set web --rule kv:prefix:web/:read,list --rule service:exact:web:register"],
+  },
   "acl policy list": { lines: ["konsul acl policy list"] },
   "acl policy get": { lines: ["konsul acl policy get web"] },
   "acl policy delete": { lines: ["konsul acl policy delete web"] },

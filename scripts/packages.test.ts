@@ -1,0 +1,71 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "bun:test";
+import { COMMANDS } from "../src/cli/commands.ts";
+import { EXAMPLES } from "../src/cli/examples.ts";
+import { requires } from "../test/requires.ts";
+import { manPage } from "./man-page.ts";
+import { packArchive, packDebian } from "./packages.ts";
+
+const root = join(import.meta.dir, "..");
+const folder = mkdtempSync(join(tmpdir(), "konsul-packages-"));
+const executable = join(folder, "konsul");
+writeFileSync(executable, "#!/bin/sh\n");
+const built = {
+  root,
+  folder,
+  executable,
+  version: "9.9.9",
+  name: "linux-x64",
+  os: "linux",
+  cpu: "x64",
+  debian: "amd64",
+};
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function run(command: readonly string[], input = ""): string {
+  const { exitCode, stdout, stderr } = Bun.spawnSync([...command], { cwd: folder, stdin: Buffer.from(input) });
+  expect([exitCode, stderr.toString()]).toEqual([0, ""]);
+  return stdout.toString();
+}
+
+/** The paths in a column of the manual's table of package contents. */
+function documentedPaths(column: number): readonly string[] {
+  const [, table] = /### Package contents\n\n(.*?)\n\n/s.exec(readFileSync(join(root, "docs/install.md"), "utf8"));
+  const paths = table.split("\n").flatMap((row) => /`(\S+)`/.exec(row.split("|")[column])?.[1] ?? []);
+  expect(paths.length).toBeGreaterThan(2);
+  return paths;
+}
+
+function expectWorkingTools(upgrade: string, completion: string): void {
+  expect(run([upgrade, "--help"])).toStartWith("Usage: konsul-rolling-upgrade");
+  const complete = 'source "$0"; COMP_WORDS=(konsul session re); COMP_CWORD=2; _konsul; echo "${COMPREPLY[@]}"';
+  expect(run(["bash", "-c", complete, completion])).toBe("renew\n");
+}
+
+test("the archive has what the manual lists", () => {
+  run(["tar", "-xzf", packArchive(built)]);
+  const top = join(folder, "konsul-9.9.9-linux-x64");
+  for (const path of [...documentedPaths(3), "monitoring/grafana/raft-dashboard.json", "docs/index.md"])
+    expect(statSync(join(top, path)).mode & 0o004).toBe(0o004);
+  expectWorkingTools(join(top, "konsul-rolling-upgrade"), join(top, "completion/konsul.bash"));
+});
+
+test.if(requires("dpkg-deb"))("the Debian package has what the manual lists", () => {
+  run(["dpkg-deb", "--extract", packDebian(built), "deb"]);
+  const top = join(folder, "deb");
+  for (const path of documentedPaths(2)) expect(statSync(join(top, path)).mode & 0o004).toBe(0o004);
+  expect(run(["gzip", "-dc", join(top, "usr/share/man/man1/konsul.1.gz")])).toBe(manPage("9.9.9"));
+  expectWorkingTools(
+    join(top, "usr/bin/konsul-rolling-upgrade"),
+    join(top, "usr/share/bash-completion/completions/konsul"),
+  );
+});
+
+test.if(requires("groff"))("the man page renders without warnings, with every flag and example as it is typed", () => {
+  const page = run(["groff", "-man", "-ww", "-Tutf8", "-P-cbou", "-rLL=200n"], manPage("9.9.9"));
+  const flags = COMMANDS.flatMap((command) => command.flags.map(({ name }) => `--${name}`));
+  const examples = Object.values(EXAMPLES).flatMap(({ lines }) => lines);
+  expect([...flags, ...examples].filter((text) => !page.includes(text))).toEqual([]);
+});

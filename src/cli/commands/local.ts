@@ -1,0 +1,68 @@
+import { flagOf, settingsBySection } from "../../config/index.ts";
+import { command, JSON_FLAG, type Command, type Flag } from "../command.ts";
+
+const SETTING_FLAGS: readonly Flag[] = [...settingsBySection()].flatMap(([section, settings]) =>
+  settings.map((setting) => ({
+    name: flagOf(setting),
+    ...(setting.kind === "flag" ? {} : { value: setting.choices?.join("|") ?? setting.kind.toUpperCase() }),
+    help: (setting.default ?? "") === "" ? setting.help : `${setting.help} (default: ${setting.default})`,
+    isRepeatable: setting.isRepeatable,
+    isSetting: true,
+    section,
+  })),
+);
+
+export const AGENT: Command = command("agent", "Run a server or a client agent", {
+  flags: [
+    { name: "dev", help: "run a single in-memory server for development; nothing is written to disk" },
+    { name: "config", value: "FILE", help: "configuration file in YAML or JSON" },
+    ...SETTING_FLAGS,
+  ],
+  note: "Each setting is also an environment variable and a key of the configuration file. Precedence: flag, environment variable, file, default.",
+  load: async () => (await import("../agent.ts")).agent,
+});
+
+/** Commands that need no running agent. */
+export const LOCAL_COMMANDS: readonly Command[] = [
+  command("tls ca create", "Create a certificate authority (CA) for a cluster", {
+    flags: [
+      {
+        name: "out",
+        value: "DIR",
+        help: "directory for konsul-ca.pem and konsul-ca-key.pem (default: the current one)",
+      },
+      { name: "name", value: "TEXT", help: "common name of the CA (default: Konsul CA)" },
+      { name: "days", value: "NUMBER", help: "validity in days (default: 3650)" },
+      JSON_FLAG,
+    ],
+    load: async () => (await import("../tls.ts")).caCreate,
+  }),
+  command("tls cert create", "Create a certificate for an agent, signed by the CA", {
+    flags: [
+      { name: "node", value: "ID", help: "ID of the node (required)" },
+      {
+        name: "host",
+        value: "HOST",
+        help: "DNS name or IP address of the node (default: 127.0.0.1 and localhost)",
+        isRepeatable: true,
+      },
+      { name: "cluster", value: "ID", help: "make it valid for any node of this cluster" },
+      { name: "agent", help: "with --cluster: make it valid only for client agents" },
+      { name: "ca", value: "FILE", help: "the CA certificate (default: konsul-ca.pem)" },
+      { name: "ca-key", value: "FILE", help: "the CA's private key (default: konsul-ca-key.pem)" },
+      { name: "days", value: "NUMBER", help: "validity in days, limited to that of the CA (default: 365)" },
+      { name: "out", value: "DIR", help: "directory for ID.pem and ID-key.pem (default: the current one)" },
+      JSON_FLAG,
+    ],
+    load: async () => (await import("../tls.ts")).certCreate,
+  }),
+  command("config validate", "Report all errors in a configuration file", {
+    positions: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
+    flags: [JSON_FLAG],
+    load: async () => (await import("../config.ts")).validate,
+  }),
+  command("version", "Print the version, commit and protocol versions", {
+    flags: [JSON_FLAG],
+    load: async () => (await import("../version.ts")).version,
+  }),
+];

@@ -1,0 +1,88 @@
+import { agentCommand, command, JSON_FLAG, type Command, type Flag, type Position } from "../command.ts";
+
+const ACCEPT_LOSS: Flag = {
+  name: "accept-loss",
+  help: "read a data directory that fails its integrity checks; its newest writes may be missing",
+};
+const BACKUP: Position = { name: "FILE", help: "the backup; - is standard input" };
+
+/** Backups, recovery and support bundles. */
+export const OPERATIONS_COMMANDS: readonly Command[] = [
+  agentCommand("snapshot save", "Save a backup of the whole state, and verify it", {
+    positions: [{ name: "FILE", help: "a new file; - is standard output" }],
+    flags: [
+      { name: "quiet", help: "print errors only, for example in a cron job" },
+      { name: "stale", help: "save the local state of the server that you call, which works without a leader" },
+    ],
+    load: async () => (await import("../operations/snapshot.ts")).save,
+  }),
+  command("snapshot inspect", "Verify a backup and summarise its content, without an agent", {
+    positions: [BACKUP],
+    flags: [JSON_FLAG],
+    load: async () => (await import("../operations/snapshot.ts")).inspect,
+  }),
+  agentCommand("snapshot restore", "Replace all data of the cluster with a backup", {
+    positions: [BACKUP],
+    flags: [
+      { name: "yes", help: "confirm that all data is replaced (required)" },
+      { name: "dry-run", help: "show what the restore would change, and change nothing" },
+    ],
+    load: async () => (await import("../operations/snapshot.ts")).restore,
+  }),
+  command("debug log", "Print the Raft log of a stopped server as JSON lines", {
+    positions: [{ name: "DIR", help: "the data directory of a stopped server, or a copy of it" }],
+    flags: [
+      { name: "from", value: "INDEX", help: "first entry to print" },
+      { name: "to", value: "INDEX", help: "last entry to print" },
+      { name: "values", help: "print the values of keys in base64, instead of only their sizes" },
+      ACCEPT_LOSS,
+      JSON_FLAG,
+    ],
+    load: async () => (await import("../operations/debug.ts")).debugLog,
+  }),
+  agentCommand("migrate", "Copy keys, services, policies and tokens from a running Consul, or keys from etcd", {
+    flags: [
+      { name: "from", value: "URL", help: "Consul's HTTP API; its TLS variables, such as CONSUL_CACERT, apply" },
+      { name: "from-token", value: "TOKEN", help: "a Consul token that can read everything (CONSUL_HTTP_TOKEN)" },
+      {
+        name: "from-etcd",
+        value: "URL",
+        help: "an etcd server instead; its TLS variables, such as ETCDCTL_CACERT, apply",
+      },
+      {
+        name: "from-user",
+        value: "NAME:PASSWORD",
+        help: "an etcd user that can read all keys (ETCDCTL_USER, ETCDCTL_PASSWORD)",
+      },
+      { name: "overwrite", help: "also copy what has been changed or deleted in Konsul since the last run" },
+    ],
+    note: "You can repeat it until the cutover. A repeated run writes only changed data.",
+    load: async () => (await import("../migrate/migrate.ts")).migrate,
+  }),
+  agentCommand(
+    "debug",
+    "Write a support bundle with an agent's status, configuration, metrics, log and CPU profile, without secrets",
+    {
+      flags: [
+        { name: "out", value: "FILE", help: "a .zip, a .tar.gz or a directory (default: konsul-debug-TIME.zip)" },
+        { name: "profile", value: "SECONDS", help: "duration of the CPU profile, 0 to 60 (default: 5)" },
+      ],
+      load: async () => (await import("../operations/debug.ts")).debug,
+    },
+  ),
+  command("recover inspect", "After a lost quorum, compare the data directories of the surviving servers offline", {
+    positions: [{ name: "DIR", help: "data directories of stopped servers", isRepeatable: true }],
+    flags: [ACCEPT_LOSS, JSON_FLAG],
+    load: async () => (await import("../operations/recover.ts")).inspect,
+  }),
+  command("recover", "After a lost quorum, create a single-server cluster from a surviving data directory offline", {
+    flags: [
+      { name: "from", value: "DIR", help: "the data directory to recover from; it is not changed (required)" },
+      { name: "to", value: "DIR", help: "the new data directory (default: DIR.recovered)" },
+      { name: "peers", value: "FILE", help: "a peers.json as in Consul; its servers are listed as the ones to rejoin" },
+      ACCEPT_LOSS,
+      JSON_FLAG,
+    ],
+    load: async () => (await import("../operations/recover.ts")).recover,
+  }),
+];

@@ -1,0 +1,111 @@
+import { Client, failure } from "./agent-api/client.ts";
+import { listIn, toRecord } from "./agent-api/json-record.ts";
+import { tellPending } from "./agent-api/pending.ts";
+import type { Call } from "./command.ts";
+import { CommandFailed, UsageError } from "./failures.ts";
+import { answer, text } from "./terminal/output.ts";
+import { askToGoOn, mustAsk } from "./terminal/prompt.ts";
+
+const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };
+
+interface Target {
+  /** For messages, such as `machine app-04`. */
+  readonly label: string;
+  /** Identifies the target in the JSON output. */
+  readonly fields: Readonly<Record<string, string>>;
+  /** The services that would have no healthy instance. Null if that is unknown. */
+  readonly lastInstanceOf: readonly string[] | null;
+  readonly write: () => Promise<unknown>;
+}
+
+export async function serviceMaintenance(call: Call): Promise<number> {
+  const isEnabling = readMode(call);
+  const [name = ""] = call.positions;
+  const id = call.one("id") ?? name;
+  const client = new Client(call);
+  const path = `/services/${encodeURIComponent(name)}`;
+  const query = new URLSearchParams({ id, enable: String(isEnabling), reason: call.one("reason") ?? "" });
+  return apply(call, {
+    label: `instance ${id} of ${name}`,
+    fields: { name, id },
+    lastInstanceOf: await serviceImpact(client, { path, name, id }),
+    write: async () => {
+      const response = await client.request("PUT", `${path}/maintenance?${query.toString()}`);
+      if (response.status >= 300) throw failure(response);
+      tellPending(response.headers);
+    },
+  });
+}
+
+/** A token that may register a service need not be allowed to read it. The impact is then unknown. */
+async function serviceImpact(
+  client: Client,
+  { path, name, id }: Readonly<Record<"path" | "name" | "id", string>>,
+): Promise<readonly string[] | null> {
+  let response = await client.request("GET", path);
+  const instances = (): ReturnType<typeof listIn> => listIn(toRecord(response.bytes), "instances");
+  const isListed = (): boolean => instances().some((one) => one["id"] === id);
+  // A follower may not have applied a recent registration yet.
+  if (!isListed()) response = await client.request("GET", `${path}?consistent`);
+  if (response.status === 403) return null;
+  if (response.status >= 300) throw failure(response);
+  if (!isListed())
+    throw new CommandFailed(
+      `There is no instance ${id} of ${name}: use --id with an ID from konsul service get ${name}`,
+    );
+  return instances().some((one) => one["id"] !== id && one["status"] !== "critical") ? [] : [name];
+}
+
+/** The native API has no route for this, so it writes the node's check through Consul's catalog, like the web UI. */
+export async function machineMaintenance(call: Call): Promise<number> {
+  const isEnabling = readMode(call);
+  const client = new Client(call);
+  // This read also keeps the catalog from creating a node for a misspelt name.
+  const machine = await client.json("GET", `/machines/${encodeURIComponent(call.positions[0] ?? "")}`);
+  const { name: node, last_instance_of: services } = machine;
+  if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
+  const check = { ...NODE_CHECK, Status: "critical", Notes: call.one("reason") ?? "" };
+  return apply(call, {
+    label: `machine ${node}`,
+    fields: { name: node },
+    // Servers before 0.4.0 do not report it.
+    lastInstanceOf: Array.isArray(services) ? services.map(text) : null,
+    write: async () => {
+      const response = await (isEnabling
+        ? client.request("PUT", "/v1/catalog/register", { Node: node, SkipNodeUpdate: true, Check: check })
+        : client.request("PUT", "/v1/catalog/deregister", { Node: node, CheckID: check.CheckID }));
+      // Consul's API returns its errors as plain text.
+      if (response.status >= 300) throw new CommandFailed(new TextDecoder().decode(response.bytes).trim());
+    },
+  });
+}
+
+/** Whether maintenance begins. @throws UsageError */
+function readMode(call: Call): boolean {
+  if (call.has("enable") === call.has("disable")) throw new UsageError("Use either --enable or --disable");
+  const extra = ["reason", "dry-run"].find((flag) => call.has(flag) && call.has("disable"));
+  if (extra !== undefined) throw new UsageError(`--${extra} needs --enable`);
+  return call.has("enable");
+}
+
+async function apply(call: Call, { label, fields, lastInstanceOf, write }: Target): Promise<number> {
+  if (call.has("disable")) {
+    await write();
+    return answer(call, { ...fields, maintenance: false }, { note: `Ended the maintenance of ${label}` });
+  }
+  const isDryRun = call.has("dry-run");
+  const services = (lastInstanceOf ?? []).join(", ");
+  if (services !== "" && mustAsk(call)) await askToGoOn(`This leaves no healthy instance of: ${services}. Continue?`);
+  if (!isDryRun) await write();
+  const result = isDryRun
+    ? `Would put ${label} into maintenance. Nothing was changed`
+    : `Put ${label} into maintenance`;
+  const json = { ...fields, maintenance: true, dry_run: isDryRun, last_instance_of: lastInstanceOf };
+  return answer(call, json, { note: [result, impactText(lastInstanceOf)] });
+}
+
+function impactText(services: Target["lastInstanceOf"]): string {
+  if (services === null) return "Cannot tell whether a service loses its last healthy instance";
+  if (services.length === 0) return "No service loses its last healthy instance";
+  return `Warning: this leaves no healthy instance of: ${services.join(", ")}`;
+}
