@@ -41,7 +41,7 @@ const TIMEOUTS = [
   "test/e2e/sabotage",
 ];
 /** Too much CPU time for the standard level. */
-const SLOW_API = ["test/api/leaks.test.ts", "test/api/shared-lists.test.ts"];
+const SLOW_API = ["test/api/every-api.test.ts", "test/api/leaks.test.ts", "test/api/shared-lists.test.ts"];
 const IN_OTHER_PARTS = [...UNIT, ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`)];
 
 /** Test files and directories in so many processes. Slow files begin first, as the others would end long before them. */

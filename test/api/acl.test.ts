@@ -105,7 +105,7 @@ describe("access control of one node", () => {
     const said = node.log() + (await metrics.text());
     for (const secret of [root, short.secret, long.secret]) expect(said).not.toContain(secret ?? "");
     expect(said).toContain("Access was denied");
-    expect(said).toContain("An operator's action");
+    expect(said).toContain("Operator action");
   });
 
   test("the first token is made once; a user who can write to the data folder can make another", async () => {

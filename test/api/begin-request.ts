@@ -8,7 +8,7 @@ export function beginRequest(
   body,
 ): () => Promise<number> {
   const socket = connect(Number(new URL(node.url).port), "127.0.0.1");
-  const head = [`${request} HTTP/1.1`, "Host: a", `X-Konsul-Token: ${token}`, `Content-Type: ${type}`, length];
+  const head = [`${request} HTTP/1.1`, "Host: a", `Authorization: Bearer ${token}`, `Content-Type: ${type}`, length];
   socket.write(`${head.join("\r\n")}\r\n\r\n`);
   socket.write(body.slice(0, 9));
   return async () => {

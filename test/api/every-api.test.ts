@@ -1,267 +1,285 @@
 // Promises that hold for every API. A new API gets an entry in `APIS`, a new promise a test: then neither is forgotten.
+import { existsSync, readFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
-import { composeStarting } from "../../src/agent/compose-http.ts";
+import { apisOf, composeStarting } from "../../src/agent/compose-http.ts";
+import { UI_API } from "../../src/agent/ui-api.ts";
 import { startHttpServer, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
+import { freePorts } from "../e2e/free-ports.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 import { until } from "../until.ts";
-import { call, startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
+import { call, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
+import { APIS } from "./every-api/apis.ts";
+import { PLACES } from "./every-api/places.ts";
 
 afterEach(stopAgents);
 
 const ORIGIN = "https://app.example";
 const TRACE = "0af7651916cd43dd8448eb211c80319c";
-
-/** An API, by the requests and the words in which it differs from the others. */
-const APIS = {
-  Konsul: {
-    key: "/kv/a",
-    backups: "/snapshot",
-    /** The status for a token that nobody knows. */
-    unknown: 401,
-    route: "/kv/*",
-    operator: ["POST /acl/tokens", { policies: [] }],
-    /** Browsers send a POST without asking. */
-    post: "POST /sessions",
-    optionsOfKey: 405,
-    operations: {
-      put: ["PUT /kv/a", "1"],
-      get: ["GET /kv/a"],
-      list: ["GET /kv/?prefix=a"],
-      txn: ["POST /kv/txn", { operations: [{ op: "set", key: "a", value: "2" }] }],
-      acquire: ["PUT /kv/lock?acquire=SESSION", "1"],
-      release: ["PUT /kv/lock?release=SESSION", "1"],
-      delete: ["DELETE /kv/a"],
-      "delete-tree": ["DELETE /kv/a?recurse"],
-    },
-    unable: 503,
-    says: ({ headers, body }) =>
-      headers.get("content-type").startsWith("application/json") && body.request_id === headers.get("x-request-id"),
-  },
-  "Consul's API": {
-    key: "/v1/kv/a",
-    backups: "/v1/snapshot",
-    unknown: 403,
-    route: "/v1/kv/{key}",
-    operator: ["PUT /v1/acl/token", {}],
-    post: "POST /v1/operator/raft/transfer-leader",
-    optionsOfKey: 200,
-    operations: {
-      put: ["PUT /v1/kv/a", "1"],
-      get: ["GET /v1/kv/a"],
-      list: ["GET /v1/kv/a?recurse"],
-      txn: ["PUT /v1/txn", [{ KV: { Verb: "set", Key: "a", Value: "Mg==" } }]],
-      acquire: ["PUT /v1/kv/lock?acquire=SESSION", "1"],
-      release: ["PUT /v1/kv/lock?release=SESSION", "1"],
-      delete: ["DELETE /v1/kv/a"],
-      "delete-tree": ["DELETE /v1/kv/a?recurse"],
-    },
-    unable: 500,
-    says: ({ headers, text }) => headers.get("content-type") === "text/plain; charset=utf-8" && !text.startsWith("{"),
-  },
-};
-
 const EACH = Object.entries(APIS);
+const CONFIG = loadConfig({
+  flags: new Map(),
+  environment: {},
+  file: { name: "settings", text: '{"etcd.port": 2379}' },
+}).value;
 
-test("each API of the agent has an entry here", async () => {
-  const { paths } = (await (await startAgent()).call("GET /swagger/json")).body;
-  const names = Object.values(paths).flatMap((methods) => Object.values(Object(methods)).map(({ tags }) => tags[0]));
-  expect(new Set(names)).toEqual(new Set(Object.keys(APIS)));
-});
+const send = async (agent, [line, body], headers = {}) => agent.call(line, body, headers);
+const bearer = (secret: string) => ({ authorization: `Bearer ${secret}` });
+const pathOf = ([line]) => line.split(" ")[1];
 
-/** Asks until the agent refuses with 429. One request in a second may always pass. */
-async function untilRefused(agent: TestAgent, request: string) {
-  for (;;) {
-    const answers = await Promise.all(Array.from({ length: 20 }, async () => agent.call(request)));
-    const refused = answers.find(({ status }) => status === 429);
-    if (refused !== undefined) return refused;
-  }
+async function metric(agent: TestAgent, name: string, headers = {}) {
+  const lines = (await agent.call("GET /metrics", undefined, headers)).text.split("\n");
+  return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
 }
 
-describe.each(EACH)("%s", (_, api) => {
-  test("logs each denial and each operator's action, with the actor and without a secret", async () => {
-    const agent = await startAgent({ "acl.enabled": true, log_level: "info" });
-    const { secret, accessor_id: actor } = (await agent.call("POST /acl/bootstrap")).body;
-    const [path] = api.key.split("?");
-    expect([401, 403]).toContain((await agent.call(`GET ${path}`, undefined, { "x-request-id": "denied-1" })).status);
-    expect(agent.log()).toMatch(new RegExp(`WARN.*Access was denied.*path=${path}.*request_id=denied-1`));
-    const [request, body] = api.operator;
-    expect((await agent.call(request, body, { "x-konsul-token": secret })).status).toBe(200);
-    const line = agent
-      .log()
-      .split("\n")
-      .find((one) => one.includes("An operator's action"));
-    expect(line).toContain(`path=${request.split(" ")[1]}`);
-    expect(line).toContain(`actor=${actor}`);
-    expect((await agent.call(`GET ${path}`, undefined, { "x-konsul-token": secret })).status).toBe(404);
-    expect(agent.log().match(/An operator's action/g)).toHaveLength(1);
-    expect(agent.log()).not.toContain(secret);
-  });
+test("each API of the agent has an entry", () => {
+  const names = apisOf(CONFIG).flatMap((api) => (api === UI_API ? [] : [api.name]));
+  expect(names).toEqual(Object.keys(APIS));
+});
 
-  test("gives a token that is deleted during a request no rights at the end of its body", async () => {
-    const agent = await startAgent({ "acl.enabled": true });
-    const root = { "x-konsul-token": (await agent.call("POST /acl/bootstrap")).body.secret };
-    const other = (await agent.call("POST /acl/tokens", { policies: ["global-management"] }, root)).body;
-    const backup = await (await fetch(`${agent.url}${api.backups}`, { headers: root })).bytes();
-    const begin = (request: string, body: string | Uint8Array, length = `Content-Length: ${body.length}`) =>
-      beginRequest(agent, [request, other.secret, length], body);
-    const [request, body] = api.operator;
-    const unfinished = [
-      begin(request, JSON.stringify(body).padEnd(30)),
-      begin(`PUT ${api.key}`, '11\r\n{"value": "text"}\r\n0\r\n\r\n', "Transfer-Encoding: chunked"),
-      begin(`PUT ${api.backups}`, backup),
-    ];
-    const inFlight = async () => (await agent.call("GET /metrics", undefined, root)).text;
-    await until("the requests are in flight", async () => /konsul_http_requests_in_flight 4/.test(await inFlight()));
-    expect((await agent.call(`DELETE /acl/tokens/${other.accessor_id}`, undefined, root)).status).toBe(200);
-    const answers = await Promise.all(unfinished.map(async (finish) => finish()));
-    expect(answers).toEqual(unfinished.map(() => api.unknown));
-    expect((await agent.call(`GET ${api.key}`, undefined, root)).status).toBe(404);
-    expect((await agent.call("GET /acl/tokens", undefined, root)).body.tokens).toHaveLength(1);
-  });
-
-  test("lets pages of named origins read every answer, and refuses others what browsers send unasked", async () => {
-    const agent = await startAgent({ "http.cors_origins": [ORIGIN] });
-    const from = async (request: string, origin = ORIGIN, more = {}) =>
-      agent.call(request, undefined, { origin, ...more });
-    const asked = await from(`OPTIONS ${api.key}`, ORIGIN, { "access-control-request-method": "PUT" });
-    expect([asked.status, asked.headers.get("access-control-allow-origin")]).toEqual([204, ORIGIN]);
-    expect(asked.headers.get("access-control-allow-headers")).toContain("Token");
-    for (const request of [`GET ${api.key}`, `PUT ${api.key}`, `GET ${api.key}`, `DELETE ${api.key}?cas=x`]) {
-      const { headers } = await from(request);
-      expect([request, headers.get("access-control-allow-origin")]).toEqual([request, ORIGIN]);
-      expect(headers.get("vary")).toContain("Origin");
-    }
-    expect((await from(`GET ${api.key}`, "https://evil.example")).headers.has("access-control-allow-origin")).toBe(
-      false,
-    );
-    const stranger = await from(api.post, "https://evil.example");
-    expect([stranger.status, api.says(stranger)]).toEqual([403, true]);
-    expect((await from(api.post)).status).not.toBe(403);
-  });
-
-  test("counts requests by route, and operations on keys by kind", async () => {
-    const agent = await startAgent();
-    const session = (await agent.call("POST /sessions", { ttl: "1h" })).body.id;
-    for (const [operation, [request, body]] of Object.entries(api.operations)) {
-      const counted = async () => {
-        const { text } = await agent.call("GET /metrics");
-        return Number(
-          new RegExp(`^konsul_kv_operations_total\\{operation="${operation}"\\} (\\d+)$`, "m").exec(text)?.[1],
-        );
-      };
-      const before = await counted();
-      expect([operation, (await agent.call(request.replace("SESSION", session), body)).status]).toEqual([
-        operation,
-        200,
-      ]);
-      expect([operation, await counted()]).toEqual([operation, before + 1]);
-    }
-    const { text } = await agent.call("GET /metrics");
-    expect(text).toContain(`konsul_http_requests_total{method="GET",route="${api.route}",status="200"}`);
-    expect(text).toMatch(/^konsul_http_requests_in_flight 1$/m);
-  });
-
-  test("continues the trace of its client", async () => {
-    const receiver = startOtlpReceiver();
-    const agent = await startAgent({ "tracing.enabled": true, "tracing.endpoint": receiver.endpoint });
-    const headers = { traceparent: `00-${TRACE}-b7ad6b7169203331-01` };
-    expect((await agent.call(`PUT ${api.key}`, "1", headers)).status).toBe(200);
-    const named = (name: string) => receiver.spans.find((span) => span.name === name && span.traceId === TRACE);
-    await until(
-      "the spans are exported",
-      () => named(`PUT ${api.route}`) !== undefined && named("raft.apply") !== undefined,
-    );
-    expect(named("raft.propose")?.parentSpanId).toBe(named(`PUT ${api.route}`)?.spanId ?? "none");
-    expect(named(`PUT ${api.route}`)?.fields).toMatchObject({ "http.response.status_code": 200 });
-    await receiver.stop();
-  });
-
-  test("gives each answer its request id, the client's own if there is one", async () => {
-    const agent = await startAgent();
-    for (const request of [`GET ${api.key}`, `PUT ${api.key}`, `GET ${api.key}`, `PUT ${api.key}?cas=x`]) {
-      expect((await agent.call(request, undefined, { "x-request-id": "mine" })).headers.get("x-request-id")).toBe(
-        "mine",
-      );
-      expect((await agent.call(request)).headers.get("x-request-id")).toMatch(/^[\da-f-]{36}$/);
-    }
-  });
-
-  test("refuses a client that asks too often, or lets too many reads wait", async () => {
-    const often = await untilRefused(await startAgent({ "http.rate_limit": 1 }), `GET ${api.key}`);
-    expect([api.says(often), Number(often.headers.get("retry-after"))]).toEqual([true, 1]);
-    const agent = await startAgent({ "limits.max_watchers_per_address": 1 });
-    await agent.call(`PUT ${api.key}`, "1");
-    const index = (await agent.call("GET /kv/a")).headers.get("x-konsul-index");
-    const waiting = `GET ${api.key}?index=${index}&wait=1m`;
-    const reads = [agent.call(waiting), agent.call(waiting)];
-    const refused = await Promise.race(reads);
-    expect([refused.status, api.says(refused)]).toEqual([429, true]);
-    await agent.call(`PUT ${api.key}`, "2");
-    expect(new Set((await Promise.all(reads)).map(({ status }) => status))).toEqual(new Set([200, 429]));
-  });
-
-  test("answers no foreign host name, and no host name that is none", async () => {
-    const { url } = await startAgent();
-    for (const [host, status] of [
-      ["evil.example", 403],
-      ["a b", 400],
-    ] as const) {
-      const answer = await rawRequest(url, [`GET ${api.key} HTTP/1.1`, `Host: ${host}`]);
-      expect([host, answer.status, answer.headers.has("x-request-id")]).toEqual([host, status, true]);
-    }
-  });
-
-  test("takes no compressed body and no part of one", async () => {
-    const agent = await startAgent();
-    for (const header of [{ "content-encoding": "gzip" }, { "content-range": "bytes 2-4/5" }]) {
-      const refused = await agent.call(`PUT ${api.key}`, "llo", header);
-      expect([refused.status, refused.headers.get("accept-encoding"), api.says(refused)]).toEqual([
-        415,
-        "identity",
-        true,
-      ]);
-    }
-    expect((await agent.call(`GET ${api.key}`)).status).toBe(404);
-  });
-
-  test("says so on a node that was removed", async () => {
-    const { leader, followers } = await startCluster({ data_dir: temporaryFolder() });
-    const [gone] = followers;
-    const id = (await gone.call("GET /cluster/attention")).body.server;
-    expect((await leader.call(`DELETE /cluster/leave/${id}`)).status).toBe(200);
-    await until("the node is not ready", async () => (await gone.call("GET /health/ready")).status, {
-      is: (latest) => latest !== 200,
+describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, start]) => [name, at, api, start])))(
+  "%s %s",
+  (_name, _place, api, start) => {
+    test("logs each denial and each operator action, with the actor and without a secret", async () => {
+      const { agent, server } = await start({ "acl.enabled": true, log_level: "info" });
+      const { secret, accessor_id: actor } = (await agent.call("POST /acl/bootstrap")).body;
+      expect((await send(agent, api.get, { "x-request-id": "denied-1" })).status).toBeOneOf([401, 403]);
+      expect(server.log()).toMatch(new RegExp(`WARN.*Access was denied.*path=${pathOf(api.get)}.*=denied-1`));
+      const allowed = [api.put, api.get, ...(api.operator === undefined ? [] : [api.operator])];
+      for (const request of allowed) expect((await send(agent, request, bearer(secret))).status).toBe(200);
+      const actions = server.log().match(/Operator action.*path=\S+ actor=\S+/g) ?? [];
+      expect(actions).toEqual(allowed.slice(2).map((one) => expect.stringContaining(`${pathOf(one)} actor=${actor}`)));
+      expect(agent.log() + server.log()).not.toContain(secret);
     });
-    for (const method of ["GET", "PUT", "DELETE"]) {
-      const refused = await gone.call(`${method} ${api.key}`);
-      expect([method, refused.status, api.says(refused)]).toEqual([method, api.unable, true]);
-      expect(refused.text).toContain("removed from the cluster");
-    }
-  });
 
-  test("says so on a node that does not serve yet", async () => {
-    const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "settings", text: "{}" } });
-    const app = composeStarting(() => WAITING_FOR_CLUSTER, config.value);
-    const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });
-    for (const method of ["GET", "PUT", "DELETE"]) {
-      const url = `http://127.0.0.1:${server.port}`;
-      const refused = await call(url, `${method} ${api.key}`, undefined, { "x-request-id": "mine" });
-      expect([method, refused.status, api.says(refused)]).toEqual([method, api.unable, true]);
-      expect([refused.headers.get("x-request-id"), refused.headers.get("retry-after")]).toEqual(["mine", "1"]);
-    }
-    await server.stop(true);
-  });
+    test("audits writes with their keys, and denials, but no reads and no heartbeats", async () => {
+      const file = join(temporaryFolder(), "audit.log");
+      const { agent } = await start({ "acl.enabled": true, "audit.file": file });
+      const root = bearer((await agent.call("POST /acl/bootstrap")).body.secret);
+      const session = (await agent.call("POST /sessions", { ttl: "1h" }, root)).body.id;
+      for (const request of [api.put, api.get, api.get, api.heartbeat(session)])
+        expect((await send(agent, request, root)).status).toBe(200);
+      const { status } = await send(agent, api.get, { "x-request-id": "last" });
+      const text = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
+      await until("the denial is audited", text, { is: (all) => all.includes('"last"') });
+      const lines = text().trim().split("\n").slice(2);
+      expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+        { path: pathOf(api.put), status: 200, keys: ["a"] },
+        { path: pathOf(api.get), status },
+      ]);
+    });
 
-  test("takes HEAD where it takes GET, and OPTIONS names the methods", async () => {
-    const agent = await startAgent();
-    expect((await agent.call(`HEAD ${api.key}`)).status).toBe(404);
-    await agent.call(`PUT ${api.key}`, "1");
-    const head = await agent.call(`HEAD ${api.key}`);
-    expect([head.status, head.text, head.headers.get("content-type")]).toEqual([200, "", "application/json"]);
-    const options = await agent.call(`OPTIONS ${api.key}`);
-    expect([options.status, options.headers.get("allow")]).toEqual([api.optionsOfKey, expect.stringContaining("PUT")]);
-  });
+    test("denies a token that is deleted while its request body is still being sent", async () => {
+      const { agent } = await start({ "acl.enabled": true });
+      const root = bearer((await agent.call("POST /acl/bootstrap")).body.secret);
+      const other = (await agent.call("POST /acl/tokens", { policies: ["global-management"] }, root)).body;
+      const begin = (line: string, body: string | Uint8Array, length = `Content-Length: ${body.length}`) =>
+        beginRequest(agent, [line, other.secret, length], body);
+      const [line, value] = api.put;
+      const unfinished = [
+        begin(line, value),
+        begin(line, `${value.length.toString(16)}\r\n${value}\r\n0\r\n\r\n`, "Transfer-Encoding: chunked"),
+      ];
+      if (api.operator !== undefined) {
+        const backup = await (await fetch(`${agent.url}${api.backups}`, { headers: root })).bytes();
+        unfinished.push(begin(api.operator[0], JSON.stringify(api.operator[1]).padEnd(30)));
+        unfinished.push(begin(`PUT ${api.backups}`, backup));
+      }
+      await until("the requests are in flight", async () => metric(agent, "konsul_http_requests_in_flight", root), {
+        equals: unfinished.length + 1,
+      });
+      expect((await agent.call(`DELETE /acl/tokens/${other.accessor_id}`, undefined, root)).status).toBe(200);
+      const statuses = await Promise.all(unfinished.map(async (finish) => finish()));
+      expect(statuses).toEqual(unfinished.map(() => api.statuses.unknownToken));
+      expect((await agent.call("GET /kv/a", undefined, root)).status).toBe(404);
+      expect((await agent.call("GET /acl/tokens", undefined, root)).body.tokens).toHaveLength(1);
+    });
+
+    test("allows the configured origins, and rejects a POST from any other", async () => {
+      const { agent } = await start({ "http.cors_origins": [ORIGIN] });
+      const from = async (request, origin = ORIGIN, more = {}) => send(agent, request, { origin, ...more });
+      const preflight = await from([`OPTIONS ${pathOf(api.put)}`], ORIGIN, { "access-control-request-method": "PUT" });
+      expect([preflight.status, preflight.headers.get("access-control-allow-origin")]).toEqual([204, ORIGIN]);
+      expect(preflight.headers.get("access-control-allow-headers")).toContain("Token");
+      for (const request of [api.get, api.put, api.get, api.invalid]) {
+        const { headers } = await from(request);
+        expect([request, headers.get("access-control-allow-origin")]).toEqual([request, ORIGIN]);
+        expect(headers.get("vary")).toContain("Origin");
+      }
+      expect((await from(api.get, "https://evil.example")).headers.has("access-control-allow-origin")).toBe(false);
+      const stranger = await from(api.post, "https://evil.example");
+      expect([stranger.status, api.isOwnError(stranger)]).toEqual([403, true]);
+      expect((await from(api.post)).status).not.toBe(403);
+    });
+
+    test("counts requests by route, and operations on keys by kind", async () => {
+      const { agent, server } = await start();
+      const session = (await agent.call("POST /sessions", { ttl: "1h" })).body.id;
+      for (const [operation, [line, body]] of Object.entries(api.operations)) {
+        const counted = async () => metric(server, `konsul_kv_operations_total{operation="${operation}"}`);
+        const before = await counted();
+        const { status } = await agent.call(line.replace("SESSION", session), body);
+        expect([operation, status, await counted()]).toEqual([operation, 200, before + 1]);
+      }
+      const labels = `method="${api.put[0].split(" ")[0]}",route="${api.routeOfPut}",status="200"`;
+      expect(await metric(agent, `konsul_http_requests_total{${labels}}`)).toBeGreaterThan(0);
+      expect(await metric(agent, "konsul_http_requests_in_flight")).toBe(1);
+    });
+
+    test("continues the trace of its client", async () => {
+      const receiver = startOtlpReceiver();
+      const { agent } = await start({ "tracing.enabled": true, "tracing.endpoint": receiver.endpoint });
+      expect((await send(agent, api.put, { traceparent: `00-${TRACE}-b7ad6b7169203331-01` })).status).toBe(200);
+      const named = (name: string) => receiver.spans.find((span) => span.name === name && span.traceId === TRACE);
+      const request = () => named(`${api.put[0].split(" ")[0]} ${api.routeOfPut}`);
+      await until("the spans are exported", () => request() !== undefined && named("raft.apply") !== undefined);
+      expect(named("raft.propose")?.parentSpanId).toBe(request().spanId);
+      expect(request().fields).toMatchObject({ "http.response.status_code": 200 });
+      await receiver.stop();
+    });
+
+    test("returns a request id, rejects foreign and invalid hosts, and encoded bodies", async () => {
+      const { agent } = await start();
+      for (const header of [{ "content-encoding": "gzip" }, { "content-range": "bytes 2-4/5" }]) {
+        const rejected = await send(agent, api.put, header);
+        expect([rejected.status, rejected.headers.get("accept-encoding")]).toEqual([api.statuses.encoded, "identity"]);
+        expect(api.isOwnError(rejected)).toBe(true);
+      }
+      expect((await agent.call("GET /kv/a")).status).toBe(404);
+      for (const request of [api.get, api.put, api.get, api.invalid]) {
+        expect((await send(agent, request, { "x-request-id": "mine" })).headers.get("x-request-id")).toBe("mine");
+        expect((await send(agent, request)).headers.get("x-request-id")).toMatch(/^[\da-f-]{36}$/);
+      }
+      for (const [host, status] of Object.entries({ "evil.example": 403, "a b": 400 })) {
+        const response = await rawRequest(agent.url, [`${api.get[0]} HTTP/1.1`, `Host: ${host}`]);
+        expect([host, response.status, response.headers.has("x-request-id")]).toEqual([host, status, true]);
+      }
+    });
+
+    test("applies the rate limit, but not to heartbeats", async () => {
+      const { agent } = await start({ "http.rate_limit": 1 });
+      const burst = async (request) => Promise.all(Array.from({ length: 20 }, async () => send(agent, request)));
+      const rejected = await until("a read is rejected", async () =>
+        (await burst(api.get)).find(({ status }) => status === 429),
+      );
+      expect([api.isOwnError(rejected), rejected.headers.get("retry-after")]).toEqual([true, "1"]);
+      expect((await burst(api.heartbeat(crypto.randomUUID()))).map(({ status }) => status)).not.toContain(429);
+    });
+
+    test("limits the blocking requests of one address, and frees the slot of one that ends", async () => {
+      const { agent, server } = await start({ "limits.max_watchers_per_address": 5 });
+      await send(agent, api.put);
+      const connections = await metric(server, "konsul_agent_connections");
+      for (let round = 0; round < 2; round += 1) {
+        const waiting = await Promise.all(Array.from({ length: 20 }, async () => api.wait(agent)));
+        let rejected = 0;
+        for (const one of waiting) void one.rejected.then((isRejected) => (rejected += Number(isRejected)));
+        await until("all but five are rejected", () => rejected, { equals: 15 });
+        await until("five wait", async () => metric(server, "konsul_watchers"), { equals: 5 });
+        // A client agent sends them all over the connection that it has.
+        expect(await metric(server, "konsul_agent_connections")).toBe(connections);
+        for (const one of waiting) one.close();
+        await until("none waits", async () => metric(server, "konsul_watchers"), { equals: 0 });
+      }
+    });
+
+    test.if(api.optionsOfKey !== undefined)("handles HEAD like GET, and OPTIONS lists the methods", async () => {
+      const { agent } = await start();
+      const path = pathOf(api.get);
+      expect((await agent.call(`HEAD ${path}`)).status).toBe(404);
+      await send(agent, api.put);
+      const head = await agent.call(`HEAD ${path}`);
+      expect([head.status, head.text, head.headers.get("content-type")]).toEqual([200, "", "application/json"]);
+      const { status, headers } = await agent.call(`OPTIONS ${path}`);
+      expect([status, headers.get("allow")]).toEqual([api.optionsOfKey, expect.stringContaining("PUT")]);
+    });
+  },
+);
+
+/** A proxy to a peer port. It closes the connection that carries the next request with the id `cut`, unforwarded. */
+function startCutter(target: number) {
+  const cutter = { isArmed: false, port: freePorts(1)[0] };
+  const server = createServer((near) => {
+    const far = connect(target, "127.0.0.1");
+    const close = () => [near, far].forEach((socket) => socket.destroy());
+    for (const socket of [near, far]) socket.on("error", close).on("close", close);
+    far.pipe(near);
+    near.on("data", (bytes: Buffer) => {
+      if (!cutter.isArmed || !bytes.includes("cut-this-request")) return void far.write(bytes);
+      cutter.isArmed = false;
+      close();
+    });
+  }).listen(cutter.port, "127.0.0.1");
+  return Object.assign(cutter, { [Symbol.dispose]: () => void server.close() });
+}
+
+test.each(EACH)("%s: a client agent that loses its server retries a read, but not a write", async (_, api) => {
+  const [port] = freePorts(1);
+  using cutter = startCutter(port);
+  const addresses = { "raft.bind_addr": `127.0.0.1:${port}`, "raft.advertise_addr": `127.0.0.1:${cutter.port}` };
+  const { agent } = await PLACES["through a client agent"](addresses);
+  const sendAndCut = async (request) => {
+    await until("the agent has a server", async () => (await agent.call("GET /health/ready")).status === 200);
+    cutter.isArmed = true;
+    const response = await send(agent, request, { "x-request-id": "cut-this-request" });
+    expect(cutter.isArmed).toBe(false);
+    return response;
+  };
+  expect((await sendAndCut(api.put)).text).toMatch(api.unknownOutcome);
+  await until("the write is not sent again", async () => (await agent.call("GET /kv/a")).status, { equals: 404 });
+  await send(agent, api.put);
+  // On a busy machine the next connection may come too late for the retry.
+  await until("a read survives", async () => (await sendAndCut(api.get)).status, { equals: 200 });
+});
+
+test("no API proposes a write whose client gave up during an election", async () => {
+  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
+  const settings = { ...timeouts, data_dir: temporaryFolder(), "etcd.port": 1, follower_writes: "forward" };
+  const { leader, followers } = await startCluster(settings);
+  const [other, agent] = followers;
+  await other.stop();
+  await leader.stop();
+  await until("no leader is known", async () => (await agent.call("GET /cluster/leader")).status !== 200);
+  const abort = new AbortController();
+  let ended = 0;
+  for (const [, { put }] of EACH) {
+    const sent = { method: put[0].split(" ")[0], body: put[1], signal: abort.signal };
+    void fetch(agent.url + pathOf(put), sent).then(() => (ended += 1), String);
+  }
+  const inFlight = async () => metric(agent, "konsul_http_requests_in_flight");
+  await until("the writes wait, or were rejected", async () => (await inFlight()) + ended, { equals: EACH.length + 1 });
+  abort.abort();
+  await other.again();
+  await until("there is a leader", async () => (await agent.call("PUT /kv/other", "1")).status, { equals: 200 });
+  await until("the writes have ended", inFlight, { equals: 1 });
+  expect((await agent.call("GET /kv/a?consistent")).status).toBe(404);
+});
+
+test("every API rejects requests on a server that was removed", async () => {
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), "etcd.port": 1 });
+  const [gone] = followers;
+  const id = (await gone.call("GET /cluster/attention")).body.server;
+  expect((await leader.call(`DELETE /cluster/leave/${id}`)).status).toBe(200);
+  await until("the server is not ready", async () => (await gone.call("GET /health/ready")).status !== 200);
+  for (const [, api] of EACH)
+    for (const request of [api.get, api.put]) {
+      const rejected = await send(gone, request);
+      expect([request, rejected.status, api.isOwnError(rejected)]).toEqual([request, api.statuses.unavailable, true]);
+      expect(rejected.text).toContain("removed from the cluster");
+    }
+});
+
+test.each(EACH)("%s rejects requests on a node that does not serve yet", async (_, api) => {
+  const app = composeStarting(() => WAITING_FOR_CLUSTER, CONFIG);
+  const server = startHttpServer(app, { host: "127.0.0.1", port: 0 });
+  for (const [line, body] of [api.get, api.put]) {
+    const rejected = await call(`http://127.0.0.1:${server.port}`, line, body, { "x-request-id": "mine" });
+    expect([line, rejected.status, api.isOwnError(rejected)]).toEqual([line, api.statuses.unavailable, true]);
+    expect([rejected.headers.get("x-request-id"), rejected.headers.get("retry-after")]).toEqual(["mine", "1"]);
+  }
+  await server.stop(true);
 });

@@ -61,8 +61,7 @@ async function exchange(route, requests, send): Promise<Exchange[]> {
     const sent: Exchange[] = requests.slice(at, at + AT_ONCE).map(send);
     const ended = Promise.all(sent.map((one) => one.ended)).then(() => true);
     const listen = async () => Promise.race([ended, Bun.sleep(LISTEN_MS)]);
-    const mayWait =
-      route.takesLong === true || route.path.endsWith("/monitor") || route.query.some(({ name }) => name === "hash");
+    const mayWait = route.mayWait || route.path.endsWith("/monitor") || route.query.some(({ name }) => name === "hash");
     if (!mayWait) await Promise.all(sent.map(({ begun }) => begun));
     if ((mayWait || sent.some(({ isStream }) => isStream)) && (await listen()) !== true) {
       await planter.keys();

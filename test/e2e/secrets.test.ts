@@ -52,7 +52,7 @@ test("no secret is in logs, metrics, errors and configuration", async () => {
     expect(at === -1 ? "" : all.slice(Math.max(0, at - 200), at + 50)).toBe("");
   }
   expect(all).toContain("Access was denied");
-  expect(all).toContain("An operator's action");
+  expect(all).toContain("Operator action");
 });
 
 test("a token for an agent on this machine goes to no proxy", async () => {

@@ -25,6 +25,7 @@ function fill(text: string, values: Values) {
 /** Sends a recorded request. `values` keeps the parts of the answer that later requests need. */
 export async function ask(row, values: Values) {
   const [method, path] = fill(row.do, values).split(/ (.*)/s);
+  if (method === "READ") return jsonLinesOf(join(values.dir, path));
   const isJson = isObject(row.body);
   const headers = Object.entries(row.headers ?? {}).map(([name, value]) => [name, fill(String(value), values)]);
   const body = sentBody(row, values);
@@ -36,9 +37,15 @@ export async function ask(row, values: Values) {
     ...(body === undefined ? {} : { body }),
   });
   const text = row.until === undefined ? await answer.text() : await textUntil(answer, row.until);
-  const found = { status: answer.status, headers: answer.headers, body: bodyOf(answer, text) };
+  const found = { status: answer.status, headers: answer.headers, body: bodyOf(answer, text, row.until !== undefined) };
   for (const [name, field] of Object.entries<string>(row.save ?? {})) values[name] = String(valueAt(found.body, field));
   return found;
+}
+
+/** A file of JSON lines, in the form of a response. */
+function jsonLinesOf(file: string) {
+  const entries = readFileSync(file, "utf8").trim().split("\n").map(parse);
+  return { status: 200, headers: new Headers(), body: { entries } };
 }
 
 function sentBody({ body, file, repeat }, values: Values) {
@@ -61,12 +68,13 @@ async function textUntil(answer: Response, wanted: string) {
   return text;
 }
 
-function bodyOf({ headers }: Response, text: string) {
+function bodyOf({ headers }: Response, text: string, isStream: boolean) {
   const type = headers.get("content-type") ?? "";
   if (type.startsWith("text/event-stream")) {
     const events = text.matchAll(/^event: (.*)\n(?:id: .*\n)?data: (.*)$/gm);
     return { entries: Array.from(events, ([, name, data]) => ({ name, data: parse(data) })) };
   }
+  if (isStream && type.includes("json")) return { entries: text.trim().split("\n").map(parse) };
   const json = type.includes("json") ? parse(text) : undefined;
   if (json?.openapi !== undefined) return describedApi(json);
   if (json !== undefined) return json;

@@ -14,9 +14,10 @@ export async function startAskedAgents(release: Release) {
   cpSync(unpackFolders(release), join(dir, "offline"), { recursive: true });
   mkdirSync(join(dir, "bin"));
   symlinkSync(KONSUL, join(dir, "bin", "consul"));
-  const [dns, json] = freePorts(2);
+  const [dns, json, machine, peerPort] = freePorts(4);
   const native = async (...flags: string[]) => {
-    const own = [`--data-dir=${temporaryFolder("promises")}`, `--node-name=${release.node}`, ...flags];
+    const name = flags.includes("--client") ? "app-1" : release.node;
+    const own = [`--data-dir=${temporaryFolder("promises")}`, `--node-name=${name}`, ...flags];
     return (await startAgent(own, { KONSUL_DNS_PORT: "0" })).url;
   };
   const open = "--checks-allow=127.0.0.0/8";
@@ -35,25 +36,55 @@ export async function startAskedAgents(release: Release) {
       json: await startAsConsul(dir, "agent.json", json),
     });
   }
+  const etcdUrls: Values = {};
+  if (release.recordedOn !== undefined) {
+    const withEtcd = async (name: string, ...flags: string[]) => {
+      const [port] = freePorts(1);
+      etcdUrls[`${name}_etcd`] = `http://127.0.0.1:${port}`;
+      return native(`--etcd-port=${port}`, ...flags);
+    };
+    const peer = `127.0.0.1:${peerPort}`;
+    const server = ["--bootstrap", "--node-id=hub", `--raft-bind-addr=${peer}`, "--join-token=for-servers"];
+    const client = ["--client", `--join=${peer}`, "--join-token=for-machines", "--machine-leave=no"];
+    const services = `--machine-services=${join(dir, "machine.yaml")}`;
+    Object.assign(agents, {
+      past: await native(open, `--audit-file=${join(dir, "audit.jsonl")}`),
+      guarded4: await withEtcd("guarded4", "--acl-enabled", `--audit-file=${join(dir, "audit4.jsonl")}`),
+      keys: await native(open),
+      etcd: await withEtcd("etcd", open),
+      hub: await native(open, ...server, "--agents-join-tokens=for-machines", "--agents-ttl=1h"),
+      machine: await withEtcd("machine", ...client, services, `--dns-port=${machine}`),
+      machine2: await startAsConsul(dir, "machine.hcl", -1, `-retry-join=${peer}`),
+    });
+    await untilConnected(agents.hub, 2);
+  }
   const cluster = release.folders.find(({ name }) => name === "three-clean");
   const three = (await openOldFolder(release, cluster)).map(({ url }) => url);
   const deadhost = `127.0.0.1:${hangingUp().port}`;
   const { port } = new URL(agents.url);
   return {
     urls: [...Object.values(agents), ...three],
-    dnsPorts: { dns, json },
-    values: { ...agents, ...(await rolesOf(three)), dir, port, deadhost, dead: `http://${deadhost}` },
+    dnsPorts: { dns, json, machine },
+    values: { ...agents, ...etcdUrls, ...(await rolesOf(three)), dir, port, deadhost, dead: `http://${deadhost}` },
   };
 }
 
-async function startAsConsul(dir: string, file: string, dnsPort: number) {
+async function startAsConsul(dir: string, file: string, dnsPort: number, ...own: string[]) {
   const [port] = freePorts(1);
   const flags = [`-config-file=${join(dir, file)}`, `-http-port=${port}`, `-dns-port=${dnsPort}`];
   const more = { isReadyAwaited: false, executable: join(dir, "bin", "consul") };
-  const agent = await startAgent([...flags, `-data-dir=${temporaryFolder("promises")}`], {}, more);
+  const agent = await startAgent([...flags, ...own, `-data-dir=${temporaryFolder("promises")}`], {}, more);
   const url = `http://127.0.0.1:${port}`;
   await untilReady(url, agent);
   return url;
+}
+
+export async function untilConnected(server: string, count: number, token = "") {
+  const machines = async () =>
+    (await (await fetch(`${server}/machines`, { headers: { "x-konsul-token": token } })).json()).machines;
+  await until("the client agents are connected", machines, {
+    is: (all) => all?.filter(({ state }) => state === "here").length === count,
+  });
 }
 
 function hangingUp() {

@@ -31,22 +31,37 @@ export function unpackFolders(release = RELEASES[0]) {
 }
 
 /** Starts the present executable on the recorded data of one node or of three, and answers when all are ready. */
-export async function openOldFolder(release: Release, { name, hasAcl, host }: OldFolder) {
+export async function openOldFolder(release: Release, folder: OldFolder) {
+  const { name, hasAcl, host, hasClientAgent, node = name } = folder;
   const all = unpackFolders(release);
   const common = (number: number) => [
-    `--node-name=${release.hasConsulApi ? `${name}-${number}` : release.node}`,
+    `--node-name=${release.hasConsulApi ? `${node}-${number}` : release.node}`,
     "--checks-allow=127.0.0.0/8",
     "--dns-port=0",
     ...(hasAcl ? ["--acl-enabled"] : []),
+    ...(release.recordedOn === undefined ? [] : ["--history-keep=8784h", `--etcd-port=${freePorts(1)[0]}`]),
+    // A slow start must not turn the client agent critical, which would end its sessions.
+    ...(hasClientAgent ? ["--agents-join-tokens=for-machines", "--agents-ttl=1h", "--agents-forget-after=8784h"] : []),
   ];
   if (host === undefined) return [await start(join(all, name), `127.0.0.1:${freePorts(1)[0]}`, common(1))];
   return Promise.all(
-    [1, 2, 3].map(async (number) => {
+    (hasClientAgent ? [1] : [1, 2, 3]).map(async (number) => {
       const ip = `127.0.26.${host + number}`;
       const peer = ["--raft", `--node-id=n${number}`, `--raft-bind-addr=${ip}:${PEER_PORT}`, "--join-token=released"];
       return start(join(all, `${name}-${number}`), `${ip}:${HTTP_PORT}`, [...common(number), ...peer, ...CALM]);
     }),
   );
+}
+
+/** Starts the client agent of a folder, and resolves when it responds. It needs no server for that. */
+export async function openOldClientAgent(release: Release, { name, host }: OldFolder) {
+  const [server, own] = [1, 2].map((number) => `127.0.26.${host + number}`);
+  const flags = ["--client", "--node-name=app-1", `--join=${server}:${PEER_PORT}`, "--join-token=for-machines"];
+  const directory = join(unpackFolders(release), `${name}-client`);
+  launchAgent([`--host=${own}`, `--port=${HTTP_PORT}`, `--data-dir=${directory}`, "--dns-port=0", ...flags]);
+  const url = `http://${own}:${HTTP_PORT}`;
+  await until("the client agent responds", async () => (await fetch(`${url}/health/live`).catch(() => undefined))?.ok);
+  return url;
 }
 
 async function start(folder: string, address: string, flags: readonly string[]) {

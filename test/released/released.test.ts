@@ -3,12 +3,12 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { cleanUp } from "../e2e/agent-process.ts";
 import { until } from "../until.ts";
 import { answerDifferences, ask, commandDifferences, metricsIn, runCommand, type Values } from "./answers.ts";
-import { startAskedAgents } from "./asked-agents.ts";
+import { startAskedAgents, untilConnected } from "./asked-agents.ts";
 import { uncorrected } from "./corrections.ts";
 import { askDns, dnsDifferences } from "./dns.ts";
-import { holdAddresses, openOldFolder } from "./old-folders.ts";
-import { recorded, recordedPath, RELEASES, type Release } from "./releases.ts";
-import { storedAt, storedDifferences } from "./stored.ts";
+import { holdAddresses, openOldClientAgent, openOldFolder } from "./old-folders.ts";
+import { hasHistory, recorded, recordedPath, RELEASES, type Release } from "./releases.ts";
+import { storedAt, storedAtClientAgent, storedDifferences } from "./stored.ts";
 
 let addresses: Bun.TCPSocketListener;
 
@@ -24,9 +24,18 @@ describe.each(RELEASES)("the data of $version", (release) => {
   afterAll(cleanUp);
 
   test.each(release.folders)("are whole in $name", async (folder) => {
+    const token = tokens[folder.name];
+    // It starts first, as a server would tell it of its services.
+    const client = folder.hasClientAgent ? await openOldClientAgent(release, folder) : undefined;
+    if (client !== undefined)
+      expect(storedDifferences(stored[`${folder.name}-client`], await storedAtClientAgent(client, token))).toEqual([]);
+    const was = Object.entries(stored[folder.name]).filter(
+      ([name]) => hasHistory(release) || !name.startsWith("history "),
+    );
     for (const { url } of await openOldFolder(release, folder)) {
-      const is = await storedAt(url, tokens[folder.name], release);
-      expect(uncorrected(release, storedDifferences(stored[folder.name], is))).toEqual([]);
+      if (client !== undefined) await untilConnected(url, 1, token);
+      const is = await storedAt(url, token, release);
+      expect(uncorrected(release, storedDifferences(Object.fromEntries(was), is))).toEqual([]);
     }
   });
 });
@@ -94,7 +103,7 @@ describe.each(RELEASES)("what $version promised", (release) => {
 
 /** A read that differs is asked again: on a busy machine a node tells less for a moment, as another one is late. */
 async function differencesOfRequest(release: Release, was, row, values: Values) {
-  let triesLeft = row.do.startsWith("GET ") ? 20 : 0;
+  let triesLeft = row.do.startsWith("GET ") || row.awaits !== undefined ? 20 : 0;
   const compare = async () => uncorrected(release, answerDifferences(was, await ask(row, values)));
   return until(`${row.do} is compared`, compare, {
     is: (found) => found.length === 0 || triesLeft-- === 0,
@@ -102,9 +111,9 @@ async function differencesOfRequest(release: Release, was, row, values: Values) 
   });
 }
 
-/** Sessions with their locks, events and servers stay with the cluster that a backup came from. */
+/** Sessions with their locks, events, servers and the history stay with the cluster that a backup came from. */
 const LEFT_BEHIND =
-  /^session|^membership|gone-with-session|v1-lock-2|^v1 (?:session|lock|event|node) |^v1 check \S+ serfHealth/;
+  /^(?:history|lease|etcd) |^session|^membership|gone-with-session|v1-lock-2|^v1 (?:session|lock|event|node) |^v1 check \S+ serfHealth/;
 const GIVEN_ANEW = new Set(["create_index", "modify_index", "lock_index", "session", "CreateIndex", "ModifyIndex"]);
 
 /** Restores a backup of the folder `one-clean`. */
@@ -118,6 +127,9 @@ async function restore(release: Release, file: string, route: string, token: str
       name,
       Object.fromEntries(Object.entries(value).filter(([field]) => !GIVEN_ANEW.has(field))),
     ]);
-  const is = await storedAt(new URL(route).origin, recorded(release, "tokens.json")["one-clean"], release);
+  const is = await storedAt(new URL(route).origin, recorded(release, "tokens.json")["one-clean"], {
+    ...release,
+    recordedOn: undefined,
+  });
   return storedDifferences(Object.fromEntries(wanted), is).filter((line) => !line.endsWith("was not there"));
 }

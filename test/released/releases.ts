@@ -6,6 +6,10 @@ export interface OldFolder {
   readonly name: string;
   readonly hasAcl?: boolean;
   readonly host?: number;
+  /** It is one server, and a client agent at the next address. */
+  readonly hasClientAgent?: true;
+  /** How its node names begin, if not with `name`. */
+  readonly node?: string;
 }
 
 export interface Release {
@@ -15,6 +19,8 @@ export interface Release {
   /** The name of single nodes, which stands in recorded answers. */
   readonly node: string;
   readonly hasConsulApi: boolean;
+  /** From 0.3.0 on, servers have a history, etcd's API and client agents. The history expires a year after this day. */
+  readonly recordedOn?: string;
   readonly folders: readonly OldFolder[];
 }
 
@@ -45,7 +51,28 @@ export const RELEASES: readonly Release[] = [
       { name: "three-killed", hasAcl: true, host: 40 },
     ],
   },
+  {
+    version: "0.3.0",
+    commit: "49935f7",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2026-12-25",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-raised", hasAcl: true },
+      { name: "one-waiting", hasAcl: true, node: "one-clean" },
+      { name: "three-clean", host: 50 },
+      { name: "three-killed", hasAcl: true, host: 60 },
+      { name: "with-machine", hasAcl: true, host: 70, hasClientAgent: true },
+    ],
+  },
 ];
+
+/** `history.keep` is at most a year. */
+export function hasHistory({ recordedOn }: Release) {
+  return recordedOn !== undefined && Date.now() - Date.parse(recordedOn) < 360 * 86_400_000;
+}
 
 export function recordedPath({ commit }: Release, name = "") {
   return join(import.meta.dir, commit, name);

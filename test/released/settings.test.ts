@@ -68,7 +68,7 @@ function leaves(value, path = ""): string[] {
 
 /** The settings that an agent reports, without its ports. */
 async function taken(settings, from: "file" | "flags" | "variables" | "nothing") {
-  const [port, ...others] = freePorts(4);
+  const [port, ...others] = freePorts(5);
   const rows = from === "nothing" ? [] : good(settings, others).filter((row) => row.taken !== false);
   const given = {
     file: () => [`--config=${join(folder, fileOf(`${from}.json`, rows, "good"))}`],
@@ -119,7 +119,9 @@ describe.each(RELEASES)("the settings of $version", (release) => {
   });
 
   test("are right all together", () => {
-    const rows = good(settings, [26_997, 26_995, 26_996]).filter((row) => row.key !== "raft.bootstrap" && !row.alone);
+    const rows = good(settings, [26_997, 26_995, 26_996, 26_992]).filter(
+      (row) => row.key !== "raft.bootstrap" && !row.alone,
+    );
     expect(run(["config", "validate", fileOf("good.json", rows, "good")])).toMatchObject({ code: 0 });
   });
 

@@ -1,15 +1,19 @@
 import { createHash } from "node:crypto";
 import { until } from "../until.ts";
 import { parse } from "./answers.ts";
+import { hasHistory, type Release } from "./releases.ts";
 import { contains, shown } from "./shapes.ts";
 
 const LONG = 60;
 
-/** All data of a node, as clients see it, by names such as `key "a"`. */
-export async function storedAt(url: string, token: string | undefined, { hasConsulApi }): Promise<Record<string, any>> {
-  const get = async (path: string) => {
+function readerOf(url: string, token: string | undefined) {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  return async (path: string, body?: object) => {
     const read = async () => {
-      const answer = await fetch(`${url}${path}`, { headers: token === undefined ? {} : { "x-konsul-token": token } });
+      const answer = await fetch(`${url}${path}`, {
+        headers,
+        ...(body && { method: "POST", body: JSON.stringify(body) }),
+      });
       return { status: answer.status, text: await answer.text() };
     };
     // There may be no leader for a moment.
@@ -19,6 +23,11 @@ export async function storedAt(url: string, token: string | undefined, { hasCons
     if (status !== 200) throw new Error(`${path}: ${status} ${text.slice(0, 200)}`);
     return parse(text);
   };
+}
+
+/** All data of a node, as clients see it, by names such as `key "a"`. */
+export async function storedAt(url: string, token: string | undefined, release: Release): Promise<Record<string, any>> {
+  const get = readerOf(url, token);
   const all: Record<string, any> = {};
   for (let after: string | undefined = ""; after !== undefined;) {
     const page = await get(`/kv/?limit=100&consistent${after === "" ? "" : `&after=${encodeURIComponent(after)}`}`);
@@ -35,9 +44,52 @@ export async function storedAt(url: string, token: string | undefined, { hasCons
     for (const one of (await get("/acl/tokens")).tokens) all[`token ${one.accessor_id}`] = one;
     for (const policy of (await get("/acl/policies")).policies) all[`policy ${policy.name}`] = policy;
   }
-  if (hasConsulApi) Object.assign(all, await seenByConsul(get), token === undefined ? {} : await rightsOfConsul(get));
+  if (release.hasConsulApi)
+    Object.assign(all, await seenByConsul(get), token === undefined ? {} : await rightsOfConsul(get));
+  if (hasHistory(release)) Object.assign(all, await historyIn(get, all));
+  if (release.recordedOn !== undefined) Object.assign(all, await leasesAndMachines(get, all));
   const { index: _, ...membership } = await get("/cluster/config");
   return { ...all, membership, autopilot: await get("/cluster/autopilot") };
+}
+
+/** What a client agent knows from its own data directory. */
+export async function storedAtClientAgent(url: string, token: string) {
+  const get = readerOf(url, token);
+  const services = Object.entries(await get("/v1/agent/services")).map(([id, one]) => [`own service ${id}`, one]);
+  const checks = Object.entries(await get("/v1/agent/checks")).map(([id, one]) => [`own check ${id}`, one]);
+  return Object.fromEntries([...services, ...checks]);
+}
+
+/** Three keys mark the start of the recorded changes, a mistake among them, and their end. */
+async function historyIn(get, keys) {
+  const [since, mistake, end] = ["begin", "mistake", "end"].map(
+    (name) => keys[`key "released/past/${name}"`].modify_index,
+  );
+  const all = {
+    "history before the mistake": await get(`/kv/?prefix=released/past/&at=${mistake}`),
+    "history of what differs": await get(`/changes?differences&prefix=released/past/&since=${mistake}&until=${end}`),
+  };
+  for (const key of ["released/past/port", "released/past/host"])
+    all[`history of ${key}`] = await get(`/kv/${key}?versions`);
+  for (const change of (await get(`/changes?kind=all&since=${since}&until=${end}`)).changes)
+    all[`history at ${change.modify_index}: ${change.of} ${change.name} ${change.kind}`] = change;
+  return all;
+}
+
+async function leasesAndMachines(get, keys) {
+  const all = {};
+  const expiring = "released/for-a-year";
+  if (`key "${expiring}"` in keys)
+    all[`lease of ${expiring}`] = { hasEnd: "expires" in (await get(`/kv/${expiring}`)) };
+  const { kvs = [] } = await get("/v3/kv/range", { key: btoa("released/etcd/"), range_end: btoa("released/etcd0") });
+  for (const one of kvs) all[`etcd key ${atob(one.key)}`] = one;
+  for (const { ID } of (await get("/v3/lease/leases", {})).leases ?? []) {
+    const lease = await get("/v3/lease/timetolive", { ID, keys: true });
+    all[`etcd lease ${ID}`] = { ...lease, keys: lease.keys?.toSorted() };
+  }
+  for (const one of (await get("/machines")).machines)
+    all[`machine ${one.name}`] = { ...one, services: one.services.toSorted() };
+  return all;
 }
 
 async function seenByConsul(get) {

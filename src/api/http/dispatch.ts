@@ -30,7 +30,7 @@ export function createDispatch(context: Context, metrics: RequestMetrics, execut
     if (status === 401 || status === 403) {
       if (endpoint !== undefined) denials.note(`${method} ${target.path}`, logFields(incoming, status));
     } else if (effect !== "read" && endpoint?.isOperatorAction === true)
-      context.logger.info("An operator's action", logFields(incoming, status));
+      context.logger.info("Operator action", logFields(incoming, status));
     recordResponse(context, routed, incoming, status);
     return response;
   };

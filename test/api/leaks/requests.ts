@@ -20,11 +20,11 @@ const ETCD = [...METHODS, ...STREAMS.map((stream) => ({ ...stream, paths: [strea
 /** As the agent's route table gets them, hidden routes too. */
 export const ROUTES = apisOf({ acl: {}, etcd: { port: 1 }, tls: {}, hasSwagger: true, hasUi: false }).flatMap((api) => {
   const routes = [];
-  const add = (method, path, { takesLong }, described) =>
+  const add = (method, path, { takesLong, isStream, waits }, described) =>
     routes.push({
       method,
       path,
-      takesLong,
+      mayWait: takesLong === true || isStream === true || waits === true,
       query: Array.isArray(described?.query) ? described.query : [],
       hasBody: described?.body !== undefined,
     });
