@@ -12,7 +12,7 @@ export interface PolicyDetail {
 
 /** The fields of a token in Consul's API besides accessor, description and policies. */
 export interface TokenDetail {
-  /** This API gives it back to clients that may change access control. */
+  /** This API returns it to clients that may change the ACLs. */
   readonly secret: string;
   readonly createTime: string;
   readonly isLocal: boolean;
@@ -25,7 +25,7 @@ export interface TokenDetail {
   readonly isReadOnly: boolean;
 }
 
-/** The same policy always has the same ID, also one that the native API made. */
+/** The same policy always has the same ID, also one that the native API created. */
 export function policyId(acl: Pick<AclRows, "detail">, name: string): string {
   return policyDetail(acl, name)?.id ?? uuidOf(`policy/${name}`);
 }

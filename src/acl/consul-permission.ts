@@ -5,7 +5,7 @@ import type { AclNeed } from "../fsm/index.ts";
 export type Resource = "key" | "node" | "service" | "session" | "agent" | "event" | "operator" | "acl";
 export type Level = "read" | "list" | "write";
 
-/** A right on one name, or on all names that begin with a text. */
+/** A permission on one name, or on a prefix. */
 export interface ConsulPermission {
   readonly resource: Resource;
   readonly level: Level;
@@ -15,7 +15,7 @@ export interface ConsulPermission {
   readonly isImplied?: boolean;
 }
 
-/** The same right in the words of the rules that both APIs share. */
+/** The same permission in the terms of the native rules. */
 export function toNeed({ resource, level, name, isPrefix = false }: ConsulPermission): AclNeed {
   const scope = isPrefix ? { prefix: name } : { exact: name };
   const nameless = { exact: "" };

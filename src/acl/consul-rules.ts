@@ -53,7 +53,7 @@ export class Rules {
     return undefined;
   }
 
-  /** How the names begin for which a rule allows anything. */
+  /** The names and prefixes for which a rule allows anything. */
   *beginningsOf(resource: string): IterableIterator<string> {
     const start = `${resource}\0`;
     for (const rules of [this.#exact, this.#prefixes])
@@ -69,7 +69,7 @@ export class Rules {
 }
 
 /**
- * `isNew`: refuse what would have no effect. Rules that are stored already go on as they are. Letter case does not matter,
+ * `isNew`: reject what would have no effect. Stored rules stay valid. Letter case does not matter,
  * as in Consul. @throws SyntaxError
  */
 export function parseRules(text: string, isNew = false): readonly Rule[] {

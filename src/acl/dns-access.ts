@@ -6,13 +6,13 @@ const KNOWN_MAX = 100_000;
 
 /**
  * What DNS shows. It has no tokens, so the anonymous one decides, as it does for Consul's API: an instance needs the
- * right to read its service and its node. The native rules know no nodes: there the right for the service is enough,
- * and whoever may read all services may read the nodes.
+ * permission to read its service and its node. The native rules know no nodes: there the permission for the service is
+ * enough, and whoever may read all services may read the nodes.
  */
 export class DnsAccess {
   readonly #acl: () => AclQueries;
   readonly #isAllowedByDefault: boolean;
-  /** Decisions, until access control changes. */
+  /** Decisions, until the ACLs change. */
   readonly #known = new Map<string, boolean>();
   #version = -1;
   /** DNS shows services alone, which need `service:read`. */

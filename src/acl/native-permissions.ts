@@ -5,8 +5,8 @@ import type { ConsulPermission } from "./consul-permission.ts";
 import { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
 
 /**
- * Whether a token has a right of the native API. Consul's rules decide it as they do for Consul's API: the native rules
- * cannot say that a longer name wins.
+ * Whether a token has a permission of the native API. Consul's rules decide it as they do for Consul's API: the native
+ * rules cannot say that a longer name wins.
  */
 export function hasPermission(
   acl: AclQueries,
@@ -37,7 +37,7 @@ export function reachOf(
   };
 }
 
-/** Whether a backup contains secrets: only tokens that were made through Consul's API are stored with theirs. */
+/** Whether a backup contains secrets: only tokens that were created through Consul's API are stored with theirs. */
 function hasSecrets(acl: AclQueries): boolean {
   return acl.tokens().some(([accessor]) => (tokenDetail(acl, accessor)?.secret ?? "") !== "");
 }
@@ -64,11 +64,11 @@ function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
   }
 }
 
-/** What the rules of a token open. */
+/** What the rules of a token allow. */
 export interface Reach {
   /** The name of the rules: equal ones have the same. */
   readonly rules: string;
-  /** How the names begin of which the token may know something. */
+  /** The prefixes under which the token may read something. */
   readonly beginnings: readonly string[];
   /** Whether these rules allow it, also after the token has got others. */
   readonly may: (need: AclNeed) => boolean;

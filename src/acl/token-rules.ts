@@ -5,14 +5,14 @@ import { Rules, type RuleLevel } from "./consul-rules.ts";
 
 const KNOWN_MAX = 10_000;
 
-/** What decides the rights of a token. */
+/** What decides the permissions of a token. */
 export type TokenPolicies = Pick<AclIdentity, "accessor" | "policies">;
 
-/** The rules of one token, which never change: a change of access control makes new ones. */
+/** The rules of one token, which never change: a change of the ACLs makes new ones. */
 class HeldRules {
   readonly #rules: Rules;
   readonly #texts: readonly string[];
-  /** The rules of policies that the native API made. */
+  /** The rules of policies that the native API created. */
   readonly #native: AclIdentity["rules"];
   #name: string | undefined;
 
@@ -28,7 +28,7 @@ class HeldRules {
     return this.#name;
   }
 
-  /** How the names begin for which a rule allows something. Another rule may deny it. */
+  /** The names and prefixes for which a rule allows something. Another rule may deny it. */
   *beginningsOf(consul: ConsulPermission["resource"], native: AclNeed["resource"]): IterableIterator<string> {
     yield* this.#rules.beginningsOf(consul);
     yield* beginningsIn(this.#native, native);
@@ -57,7 +57,7 @@ export function tokenRulesOf(acl: AclQueries): TokenRules {
   return made;
 }
 
-/** The rights of tokens by Consul's rules. The rules of each token are parsed once, until access control changes. */
+/** The permissions of tokens by Consul's rules. The rules of each token are parsed once, until the ACLs change. */
 class TokenRules {
   readonly #acl: AclQueries;
   readonly #known = new Map<string, HeldRules>();

@@ -13,13 +13,13 @@ import { untilReadable } from "./until-readable.ts";
 /** The policies and tokens that a change may follow from, each by its name. */
 export type AclLook = Pick<AclRows, "policy" | "token" | "detail">;
 
-/** Gives the changes, from what `look` shows and from nothing else in access control. It may be called several times. */
+/** Gives the changes, from what `look` shows and from nothing else in the ACLs. It may be called several times. */
 export type ComputeAcl = (look: AclLook) => readonly [AclChange, ...AclChange[]];
 
 /**
- * Makes changes that follow from the present tokens and policies, in one entry. If another change of the same ones comes
- * first, they are computed again. So no right comes back that was just taken away. Before cluster version 3, each is an
- * entry of its own, without this protection. @throws ApiError
+ * Makes changes that follow from the present tokens and policies, in one entry. If another change of the same ones
+ * comes first, they are computed again. So a permission that was just revoked does not come back. Before cluster
+ * version 3, each is an entry of its own, without this protection. @throws ApiError
  */
 export async function editAcl(
   { replica }: Pick<Context, "replica">,

@@ -15,15 +15,15 @@ import { readFailure } from "./failures.ts";
 
 export interface AclOptions {
   readonly isEnabled: boolean;
-  /** Whether a request is allowed if no rule covers it. Rights over access control itself always need a rule. */
+  /** Whether a request is allowed if no rule covers it. Permissions over the ACLs themselves always need a rule. */
   readonly isAllowedByDefault: boolean;
   /**
-   * A node that has not heard a leader for longer may not know of rights that were taken away: then it answers operators
+   * A node without leader contact for longer may not know of revoked permissions: then it serves operators
    * alone.
    */
   readonly staleMsMax: number;
   readonly isMetricsPublic: boolean;
-  /** Not empty: the first leader makes a token with this secret. */
+  /** Not empty: the first leader creates a token with this secret. */
   readonly initialManagementToken: string;
 }
 
@@ -34,22 +34,22 @@ export interface CallerContext {
 }
 
 interface Check {
-  /** @throws Failure if the rights of the caller do not suffice */
+  /** @throws Failure if the permissions of the caller do not suffice */
   readonly decide: (identity: AclIdentity) => void;
   /** The request is about the cluster, and not about the data that users keep in it. */
   readonly isOfCluster: boolean;
 }
 
-/** A token with this right can give itself every other one. */
+/** A token with this permission can give itself every other one. */
 const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
 
-/** A new leader makes the first token within this time. */
+/** A new leader creates the bootstrap token within this time. */
 const FIRST_TOKEN_MS = 7000;
 const ASK_AGAIN_MS = 50;
 
 /**
  * The caller of one request, in any API: the identity of its token, from this node's own state, and all that it was
- * allowed to do. While access control is off, any token is accepted and ignored, because many clients always send one.
+ * allowed to do. While ACLs are disabled, any token is accepted and ignored, because many clients always send one.
  */
 export class Caller {
   readonly #context: CallerContext;
@@ -61,11 +61,11 @@ export class Caller {
   readonly #demanded: (readonly AclNeed[])[] = [];
   /** The rules of the last decision that allowed the request. */
   #allowing: Reach | undefined;
-  /** The version of access control at the last decision. */
+  /** The version of the ACLs at the last decision. */
   #version = -1;
   /** When the token of the last decision expires; 0: never. */
   #expiresAt = 0;
-  /** This node does not know the present rights, and no leader could tell it. */
+  /** This node does not know the present permissions, and no leader could tell it. */
   #unheard: ApiError | undefined;
   #isDecided = false;
   /** Who looks at what this token sees; undefined: the request is the token's own. */
@@ -93,12 +93,12 @@ export class Caller {
     return seen;
   }
 
-  /** Access control is off: every request is allowed. */
+  /** ACLs are disabled: every request is allowed. */
   get isOff(): boolean {
     return !this.#context.access.isEnabled;
   }
 
-  /** Whether the rights have been checked. An answer without a check is a bug in this program. */
+  /** Whether the permissions have been checked. A response without a check is a bug in this program. */
   get isDecided(): boolean {
     return this.#isDecided;
   }
@@ -113,7 +113,7 @@ export class Caller {
     return this.isOff ? "anybody" : (this.accessor ?? "unknown");
   }
 
-  /** Undefined: access control is off, or the token is not known here. */
+  /** Undefined: ACLs are disabled, or the token is not known here. */
   get accessor(): string | undefined {
     return this.isOff ? undefined : this.identity?.accessor;
   }
@@ -124,14 +124,15 @@ export class Caller {
     return this.#secretHash === undefined ? acl.anonymous() : acl.identify(this.#secretHash);
   }
 
-  /** For routes that need no right. */
+  /** For routes that need no permission. */
   open(): void {
     this.#isDecided = true;
   }
 
   /**
-   * Runs `work`, which asks for rights before it does anything else. If this node may not know the caller's rights yet,
-   * it first catches up with the leader. Without that there is no promise. @throws Failure (or rejects with one)
+   * Runs `work`, which checks permissions before it does anything else. If this node may not know the caller's
+   * permissions yet, it first catches up with the leader. Without that there is no promise. @throws Failure (or rejects
+   * with one)
    */
   whenKnown<T>(work: () => T | Promise<T>): T | Promise<T> {
     const ready = this.#prepare();
@@ -141,14 +142,17 @@ export class Caller {
     } catch (cause) {
       if (!isDenial(cause)) throw cause;
       const { core } = this.#context.replica.status();
-      // A follower may not know a right that was just given, nor may a new leader before it has applied its own entry.
+      // A follower may not know a permission that was just granted, nor may a new leader before it has applied its own
+      // entry.
       const isUpToDate = core.role === "leader" && core.appliedTerm === core.term;
       if (isUpToDate || core.leader === undefined) throw cause;
       return this.#catchUp().then(() => this.#afterAsking(work));
     }
   }
 
-  /** Without a leader, the caller is not denied for good: this node may not know a right that was just given. */
+  /**
+   * Without a leader, the caller is not denied permanently: this node may not know a permission that was just granted.
+   */
   #afterAsking<T>(work: () => T): T {
     try {
       return work();
@@ -157,7 +161,7 @@ export class Caller {
     }
   }
 
-  /** Checks rights now, and keeps them for `confirm`. Call it within `whenKnown`. @throws Failure */
+  /** Checks permissions now, and keeps them for `confirm`. Call it within `whenKnown`. @throws Failure */
   grant(check: Check): undefined {
     this.#isDecided = true;
     if (this.isOff) return;
@@ -165,7 +169,7 @@ export class Caller {
     this.#granted.push(check);
   }
 
-  /** Checks these rights. Undefined: they were checked at once. @throws ApiError (or rejects with one) */
+  /** Checks these permissions. Undefined: they were checked at once. @throws ApiError (or rejects with one) */
   demand(needs: readonly AclNeed[]): undefined | Promise<undefined> {
     const decide = (identity: AclIdentity): void => {
       const missing = needs.find((need) => !this.allows(identity, need));
@@ -179,15 +183,15 @@ export class Caller {
   }
 
   /**
-   * For a body that names the keys or services: refuses a client without any right of this kind before it is read.
+   * For a body that names the keys or services: rejects a client without any permission of this kind before it is read.
    * @throws ApiError
    */
   async demandSome(kind: Pick<AclNeed, "resource" | "capability">): Promise<undefined> {
     await this.demand([]);
-    // The handler must still check the rights on the keys or services that the body names.
+    // The handler must still check the permissions on the keys or services that the body names.
     this.#isDecided = false;
     const { accessor = "", rules = [] } = this.identity ?? {};
-    // A token of Consul's API may have rights by an identity, without a policy.
+    // A token of Consul's API may have permissions by an identity, without a policy.
     const isOfConsul = this.#context.replica.fsm.acl.detail("token", accessor) !== undefined;
     const hasSome = isOfConsul || rules.some(({ resource }) => resource === kind.resource);
     if (this.#context.access.isAllowedByDefault || hasSome) return;
@@ -205,7 +209,7 @@ export class Caller {
     return reachOf(replica.fsm.acl, token, { resource, isAllowedByDefault: access.isAllowedByDefault });
   }
 
-  /** Whether the client also has this right. Call `demand` first. */
+  /** Whether the client also has this permission. Call `demand` first. */
   may(need: AclNeed): boolean {
     const { identity } = this;
     return this.isOff || (identity !== undefined && this.allows(identity, need));
@@ -213,7 +217,8 @@ export class Caller {
 
   /**
    * Checks what a response discloses: by the rules that allowed the request, or the present ones. A write that has
-   * happened must get its response, also if the token has lost its permissions since; for reads, `confirm` sees to that.
+   * happened must get its response, also if the token has lost its permissions since; for reads, `confirm` sees to
+   * that.
    */
   get gate(): OutputGate {
     if (this.isOff) return OutputGate.OPEN;
@@ -237,7 +242,7 @@ export class Caller {
     return this.isOff ? OutputGate.OPEN : new OutputGate(this.reach("kv").may);
   }
 
-  /** What the client's rules open. Call `demand` first. */
+  /** What the client's rules allow. Call `demand` first. */
   reach(resource: "kv" | "service"): Reach {
     const { identity } = this;
     if (this.isOff) return { rules: "", beginnings: [""], may: () => true };
@@ -246,7 +251,7 @@ export class Caller {
   }
 
   /**
-   * Refuses a request without a token if the anonymous token has no rights. The page for people then asks for a token.
+   * Rejects a request without a token if the anonymous token has no permissions. The web UI then asks for a token.
    * @throws ApiError
    */
   refuseNobody(): void {
@@ -255,7 +260,7 @@ export class Caller {
     if (replica.fsm.acl.anonymous().rules.length === 0) throw new ApiError("unauthenticated", "This needs a token");
   }
 
-  /** Again, after something was waited for: rights may have been taken away. @throws Failure */
+  /** Checks again after a wait: permissions may have been revoked. @throws Failure */
   confirm(): void {
     this.#viewer?.confirm();
     if (this.isOff || this.#granted.length === 0) return;
@@ -264,9 +269,9 @@ export class Caller {
     if (!isSame || this.#staleness() !== undefined) this.#decide(this.#granted);
   }
 
-  /** Why a stream must end; undefined: its rights still hold. */
+  /** Why a stream must end; undefined: its permissions still hold. */
   denial(): ApiError | undefined {
-    // A snapshot is taking the place of the state. Streams send nothing meanwhile.
+    // A snapshot is replacing the state. Streams send nothing meanwhile.
     if (this.#context.replica.fsm.stateIndex === 0) return undefined;
     try {
       this.confirm();
@@ -278,9 +283,9 @@ export class Caller {
   }
 
   /**
-   * The identity by which rights are decided. Without a leader, requests about the cluster go on, and so does the token
-   * that may do everything: they show what is wrong, and save the data. @throws ApiError if the token counts for
-   * nothing now
+   * The identity by which permissions are decided. Without a leader, requests about the cluster continue, and so does
+   * the token that may do everything: they show what is wrong, and save the data. @throws ApiError if the token counts
+   * for nothing now
    */
   judged(isOfCluster = false): AclIdentity {
     const { identity } = this;
@@ -288,19 +293,19 @@ export class Caller {
       throw new ApiError("unauthenticated", "The token is not known: it was deleted, or is mistyped");
     }
     if (identity.expiresAt > 0 && identity.expiresAt <= this.#context.clock.wall()) {
-      throw new ApiError("unauthenticated", "The token has expired: ask for a new one");
+      throw new ApiError("unauthenticated", "The token has expired: create a new one");
     }
     const stale = isOfCluster ? undefined : this.#staleness();
     if (stale !== undefined && !this.allows(identity, MANAGEMENT)) throw stale;
     return identity;
   }
 
-  /** Undefined: the token can be judged now. After its start, this node knows the rights of long ago. */
+  /** Undefined: the token can be judged now. After its start, this node has outdated permissions. */
   #prepare(): undefined | Promise<undefined> {
     if (this.isOff) return undefined;
     const { replica } = this.#context;
     const isKnown = !this.#isFirstTokenDue() && (this.identity !== undefined || replica.leadingTerm() !== undefined);
-    // At index 0 a snapshot is taking the place of the state, which holds no rights yet.
+    // At index 0 a snapshot is replacing the state, which holds no permissions yet.
     return isKnown && replica.fsm.stateIndex > 0 && replica.hasCaughtUp() ? undefined : this.#catchUp();
   }
 
@@ -319,10 +324,10 @@ export class Caller {
   #staleness(): ApiError | undefined {
     const { hasLeader, lastContactMs } = this.#context.replica.freshness();
     if (hasLeader || lastContactMs <= this.#context.access.staleMsMax) return this.#unheard;
-    return alone("stale", "This node has not heard a leader for longer than acl.max_stale");
+    return alone("stale", "This node has had no contact with a leader for longer than acl.max_stale");
   }
 
-  /** Whether this cluster is about to make its first token, with the secret of the settings. */
+  /** Whether this cluster is about to create its bootstrap token with the configured secret. */
   #isFirstTokenDue(): boolean {
     const { access, replica } = this.#context;
     const isAwaited = this.#secretHash !== undefined && access.initialManagementToken !== "";
@@ -333,7 +338,7 @@ export class Caller {
     const { replica, clock } = this.#context;
     const failure = await replica.prepareRead({ isConsistent: true });
     if (failure?.kind === "no-leader") {
-      this.#unheard = alone("no_leader", "No node leads at the moment");
+      this.#unheard = alone("no_leader", "No cluster leader");
       return;
     }
     if (failure !== undefined) throw readFailure(failure);
@@ -343,11 +348,11 @@ export class Caller {
   }
 }
 
-/** 503 and not 403: the client is not refused for good. */
+/** 503 and not 403: the client may retry. */
 function alone(code: "no_leader" | "stale", why: string): ApiError {
   return new ApiError(
     code,
-    `${why}, so it is not known what this token may do now. Tokens that may do everything go on, and so do requests about the cluster`,
+    `${why}, so this token's current permissions are unknown. Management tokens still work, and so do requests about the cluster`,
     { headers: { "Retry-After": "1" } },
   );
 }
@@ -369,7 +374,7 @@ function denied(
       : "exact" in scope
         ? ` on "${scope.exact}"`
         : ` on everything that begins with "${scope.prefix}"`;
-  // Programs know the right by its older name, which includes it.
+  // Applications know the permission by its older name, which includes it.
   const missing = `${resource}:${capability === "backup" ? "admin" : capability}`;
   const fields = { fields: { missing } };
   return isAnonymous

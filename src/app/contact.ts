@@ -10,7 +10,7 @@ export interface ContactTerms {
 
 /**
  * The leader knows when it last heard each member. Another node only knows which members it has no connection to. A
- * member that says that its disk is full is reachable, even if it cannot answer the leader.
+ * member that says that its disk is full is reachable, even if it cannot acknowledge entries.
  */
 export function isUnreachable(
   { health, hasFullDisk }: ContactTerms,

@@ -1,4 +1,4 @@
-/** Every code that an answer can carry, with its status. */
+/** Every code that a response can carry, with its status. */
 export const STATUS_OF = {
   not_leader: 307,
   bad_request: 400,
@@ -34,19 +34,19 @@ export function isErrorCode(text: unknown): text is ErrorCode {
   return typeof text === "string" && Object.hasOwn(STATUS_OF, text);
 }
 
-/** An answer that is no success. An API may have a class of its own. */
+/** An error response. An API may have a class of its own. */
 export abstract class Failure extends Error {
   abstract readonly status: number;
   abstract readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Whether the caller's rights do not suffice. */
+/** Whether the caller's permissions do not suffice. */
 export function isDenial(cause: unknown): boolean {
   return cause instanceof Failure && (cause.status === 401 || cause.status === 403);
 }
 
 /**
- * A failure by its code. The native API shows it as it is. Others find their own words for the codes that come from
+ * A failure by its code. The native API shows it as it is. Other APIs translate the codes that come from
  * code which all APIs share.
  */
 export class ApiError extends Failure {

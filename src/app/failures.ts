@@ -10,7 +10,7 @@ export class NotLeading extends ApiError {
 
   constructor({ id, name, address, httpAddress }: Member) {
     const fields = { leader: { id, name, address, http_address: httpAddress } };
-    super("not_leader", `This node does not lead: ${id} does`, { fields });
+    super("not_leader", `This node is not the leader: ${id} is`, { fields });
     this.#address = httpAddress.includes("://") ? httpAddress : `http://${httpAddress}`;
   }
 
@@ -19,7 +19,7 @@ export class NotLeading extends ApiError {
     const { pathname, search } = new URL(url);
     const location = `${this.#address}${pathname}${search}`;
     const more = { fields: this.fields, headers: { Location: location } };
-    return new ApiError("not_leader", `This node does not lead: write to ${location}`, more);
+    return new ApiError("not_leader", `This node is not the leader: write to ${location}`, more);
   }
 }
 
@@ -40,7 +40,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
     case "no-leader":
       return new ApiError(
         "no_leader",
-        "No node leads at the moment: this write did not happen, try again. If it stays so, konsul cluster status shows the silent servers",
+        "No cluster leader: this write did not happen, try again. If it stays so, konsul cluster status shows the unreachable servers",
         { headers: RETRY_SOON },
       );
     case "leader-unreachable":
@@ -50,7 +50,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
         { headers: RETRY_SOON },
       );
     case "overloaded":
-      return new ApiError("overloaded", "Too many writes wait already: this write did not happen, try again later", {
+      return new ApiError("overloaded", "Too many writes are queued: this write did not happen, try again later", {
         headers: RETRY_SOON,
       });
     case "shutting-down":
@@ -61,7 +61,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
       return new ApiError(
         "disk_full",
         refusal.takesDeletes === true
-          ? "The disk has no space for more data: this write did not happen. Delete keys, or make room: only limits.disk_reserve_bytes are left, which are kept for deletes"
+          ? "The disk has no space for more data: this write did not happen. Delete keys, or free disk space: only limits.disk_reserve_bytes are left, which are kept for deletes"
           : "The disk has no space for writes: this write did not happen. Free space outside of Konsul, as deletes are rejected too: konsul cluster status says how much. Reads continue",
         { headers: { "Retry-After": "5" } },
       );
@@ -81,7 +81,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
     case "denied":
       return new ApiError("permission_denied", refusal.reason);
     default:
-      return new ApiError("internal", "This write was refused for an unknown reason");
+      return new ApiError("internal", "This write was rejected for an unknown reason");
   }
 }
 
@@ -89,7 +89,7 @@ function untrusted(reason: string): ApiError {
   return new ApiError("untrusted_node", `This node serves nothing: ${reason}`);
 }
 
-/** For answers that need no other preparation. @throws ApiError if this node may not answer from its state */
+/** For responses that need no other preparation. @throws ApiError if this node may not serve reads from its state */
 export function refuseIfUntrusted(replica: Pick<Replica, "refusal">): void {
   const reason = replica.refusal();
   if (reason !== undefined) throw untrusted(reason);
@@ -104,31 +104,31 @@ export function refuseIfCancelled(request: ApiRequest): void {
     throw new ApiError("bad_request", "The client cancelled the request: nothing was done");
 }
 
-/** The one mapping of a read that cannot be answered, for all APIs. */
+/** The one mapping of a read that cannot be served, for all APIs. */
 export function readFailure(failure: ReadFailure): ApiError {
   switch (failure.kind) {
     case "no-leader":
-      return new ApiError("no_leader", "No node leads at the moment, so this read cannot be consistent: try again", {
+      return new ApiError("no_leader", "No cluster leader, so this read cannot be consistent: try again", {
         headers: RETRY_SOON,
       });
     case "timeout":
-      return new ApiError("timeout", "This node did not get far enough in time: try again, or ask another node");
+      return new ApiError("timeout", "This node did not catch up in time: try again, or use another node");
     case "stale":
       return new ApiError(
         "stale",
-        `This node has not heard the leader for ${Math.round(failure.lastContactMs)} ms, longer than max_stale allows`,
+        `This node has had no contact with the leader for ${Math.round(failure.lastContactMs)} ms, longer than max_stale allows`,
         { headers: RETRY_SOON },
       );
     case "shutting-down":
       return new ApiError("shutting_down", "This node is stopping: use another node", { headers: RETRY_SOON });
     case "too-many-watchers":
-      return new ApiError("overloaded", "Too many reads wait for changes on this node already", {
+      return new ApiError("overloaded", "This node has too many blocking queries and watches", {
         headers: RETRY_SOON,
       });
     case "disk-full":
       return new ApiError(
         "disk_full",
-        "The disk of this node is full, and it cannot catch up for this read: free some space, or ask another node",
+        "The disk of this node is full, and it cannot catch up for this read: free some space, or use another node",
         { headers: { "Retry-After": "5" } },
       );
     case "untrusted":

@@ -14,15 +14,15 @@ export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | 
 }
 
 /**
- * Refuses an idempotency key for writes whose answer cannot be repeated: it is partly random, or not in the replicated
- * state. @throws ApiError
+ * Rejects an idempotency key for writes whose response cannot be repeated: it is partly random, or not in the
+ * replicated state. @throws ApiError
  */
 export function refuseKey({ headers }: ApiRequest): void {
   if (!headers.has("idempotency-key")) return;
   throw badRequest("Idempotency-Key", "is taken by writes to keys, services and sessions only");
 }
 
-/** @throws ApiError if the request is a repetition and its first answer is not available */
+/** @throws ApiError if the request is a retry and its first response is not available */
 export function checkRepetition({ kind }: FsmResult): void {
   if (kind === "once-mismatch") {
     throw new ApiError(
@@ -33,7 +33,7 @@ export function checkRepetition({ kind }: FsmResult): void {
   if (kind === "once-done") {
     throw new ApiError(
       "conflict",
-      "This write was done when it came first under its Idempotency-Key, and is not repeated. Its answer was too large to be kept: read again what it gave back",
+      "This write was already applied under its Idempotency-Key, and is not repeated. Its response was too large to be stored: read the keys again",
     );
   }
 }

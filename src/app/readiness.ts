@@ -7,7 +7,7 @@ export function notReady(context: Pick<ServerContext, "replica" | "health">): st
   if (condition.kind === "untrusted" || condition.kind === "halted") return condition.reason;
   if (condition.kind !== "running") return "this node is not running";
   if (core.role === "removed") return REMOVED_MESSAGE;
-  if (core.leader === undefined) return "no node leads";
+  if (core.leader === undefined) return "no cluster leader";
   const { lagEntriesMax, lagMsMax, lastContactMsMax } = context.health;
   const lag = leaderCommit - core.applied;
   const lagMs = context.replica.lagMs();
@@ -16,6 +16,6 @@ export function notReady(context: Pick<ServerContext, "replica" | "health">): st
   if (lag > lagEntriesMax) return `this node is ${lag} entries behind the leader`;
   if (lagMs > lagMsMax) return `this node has been behind for ${Math.round(lagMs)} ms`;
   return lastContactMs > lastContactMsMax
-    ? `this node has not heard the leader for ${Math.round(lastContactMs)} ms`
+    ? `this node has had no contact with the leader for ${Math.round(lastContactMs)} ms`
     : undefined;
 }

@@ -24,7 +24,7 @@ export async function retryWithoutLeader<T>(
   }
 }
 
-/** Nothing was done, because no server leads, or the leader cannot be reached. */
+/** Nothing was done, because there is no leader, or the leader cannot be reached. */
 export function isWithoutLeader(cause: unknown): boolean {
   return cause instanceof ApiError && (cause.code === "no_leader" || cause.code === "not_leader");
 }

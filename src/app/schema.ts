@@ -15,7 +15,7 @@ export interface Schema {
   readonly example?: unknown;
 }
 
-/** An object with exactly these fields. The OpenAPI document shows them, and a body with other fields is refused. */
+/** An object with exactly these fields. The OpenAPI document shows them, and a body with other fields is rejected. */
 export interface ObjectSchema extends Schema {
   readonly type: "object";
   readonly properties: Readonly<Record<string, Schema>>;

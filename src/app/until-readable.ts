@@ -1,7 +1,10 @@
 import type { ReadFailure, ReadOptions, Replica } from "../replica/index.ts";
 import { readFailure } from "./failures.ts";
 
-/** The same for terms that do not come from the parameters. @throws ApiError (or rejects with one) */
+/**
+ * Waits until this node may serve a read with these options. Undefined: it may now. @throws ApiError (or rejects with
+ * one)
+ */
 export function untilReadable(replica: Replica, terms: ReadOptions): undefined | Promise<undefined> {
   const prepared = replica.prepareRead(terms);
   return prepared instanceof Promise ? prepared.then(refuse) : refuse(prepared);

@@ -110,7 +110,7 @@ test("a server that is told of no other waits, until agent/join names a member",
   const joinAt = async (port: number) => second.call(`agent/join/127.0.0.1:${port}`, { method: "PUT" });
   // It first looks into its data folder.
   await until("the join is refused", async () =>
-    (await (await joinAt(second.server + 1)).text()).startsWith("No node answers at 127.0.0.1:"),
+    (await (await joinAt(second.server + 1)).text()).startsWith("No node responds at 127.0.0.1:"),
   );
   expect((await joinAt(first.server)).status).toBe(200);
   await until("a write succeeds", async () => (await write()).status === 200);

@@ -101,7 +101,7 @@ test("a restarted node honours rights given meanwhile, also before it hears of a
     const answer = await fetch(`${node.url}/health/ready`).catch(() => undefined);
     return Object(await answer?.json()).reason;
   };
-  await until("no leader is known", reasonOf, { equals: "no node leads" });
+  await until("no leader is known", reasonOf, { equals: "no cluster leader" });
   expect((await call(node, "", "GET /kv/a")).status).toBe(503);
   // Somebody must be able to save the data of a cluster that is gone.
   expect((await call(node, root, "GET /kv/a")).status).toBe(200);

@@ -126,7 +126,7 @@ describe("konsul debug", () => {
     expect((await fetch(`${node.url}/debug?profile=1`)).status).toBe(200);
     expect((await fetch(`${node.url}/debug?profile=61`)).status).toBe(400);
     // These requests are slow on purpose.
-    expect(node.log()).not.toMatch(/A slow request .*route=\/debug/);
+    expect(node.log()).not.toMatch(/Slow request .*route=\/debug/);
   });
 });
 

@@ -38,7 +38,7 @@ describe("a node", () => {
     for (const node of others) await node.end("SIGKILL");
     const { reason } = await untilReadySays(last.url, ({ status }) => status === 503);
     expect(reason).not.toBe("");
-    await untilReadySays(last.url, (health) => health.reason === "no node leads");
+    await untilReadySays(last.url, (health) => health.reason === "no cluster leader");
     expect((await ask(last.url, "/health/live")).status).toBe(200);
     const health = await ask(last.url, "/health");
     expect([health.status, health.overall]).toEqual([503, "unhealthy"]);
@@ -51,7 +51,7 @@ describe("a node", () => {
     expect(seen.out.match(/^node-\d +unreachable /gm)).toHaveLength(2);
     expect((await konsul(["health", "--live"], { url: last.url })).code).toBe(0);
     const ready = await konsul(["health", "--ready"], { url: last.url });
-    expect([ready.code, ready.problems + ready.out]).toEqual([1, expect.stringContaining("no node leads")]);
+    expect([ready.code, ready.problems + ready.out]).toEqual([1, expect.stringContaining("no cluster leader")]);
     await restart(1);
     await untilReadySays(last.url, ({ status }) => status === 200);
   }, 300_000);
@@ -66,7 +66,7 @@ describe("a node", () => {
     const [follower] = followers;
     await untilReadySays(follower.url, ({ status }) => status === 200);
     leader.child.kill("SIGSTOP");
-    await untilReadySays(follower.url, ({ reason }) => reason.includes("has not heard the leader"));
+    await untilReadySays(follower.url, ({ reason }) => reason.includes("no contact with the leader"));
     expect((await ask(follower.url, "/health/live")).status).toBe(200);
     leader.child.kill("SIGCONT");
     await untilReadySays(follower.url, ({ status }) => status === 200);

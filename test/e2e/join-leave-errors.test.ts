@@ -86,7 +86,7 @@ describe("konsul cluster join names the mistake", () => {
     const wrong = waiting("node-2", ["--join-token=guess"]);
     expect(await invite(leader, ["--address", none.address])).toEqual([
       1,
-      expect.stringContaining(`The node at ${none.address} was not let in: it has no join token`),
+      expect.stringContaining(`The node at ${none.address} was not admitted: it has no join token`),
     ]);
     expect(await invite(leader, ["--address", wrong.address])).toEqual([
       1,
@@ -149,8 +149,8 @@ describe("konsul cluster leave names the mistake", () => {
     await second.end("SIGKILL");
     await until("the cluster is unavailable", async () => (await status()).state, { equals: "unavailable" });
     const stuck = await konsul(["cluster", "leave", "--node", "node-1"], { url: leader.url });
-    expect([stuck.code, stuck.problems]).toEqual([1, expect.stringContaining("No node leads at the moment")]);
-    expect(stuck.problems).toContain("konsul cluster status shows the silent voters (no_leader)");
+    expect([stuck.code, stuck.problems]).toEqual([1, expect.stringContaining("No cluster leader")]);
+    expect(stuck.problems).toContain("konsul cluster status shows the unreachable voters (no_leader)");
     const own = await konsul(["leave"], { url: leader.url });
     expect([own.code, own.problems]).toEqual([1, expect.stringContaining("so this node did not leave")]);
   });

@@ -82,7 +82,7 @@ describe("each way out works or says what to do", () => {
         await left.end("SIGTERM");
         agent = await restart(at, undefined, false);
       }
-      await until("no leader is known", async () => (await status())?.reason, { equals: "no node leads" });
+      await until("no leader is known", async () => (await status())?.reason, { equals: "no cluster leader" });
       // An operator comes later than acl.max_stale.
       const kv = { headers: { "X-Konsul-Token": "none" } };
       await until("reads are refused", async () => (await fetch(`${url}/kv/kept`, kv)).status, { equals: 503 });

@@ -22,7 +22,7 @@ const TOO_LARGE = encode(forwardedResponseFormat, {
   body: utf8(
     JSON.stringify({
       error: "outcome_unknown",
-      message: "The leader has answered, with more than can be handed over: read to find out, or ask the leader itself",
+      message: "The leader responded, but the response is too large to forward: read to find out, or call the leader directly",
     }),
   ),
 });

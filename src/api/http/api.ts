@@ -35,7 +35,7 @@ export interface Api {
   readonly memberNamedBy?: (request: ApiRequest, pathname: string, ownAddress: string) => string | undefined;
   /** The route of single keys, for which nearly all requests ask. */
   readonly keys?: KeyRoute;
-  /** Takes paths without a name in them with and without a slash at the end. */
+  /** Accepts paths without parameters with and without a trailing slash. */
   readonly forgivesSlashes?: true;
   /** Only other nodes may use it: they serve it to their clients, and this node does not. */
   readonly isForwardedOnly?: true;
@@ -71,13 +71,13 @@ export interface Target {
 export interface KeyRoute {
   readonly path: string;
   readonly matches: (pathname: string) => boolean;
-  /** With ACLs disabled, answers a read of a key by its path alone, as the route would. Undefined: the route must. */
+  /** With ACLs disabled, serves a read of a key by its path alone, as the route would. Undefined: the route must. */
   readonly show: (name: string, row: KvRow, asked: Shown) => Response | undefined;
-  /** Answers the simplest writes, as the route would. */
+  /** Handles the simplest writes, as the route would. */
   readonly writes?: (context: ServerContext, requests: RequestMetrics) => Shortcut;
 }
 
-/** Undefined: the route must answer the request. Nothing was done yet. */
+/** Undefined: the route must handle the request. Nothing was done yet. */
 export type Shortcut = (routed: Routed) => Promise<Response> | undefined;
 
 /** A read of a key. */
@@ -87,13 +87,13 @@ export interface Shown {
   readonly requestId: string;
 }
 
-/** A request that is refused. */
+/** A request that is rejected. */
 export interface Refused {
   readonly request: ApiRequest;
   /** Empty: the host is invalid, and the path ambiguous. */
   readonly pathname: string;
   readonly requestId: string;
-  /** Missing: a guard refuses the request, or no node runs yet. */
+  /** Missing: a guard rejects the request, or no node runs yet. */
   readonly context?: Pick<Context, "replica" | "access">;
 }
 
@@ -111,7 +111,7 @@ export function apiOf(apis: readonly Api[], path: string): Api {
   return defined(api, "The API of all other paths");
 }
 
-/** Refuses a request before it reaches a route, in the words of its API. `url` undefined: the host is invalid. */
+/** Rejects a request before it reaches a route, in the format of its API. `url` undefined: the host is invalid. */
 export function refuseEarly(
   apis: readonly Api[],
   { request, url }: { readonly request: ApiRequest; readonly url: Pick<RequestUrl, "pathname"> | undefined },

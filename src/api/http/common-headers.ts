@@ -1,9 +1,9 @@
 /**
- * The headers that all answers of one kind have. Each answer copies them, which costs a fraction of setting them one by
- * one. Only the values that have changed since the last answer are set again.
+ * The headers that all responses of one kind have. Each response copies them, which costs a fraction of setting them
+ * one by one. Only the values that have changed since the last response are set again.
  */
 export class CommonHeaders {
-  /** To be copied before the next answer is made. */
+  /** To be copied before the next response is made. */
   readonly headers: Headers;
   readonly #written = new Map<string, string | number | boolean>();
 

@@ -21,7 +21,7 @@ export interface DenialLogParts {
   readonly logger: Pick<Logger, "warn">;
 }
 
-/** Logs denials, at most one line a minute for an actor on a route: a client that is denied usually asks again at once. */
+/** Logs denials, at most one line a minute for an actor on a route: a client that is denied usually retries at once. */
 export class DenialLog {
   readonly #parts: DenialLogParts;
   /** By actor and route. */

@@ -4,15 +4,15 @@ import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 
 /**
- * Answers the most frequent request of an API at once: a key that exists, by its path alone, from this node's state. The
- * steps that it does not need would cost more than the answer. Every other request takes the route of the same path,
- * which gives the same answers.
+ * Serves the most frequent request of an API directly: a key that exists, by its path alone, from this node's state.
+ * The steps that it does not need would cost more than the response. Every other request takes the route of the same
+ * path, which gives the same responses.
  */
 export class PlainReads {
   readonly #context: ServerContext;
   readonly #nameFrom: number;
   readonly #show: KeyRoute["show"];
-  /** Access control and tracing are off. */
+  /** ACLs and tracing are off. */
   readonly #isOn: boolean;
 
   /** `target`: the route of these paths. */
@@ -23,7 +23,7 @@ export class PlainReads {
     this.#isOn = !context.access.isEnabled && context.tracing === undefined;
   }
 
-  /** Undefined: the route must answer the request. Nothing was done yet. */
+  /** Undefined: the route must handle the request. Nothing was done yet. */
   handle(routed: Routed): Response | undefined {
     const { request, method, url } = routed;
     if (!this.#isOn || url.search !== "" || method !== "GET") return undefined;

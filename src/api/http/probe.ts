@@ -1,5 +1,5 @@
 /**
- * The questions of load balancers and orchestrators. They are answered before the node has a cluster, and however often
+ * The probes of load balancers and orchestrators. They are served before the node has a cluster, and however often
  * they come.
  */
 export const PROBES = { live: "/health/live", ready: "/health/ready" } as const;

@@ -16,6 +16,6 @@ export function recordResponse(
   const { path: route, metrics } = target;
   metrics.answered(method, status, seconds);
   if (seconds > SLOW_SECONDS && !mayTakeLong(endpoint, url) && !url.searchParams.has("min_index"))
-    logger.warn("A slow request", { method, route, status, seconds: seconds.toFixed(3), request_id });
-  if (logger.isEnabled("debug")) logger.debug("Answered", { method, route, status, request_id });
+    logger.warn("Slow request", { method, route, status, seconds: seconds.toFixed(3), request_id });
+  if (logger.isEnabled("debug")) logger.debug("Request completed", { method, route, status, request_id });
 }

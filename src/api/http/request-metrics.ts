@@ -9,7 +9,7 @@ interface Answers {
 /** Counts requests by method, route and status: one for all applications of a process. */
 export class RequestMetrics {
   readonly #metrics: Metrics;
-  /** Requests being answered. */
+  /** Requests in flight. */
   inFlight = 0;
 
   constructor(metrics: Metrics) {

@@ -1,6 +1,6 @@
 import { badRequest, type ApiError, type RequestUrl } from "../../app/index.ts";
 
-/** The answer to an invalid Host header. The path is ambiguous then, so no route may handle it. */
+/** The response to an invalid Host header. The path is ambiguous then, so no route may handle it. */
 export function badHost(): ApiError {
   return badRequest("Host", "must be a host name or an address, with its port if there is one: nothing was done");
 }

@@ -6,7 +6,7 @@ import type { Described } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 
-/** Any answer: the router only finds the target. */
+/** Any response will do: the router only finds the target. */
 const FOUND = new Response(null);
 
 /**

@@ -4,12 +4,12 @@ import { withUsualUrl } from "./request-url.ts";
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
 
-/** How often a server that stops checks whether it still answers requests. */
+/** How often a server that stops checks for requests in flight. */
 const IDLE_MS = 100;
 
 export interface HttpServer {
   readonly port: number;
-  /** From now on, `app` answers all requests. */
+  /** From now on, `app` handles all requests. */
   serve(app: App): void;
   /** Uses changed certificates for new connections. Open connections stay. */
   renewCertificates(): void;
@@ -31,7 +31,7 @@ export interface Listening {
   readonly port: number;
   /** The certificates; undefined: plain HTTP. Called for each new listener. */
   readonly tls?: () => ServerTls;
-  /** How long a connection may be silent on which nothing is being answered; up to 255. */
+  /** The idle timeout of connections; at most 255. */
   readonly idleSeconds?: number;
 }
 
@@ -72,7 +72,9 @@ export function startHttpServer(first: App, listening: Listening): HttpServer {
   };
   let server = listen(port);
   const listeningAt = server.port ?? port;
-  /** Servers with an earlier certificate that still answer requests. The promise resolves when they have ended. */
+  /**
+   * Servers with an earlier certificate that still have requests in flight. The promise resolves when they have ended.
+   */
   const earlier = new Map<typeof server, Promise<void>>();
   return {
     port: listeningAt,

@@ -13,11 +13,11 @@ export interface Waiting {
   readonly joining?: Joining;
 }
 
-/** How a client tells a node that waits where a member is. */
+/** How a client gives a waiting node the address of a member. */
 export interface Joining {
   /** The peer address of this node. */
   readonly ownAddress: string;
-  /** From now on, this node asks there as well. Returns why nobody answers; undefined: a node does. */
+  /** From now on, this node also tries to join there. Returns why nobody responds; undefined: a node does. */
   readonly askAt: (address: string) => Promise<string | undefined>;
 }
 
@@ -29,7 +29,7 @@ export const WAITING_FOR_CLUSTER: Waiting = {
 /** A member serves again once it has read its data. */
 export const STARTING: Waiting = { code: "no_leader", reason: "this node starts and does not serve yet" };
 
-/** Answers while the node is not part of a cluster: it is alive, and refuses everything else. */
+/** The application of a node without a cluster: it is alive, and rejects everything else. */
 export function createStartingApp(
   waiting: () => Waiting,
   apis: readonly Api[],
@@ -59,7 +59,7 @@ async function join(
 ): Promise<Response> {
   const problem = await askAt(address);
   if (problem === undefined) return new Response("", { headers: { "X-Request-Id": requestId(request) } });
-  return refuseEarly(apis, { request, url }, new ApiError("conflict", `No node answers at ${address}: ${problem}`));
+  return refuseEarly(apis, { request, url }, new ApiError("conflict", `No node responds at ${address}: ${problem}`));
 }
 
 function probed(request: Request, status: number, body: Readonly<Record<string, string>>): Response {

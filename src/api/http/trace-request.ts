@@ -34,7 +34,7 @@ export function traceRequest(
   });
   const finish = (response: ApiResponse): ApiResponse => {
     const { status } = response;
-    span.end({ "http.response.status_code": status }, status >= 500 ? `it was answered with ${status}` : undefined);
+    span.end({ "http.response.status_code": status }, status >= 500 ? `status ${status}` : undefined);
     return response;
   };
   const answer = tracing.within(span, work);

@@ -104,7 +104,7 @@ describe("a request", () => {
     };
     const { app, lines } = open({ slow: answer, quick: answer }, { now: () => now });
     for (const path of ["slow", "quick", "quick?index=7"]) await put(app, `/v3/${path}`);
-    expect(lines).toEqual([expect.stringMatching(/A slow request.*\/v3\/quick/)]);
+    expect(lines).toEqual([expect.stringMatching(/Slow request.*\/v3\/quick/)]);
   });
 });
 

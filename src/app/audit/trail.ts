@@ -5,8 +5,8 @@ import type { Caller } from "../caller.ts";
 import { SUBJECT_FIELDS, subjectsOf, type Subject, type SubjectField } from "./subjects.ts";
 
 /**
- * In a forwarded request: the sender keeps an audit log. In the response: the names for its line, as JSON in base64. The
- * sender removes it.
+ * In a forwarded request: the sender keeps an audit log. In the response: the names for its line, as JSON in base64.
+ * The sender removes it.
  */
 export const AUDIT_HEADER = "x-konsul-audit";
 
@@ -35,7 +35,7 @@ export class AuditTrail {
     TRAILS.set(request, this);
   }
 
-  /** For `WriteTerms.onWrite`. Without a caller, ACLs are disabled. */
+  /** For `WriteOptions.onWrite`. Without a caller, ACLs are disabled. */
   noteFor(state: KonsulFsm, caller?: Pick<Caller, "may">): (command: Command) => void {
     const mayKnow = ([field, exact, isImplied]: Subject): boolean =>
       isImplied !== true ||

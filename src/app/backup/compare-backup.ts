@@ -8,7 +8,7 @@ export interface BackupComparison {
   readonly header: BackupHeader;
   readonly before: StateCounts;
   readonly after: StateCounts;
-  /** Keys that come back or get another value. */
+  /** Keys that are restored or changed. */
   readonly returning: number;
   /** Keys that a restore deletes. */
   readonly vanishing: number;

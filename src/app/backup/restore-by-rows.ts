@@ -18,7 +18,7 @@ const PATIENCE_MS = 60_000;
 const PATIENCE_AT_FIRST_MS = 5000;
 const ASK_AGAIN_MS = 100;
 
-/** A write of the restore was refused, or its outcome is unknown. */
+/** A write of the restore was rejected, or its outcome is unknown. */
 export class NotWritten extends Error {
   override readonly name = "NotWritten";
   readonly outcome: Exclude<WriteOutcome, { readonly kind: "done" }>;
@@ -33,7 +33,7 @@ interface Deps {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly limits: { readonly stateBytesMax: number; readonly txnBytesMax: number };
-  /** As in `WriteTerms`. */
+  /** As in `WriteOptions`. */
   readonly confirm: () => void;
 }
 
@@ -110,7 +110,7 @@ export class RestoreByRows {
     }
   }
 
-  /** The result of an entry whose answer was lost. */
+  /** The result of an entry whose response was lost. */
   #found(): RestoreResult {
     const { fsm } = this.#context.replica;
     if (!this.#isRestored()) return { kind: "restore-staged" };
@@ -129,7 +129,7 @@ export class RestoreByRows {
   }
 }
 
-/** Refusals that end by themselves. */
+/** Rejections that are temporary. */
 function isPassing(kind: string): boolean {
   return ["not-leader", "no-leader", "leader-unreachable", "overloaded"].includes(kind);
 }

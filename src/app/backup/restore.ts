@@ -41,7 +41,7 @@ export async function restore(
     if (result.kind !== "restore-done") throw damaged("it holds nothing");
     const { leftOut } = rows;
     const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
-    context.logger.warn("A backup took the place of the state", fields);
+    context.logger.warn("Snapshot restored", fields);
     return { ...result, leftOut };
   } catch (cause) {
     await context.replica.write({ kind: "restore-abort", id }, { forwards: true });
@@ -57,7 +57,7 @@ export function leftOutCounts(leftOut: LeftOut): string {
     .join(", ");
 }
 
-/** The failure of a backup that cannot be read. All others stay as they are. */
+/** Turns the error of an unreadable backup into an `ApiError`. Any other is returned unchanged. */
 export function inWords(cause: unknown): unknown {
   if (cause instanceof ClusterTooOld)
     return new ApiError("conflict", `The backup cannot be restored: ${cause.message}. Nothing was changed`);

@@ -3,7 +3,7 @@ import type { ServerContext } from "../context.ts";
 import { recordBackup } from "../insight/backup-records.ts";
 import { writeBackup } from "./write-backup.ts";
 
-/** The whole state of this moment as a stream, and the index of the state. */
+/** The whole state at this index as a stream, and the index of the state. */
 export function takeBackup(
   context: ServerContext,
   { actor, accessor }: Pick<Caller, "actor" | "accessor">,

@@ -13,12 +13,12 @@ interface Field {
   readonly msMin?: number;
 }
 
-/** In the order in which answers and the log have them. */
+/** In the order in which responses and the log have them. */
 const FIELDS: readonly Field[] = [
   {
     name: "cleanup_dead_servers",
     setting: "cleanupDeadServers",
-    schema: flag("removes servers that are gone for good"),
+    schema: flag("removes dead servers"),
   },
   {
     name: "last_contact_threshold",

@@ -7,7 +7,7 @@ import { mergeAutopilot, showAutopilot } from "./autopilot-settings.ts";
 
 /**
  * Changes the given settings and keeps the others. `index`: only if they were last changed there. From now on the
- * cluster's settings count, and no longer the agents' settings files. @throws ApiError
+ * cluster's settings count, and no longer the agents' configuration files. @throws ApiError
  */
 export async function changeAutopilot(
   context: ServerContext,

@@ -14,24 +14,25 @@ interface Left {
   readonly node_id: string;
 }
 
-/** This node leaves the cluster, then stops. Its data folder belongs to no cluster any more. @throws ApiError */
+/** This node leaves the cluster, then stops. Its data directory belongs to no cluster any more. @throws ApiError */
 export async function leaveCluster(context: Context, incoming: RequestContext): Promise<Left> {
   if (!isServer(context)) {
     context.stopNode();
-    return { message: "This machine leaves the cluster, and its agent stops", node_id: context.ownNodeName() };
+    return { message: "This client agent is leaving the cluster and shutting down", node_id: context.ownNodeName() };
   }
   const { core, self } = context.replica.status();
   const own = core.membership.members.get(self);
   // A node that was removed may lack the entry that removed it, and finds no leader any more.
   if (own === undefined || core.role === "removed")
-    throw new ApiError("conflict", "This node is no member any more: stop it with SIGTERM");
+    throw new ApiError("conflict", "This node is no longer a member: stop it with SIGTERM");
   if (core.membership.voters.length === 1 && core.membership.voters[0] === self) {
     throw new ApiError(
       "conflict",
       "This node is the last voter, so there is nothing that it could leave: stop it with SIGTERM",
     );
   }
-  // The leader removes this node in the client's name. Without the right to that, leadership must not move either.
+  // The leader removes this node on the client's behalf. Without the permission to that, leadership must not move
+  // either.
   await incoming.caller.demand(CLUSTER_ADMIN());
   if (core.role === "leader") await transferLeadership(context, self);
   await askForRemoval(context, incoming, own.id);
@@ -42,13 +43,13 @@ export async function leaveCluster(context: Context, incoming: RequestContext): 
 
 async function transferLeadership(context: ServerContext, self: MemberKey): Promise<void> {
   await refuseIfNeeded(context, self);
-  // By now another node may lead, which can be asked at once.
+  // Another node may be the leader by now.
   if (context.replica.status().core.role !== "leader") return;
   const outcome = await context.replica.transfer(undefined);
-  if (outcome.kind !== "done") throw new ApiError("no_leader", "Leadership could not be handed over: try again");
+  if (outcome.kind !== "done") throw new ApiError("no_leader", "Leadership could not be transferred: try again");
 }
 
-/** Asks the leader in the client's name to remove this node, until it has an answer. */
+/** Asks the leader on the client's behalf to remove this node, until it has a response. */
 async function askForRemoval(context: Context, incoming: RequestContext, id: string): Promise<void> {
   const { secret } = incoming.caller;
   const headers = secret === undefined ? {} : { "x-konsul-token": secret };
@@ -72,7 +73,7 @@ async function askForRemoval(context: Context, incoming: RequestContext, id: str
         : new ApiError(
             "no_leader",
             "No leader could be reached, so this node did not leave. No node can leave without a quorum of the voters: " +
-              "konsul cluster status shows the silent voters",
+              "konsul cluster status shows the unreachable voters",
           );
     }
     await pause(context.clock, RETRY_MS);

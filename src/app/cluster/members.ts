@@ -7,7 +7,7 @@ import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
 
 const LOOK_AGAIN_MS = 50;
-const QUORUM_ADVICE = "Bring back those that do not answer, or let them leave first: konsul cluster status shows them";
+const QUORUM_ADVICE = "Restart the unreachable voters, or remove them first: konsul cluster status shows them";
 
 type Members = ReturnType<Context["replica"]["status"]>["core"]["membership"]["members"];
 type Found = readonly [key: MemberKey, member: NonNullable<ReturnType<Members["get"]>>];
@@ -17,7 +17,7 @@ type By = Pick<RequestContext, "requestId" | "caller">;
 const ADDRESS = /^(?:\[[0-9a-fA-F:.]+\]|[^:[\]/\s]{1,255}):(\d{1,5})$/;
 const PORT_MAX = 65_535;
 
-/** Dials a node and lets it in. `id`: the one that it must have. @throws ApiError */
+/** Dials a node and admits it. `id`: the one that it must have. @throws ApiError */
 export async function admitMember(
   context: ServerContext,
   { caller }: Pick<By, "caller">,
@@ -39,11 +39,11 @@ export async function admitMember(
   const outcome = await context.invite(address, id);
   if (outcome.kind === "wrong-address") throw badRequest("address", `${address} is not the node: ${outcome.reason}`);
   if (outcome.kind === "turned-away") {
-    throw new ApiError("conflict", `The node at ${address} was not let in: ${outcome.reason}`, { fields: { address } });
+    throw new ApiError("conflict", `The node at ${address} was not admitted: ${outcome.reason}`, { fields: { address } });
   }
   if (outcome.kind === "not-leading") throw notLeading(context);
   if (outcome.kind === "refused") {
-    throw new ApiError("conflict", `${outcome.nodeId} was not let in: ${outcome.reason}`, {
+    throw new ApiError("conflict", `${outcome.nodeId} was not admitted: ${outcome.reason}`, {
       fields: { node_id: outcome.nodeId },
     });
   }
@@ -51,7 +51,7 @@ export async function admitMember(
 }
 
 /**
- * Removes a member. A leader that is to be removed first hands leadership over, and the new leader removes it.
+ * Removes a member. A leader that is to be removed first transfers leadership, and the new leader removes it.
  * @throws ApiError
  */
 export async function removeMember(context: ServerContext, { requestId }: By, id: string): Promise<void> {
@@ -63,15 +63,16 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
   }
   if (key === self && core.role === "leader" && core.membership.voters.length > 1) {
     await refuseIfNeeded(context, key);
-    finish(await context.replica.transfer(undefined), "Leadership could not be handed over before leaving");
-    // Another node leads now. The client is redirected there, or the request is forwarded, as with any write.
+    finish(await context.replica.transfer(undefined), "Leadership could not be transferred before leaving");
+    // Another node is the leader now. The client is redirected there, or the request is forwarded, as with any write.
   }
   finish(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
   context.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
 }
 
 /**
- * Hands leadership to a member; undefined: to the one that fits best. Returns false if that one leads already.
+ * Transfers leadership to a member; undefined: to the one that fits best. Returns false if that one is the leader
+ * already.
  * @throws ApiError
  */
 export async function moveLead(context: Context, { requestId, caller }: By, to: string | undefined): Promise<boolean> {
@@ -79,15 +80,15 @@ export async function moveLead(context: Context, { requestId, caller }: By, to: 
   const target = to === undefined ? undefined : findMember(context, to)[0];
   const { core, self } = context.replica.status();
   if (target === self && core.role === "leader") return false;
-  finish(await context.replica.transfer(target), "Leadership was not handed over");
-  context.logger.info("Leadership was handed over", { to, request_id: requestId });
+  finish(await context.replica.transfer(target), "Leadership was not transferred");
+  context.logger.info("Leadership transferred", { to, request_id: requestId });
   return true;
 }
 
 /**
- * Refuses to remove the leader if the quorum would be lost, before it hands leadership over for nothing. A new leader
- * has not heard from all voters yet, so this waits a moment. A node that no longer leads cannot decide this, and
- * refuses nothing. @throws ApiError
+ * Rejects to remove the leader if the quorum would be lost, before it transfers leadership in vain. A new leader
+ * has not heard from all voters yet, so this waits briefly. A former leader cannot decide this, and
+ * rejects nothing. @throws ApiError
  */
 export async function refuseIfNeeded(context: ServerContext, key: MemberKey): Promise<void> {
   const { replica, clock } = context;
@@ -97,7 +98,7 @@ export async function refuseIfNeeded(context: ServerContext, key: MemberKey): Pr
     const answering = others.filter((voter) => isWorking(context, status, voter));
     if (status.core.role !== "leader" || answering.length * 2 > others.length) return;
     if (clock.now() >= deadline) {
-      const why = `This node cannot leave: only ${answering.length} of the ${others.length} voters that would be left answer and have space on their disks. ${QUORUM_ADVICE}`;
+      const why = `This node cannot leave: only ${answering.length} of the ${others.length} remaining voters are reachable and have disk space. ${QUORUM_ADVICE}`;
       throw new ApiError("would_lose_quorum", why, { fields: { reason: "would-lose-quorum" } });
     }
     await pause(clock, LOOK_AGAIN_MS);
@@ -115,7 +116,7 @@ export function findMember(context: Context, id: string): Found {
   });
 }
 
-/** The refusal of a request that only the leader can answer, as other nodes may not know the newest members. */
+/** The error for a request that only the leader can handle, as other nodes may not know the newest members. */
 export function notLeading({ replica }: Context): ApiError {
   return refused({ kind: "refused", refusal: replica.notLeaderRefusal() });
 }
@@ -124,8 +125,8 @@ export function notLeading({ replica }: Context): ApiError {
 function refused(outcome: Extract<WriteOutcome, { kind: "refused" }>): ApiError {
   if (outcome.refusal.kind !== "no-leader") return writeFailure(outcome);
   const why =
-    "No node leads at the moment: nothing was done. Try again; if it stays so, a quorum of the voters does not answer, and " +
-    "no node can join, leave or lead until it does: konsul cluster status shows the silent voters";
+    "No cluster leader: nothing was done. Try again; if it stays so, the cluster has lost its quorum, and " +
+    "no node can join or leave until it is back: konsul cluster status shows the unreachable voters";
   return new ApiError("no_leader", why, { headers: { "Retry-After": "1" } });
 }
 

@@ -11,8 +11,8 @@ interface Kept {
 }
 
 /**
- * Moments of the keys that clients read page by page. One that is not used for a minute is forgotten, and so is the
- * least recently used of too many. A page that is being made of it still ends: nobody releases it.
+ * Snapshots of the keys that clients read page by page. One that is not used for a minute is dropped, and so is the
+ * least recently used of too many. A page that is being built from it still completes, as it holds a reference.
  */
 export class KvMoments {
   /** The least recently used is the first. */

@@ -1,6 +1,6 @@
 /** Characters of a value in a list. */
 const TEXT_MAX = 120;
-/** So many of them stand before a hit. */
+/** Characters shown before a match. */
 export const BEFORE_HIT = 24;
 
 /** The beginning of a value in one line. Null: it is no text. */

@@ -107,7 +107,7 @@ export async function clusterHealth(call: Call): Promise<number> {
     state === "unknown"
       ? "unknown: the leader has just changed, ask again"
       : body["partial"] === true
-        ? `${paintState(state)}: no node leads at the moment`
+        ? `${paintState(state)}: no cluster leader`
         : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${does(body["nodes"])}, ${text(tolerance)} more may fail`,
     ...troubles(body["nodes"]),
     ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),

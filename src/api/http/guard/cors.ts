@@ -33,7 +33,7 @@ export class Cors {
 
   /**
    * Whether the request comes from a page that may not use the API. Browsers send a POST without a preflight request.
-   * They hide the answer from the page, but the write has happened by then.
+   * They hide the response from the page, but the write has happened by then.
    */
   isFromStranger(request: ApiRequest): boolean {
     const origin = request.method === "POST" ? request.headers.get("origin") : null;

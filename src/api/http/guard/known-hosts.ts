@@ -3,10 +3,10 @@ import { refuseEarly, type Api } from "../api.ts";
 import type { App } from "../listener.ts";
 
 /**
- * Protects an agent that listens on loopback only and wants no tokens against DNS rebinding. A web page can make its
+ * Protects an agent that listens on loopback only and has ACLs disabled against DNS rebinding. A web page can make its
  * own name point at 127.0.0.1. The browser then takes the agent for the page's server, and lets the page read the
- * answers. But the `Host` of these requests is the page's name, which has a dot like every public name. So such hosts
- * are refused, except addresses and the given `names`.
+ * responses. But the `Host` of these requests is the page's name, which has a dot like every public name. So such hosts
+ * are rejected, except addresses and the given `names`.
  */
 export function refuseForeignHosts(
   app: App,
@@ -40,6 +40,6 @@ const NO_URL = { origin: "", hostname: "", pathname: "" };
 function foreign(hostname: string): ApiError {
   return new ApiError(
     "permission_denied",
-    `This agent does not answer to the name ${hostname}: use 127.0.0.1 or localhost, or name it in http_advertise_addr or http.cors_origins`,
+    `This agent does not accept the host name ${hostname}: use 127.0.0.1 or localhost, or name it in http_advertise_addr or http.cors_origins`,
   );
 }

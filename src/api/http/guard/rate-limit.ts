@@ -1,6 +1,6 @@
 import type { Clock } from "../../../base/index.ts";
 
-/** Clients that are remembered: when there are more, the longest idle ones begin with a full bucket again. */
+/** The number of clients tracked: beyond it, the longest idle ones start with a full bucket again. */
 const CLIENTS_MAX = 10_000;
 
 interface Bucket {
@@ -25,7 +25,7 @@ export class RateLimit {
     return this.#perSecond === 0;
   }
 
-  /** Seconds until the client may ask again; 0: now, and that was counted. */
+  /** Seconds until the client may retry; 0: now, and that was counted. */
   take(client: string): number {
     if (this.#perSecond === 0) return 0;
     const now = this.#clock.now();

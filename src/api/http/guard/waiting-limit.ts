@@ -43,7 +43,7 @@ export class WaitingLimit {
   }
 }
 
-/** The same stream. `end` is called once, when it is over or when the client goes away. */
+/** The same stream. `end` is called once, when it is over or when the client disconnects. */
 function untilEnded(stream: ReadableStream<Uint8Array>, end: () => void): ReadableStream<Uint8Array> {
   const reader = stream.getReader();
   reader.closed.then(end, end);

@@ -48,9 +48,9 @@ describe("/health/ready", () => {
     for (const [change, reason] of [
       [{ lag: 101 }, "this node is 101 entries behind the leader"],
       [{ lagMs: 5_001 }, "this node has been behind for 5001 ms"],
-      [{ lastContactMs: 2_001 }, "this node has not heard the leader for 2001 ms"],
+      [{ lastContactMs: 2_001 }, "this node has had no contact with the leader for 2001 ms"],
       [{ hasCaughtUp: false, lag: 3 }, "this node has not caught up since it started: 3 entries are missing"],
-      [{ leader: undefined }, "no node leads"],
+      [{ leader: undefined }, "no cluster leader"],
       [{ condition: { kind: "untrusted", reason: "its log is gone" } }, "its log is gone"],
       [{ condition: { kind: "starting" } }, "this node is not running"],
     ] as const) {
