@@ -11,7 +11,7 @@ export interface AnonymousToken {
 
 /** Autopilot's configuration. */
 export interface AutopilotConfiguration {
-  /** Removes servers that are gone for good. */
+  /** Removes dead servers. */
   readonly cleanup_dead_servers: boolean;
   /** A server that was silent for longer is not healthy; at least 100ms; a duration such as 30s, 1m30s or 24h. */
   readonly last_contact_threshold: string;
