@@ -155,7 +155,7 @@ describe.each(EACH.flatMap(([name, api]) => Object.entries(PLACES).map(([at, sta
         expect((await send(agent, request)).headers.get("x-request-id")).toMatch(/^[\da-f-]{36}$/);
       }
       for (const [host, status] of Object.entries({ "evil.example": 403, "a b": 400 })) {
-        const response = await rawRequest(agent.url, [`${api.get[0]} HTTP/1.1`, `Host: ${host}`]);
+        const response = await rawRequest(agent.url, [`GET ${pathOf(api.get)} HTTP/1.1`, `Host: ${host}`]);
         expect([host, response.status, response.headers.has("x-request-id")]).toEqual([host, status, true]);
       }
     });
@@ -209,9 +209,10 @@ function startCutter(target: number) {
     for (const socket of [near, far]) socket.on("error", close).on("close", close);
     far.pipe(near);
     near.on("data", (bytes: Buffer) => {
-      if (!cutter.isArmed || !bytes.includes("cut-this-request")) return void far.write(bytes);
-      cutter.isArmed = false;
-      close();
+      if (cutter.isArmed && bytes.includes("cut-this-request")) {
+        cutter.isArmed = false;
+        close();
+      } else far.write(bytes);
     });
   }).listen(cutter.port, "127.0.0.1");
   return Object.assign(cutter, { [Symbol.dispose]: () => void server.close() });

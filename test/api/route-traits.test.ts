@@ -5,7 +5,7 @@ import { effectOf } from "../../src/api/http/endpoint.ts";
 import { loadConfig } from "../../src/config/index.ts";
 
 const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "", text: '{"etcd.port": 2379}' } });
-const ROUTES = [];
+const ROUTES: { method: string; path: string; endpoint: object }[] = [];
 for (const api of apisOf(config.value))
   api.addRoutes({ described: [], add: (method, path, endpoint) => ROUTES.push({ method, path, endpoint }) });
 

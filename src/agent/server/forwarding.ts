@@ -22,7 +22,8 @@ const TOO_LARGE = encode(forwardedResponseFormat, {
   body: utf8(
     JSON.stringify({
       error: "outcome_unknown",
-      message: "The leader responded, but the response is too large to forward: read to find out, or call the leader directly",
+      message:
+        "The leader responded, but the response is too large to forward: read to find out, or call the leader directly",
     }),
   ),
 });

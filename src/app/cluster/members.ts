@@ -39,7 +39,9 @@ export async function admitMember(
   const outcome = await context.invite(address, id);
   if (outcome.kind === "wrong-address") throw badRequest("address", `${address} is not the node: ${outcome.reason}`);
   if (outcome.kind === "turned-away") {
-    throw new ApiError("conflict", `The node at ${address} was not admitted: ${outcome.reason}`, { fields: { address } });
+    throw new ApiError("conflict", `The node at ${address} was not admitted: ${outcome.reason}`, {
+      fields: { address },
+    });
   }
   if (outcome.kind === "not-leading") throw notLeading(context);
   if (outcome.kind === "refused") {
