@@ -1,5 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { packClient } from "../../../scripts/pack-client.ts";
 import { until } from "../../until.ts";
 import { figureOf, startWriters, type WriterReport } from "../steady-writers.ts";
 import { Machines } from "./machines.ts";
@@ -26,6 +27,11 @@ export class Runbook {
   constructor(number: number, blocks: readonly Block[]) {
     this.#addresses = [...new Set(blocks.flatMap(machinesOf))];
     this.#machines = new Machines(number, this.#addresses);
+    if (blocks.some(({ text }) => text.includes("dist/release/konsul-client-"))) {
+      const release = join(this.#machines.folder, "dist", "release");
+      mkdirSync(release, { recursive: true });
+      packClient(join(import.meta.dir, "..", "..", ".."), release);
+    }
   }
 
   /** @throws Error that names the block */
