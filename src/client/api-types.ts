@@ -1,12 +1,118 @@
 // The responses of Konsul's HTTP API. Generated from src/api/native/schemas by `bun scripts/docs.ts`: do not edit.
 // oxlint-disable max-lines, typescript/array-type
 
+/** A service that an incident affects. */
+export interface AffectedService {
+  /** The name of the service. */
+  readonly name: string;
+  /** The number of its passing instances. */
+  readonly passing: number;
+  /** The number of its instances. */
+  readonly instances: number;
+}
+
 /** The request had no token. */
 export interface AnonymousToken {
   /** Always `anonymous`. */
   readonly accessor_id: string;
   /** Always empty. */
   readonly policies: ReadonlyArray<string>;
+}
+
+/** The overall status, and the current problems. */
+export interface Attention {
+  /** The status as a headline. */
+  readonly verdict: {
+    /** Its severity. */
+    readonly level: "ok" | "warning" | "critical" | "unknown";
+    /** The headline. */
+    readonly title: string;
+    /** The same in a few words. */
+    readonly short: string;
+    /** The details; `{since}` is a placeholder for the time. */
+    readonly text: string;
+    /** When it began; null: not known. */
+    readonly since: string | null;
+    /** The service names in the title. */
+    readonly names?: ReadonlyArray<string>;
+  };
+  /** The number of services that are not passing, by state. */
+  readonly counts: {
+    /** Without a usable instance. */
+    readonly down: number;
+    /** Degraded: some instances are critical. */
+    readonly hurt: number;
+    /** Without a usable instance because of maintenance. */
+    readonly unavailable: number;
+    /** With a warning. */
+    readonly warning: number;
+    /** Partly in maintenance. */
+    readonly maintenance: number;
+  };
+  /** Critical ones first. */
+  readonly items: ReadonlyArray<AttentionItem>;
+  /** The current incidents. */
+  readonly incidents: ReadonlyArray<Incident>;
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+  /** The name of the datacenter. */
+  readonly cluster: string;
+  /** The node ID of the server that responded. */
+  readonly server: string;
+  /** Its time. */
+  readonly now: string;
+  /** As in the header `X-Konsul-Cluster`. */
+  readonly lineage: string;
+  /** With ACLs: the resources of which the token may read at least a part. */
+  readonly open?: ReadonlyArray<string>;
+  /** Numbers that change when a part of the state does, so that a client knows what to reload. */
+  readonly changed: {
+    /** For keys. */
+    readonly kv: number;
+    /** For the catalog. */
+    readonly services: number;
+    /** For sessions. */
+    readonly sessions: number;
+    /** For tokens and policies. */
+    readonly acl: number;
+    /** For the servers; it changes every 2 seconds. */
+    readonly cluster: number;
+  };
+}
+
+/** A problem that needs an operator. */
+export interface AttentionItem {
+  /** A code, such as `service`, `server_gone`, `machine_silent`, `disk_full` or `certificate_ends`. */
+  readonly kind: string;
+  /** Its severity. */
+  readonly level: "warning" | "critical";
+  /** What it is about. */
+  readonly subject: {
+    /** The node ID. */
+    readonly server?: string;
+    /** The name of the service. */
+    readonly service?: string;
+    /** The node name. */
+    readonly machine?: string;
+  };
+  /** When it began; null: not known. */
+  readonly since: string | null;
+  /** Always null. */
+  readonly ends: string | null;
+  /** A headline. */
+  readonly title: string;
+  /** The details, and what to do. */
+  readonly text: string;
+  /** A command that helps; null: none. */
+  readonly command: string | null;
+  /** The state of the service; `hurt` means degraded. */
+  readonly state?: "down" | "hurt" | "warning";
+  /** `incidents` already reports all of it. */
+  readonly in_incident?: boolean;
+  /** The changes of keys in the half hour before it began. */
+  readonly before?: ReadonlyArray<KeyChange>;
+  /** Some changes of keys were left out. */
+  readonly changes_truncated?: boolean;
 }
 
 /** Autopilot's configuration. */
@@ -76,6 +182,21 @@ export interface AutopilotStored {
   readonly modify_index: number;
 }
 
+/** The recent backups. */
+export interface BackupList {
+  /** Newest first. */
+  readonly backups: ReadonlyArray<{
+    /** When it was taken. */
+    readonly time: string;
+    /** The index of its state. */
+    readonly index: number;
+    /** Its size. */
+    readonly size_bytes: number;
+    /** The accessor ID of the token that took it. */
+    readonly token: string;
+  }>;
+}
+
 /** The bootstrap token. */
 export interface BootstrapToken {
   /** The public ID of the token. */
@@ -84,6 +205,109 @@ export interface BootstrapToken {
   readonly secret: string;
   /** The names of its policies. */
   readonly policies: ReadonlyArray<string>;
+}
+
+/** With `differences` and `brief`: the same without the values. */
+export interface BriefKeyDifferences {
+  /** In byte order of the keys. */
+  readonly differences: ReadonlyArray<{
+    /** The key. */
+    readonly key: string;
+    /** The first removed line; null: the key did not exist. */
+    readonly was?: string | null;
+    /** The first added line; null: the key was deleted. */
+    readonly now?: string | null;
+    /** The number of lines that differ. */
+    readonly lines?: number;
+    /** One of the values is not text. */
+    readonly binary?: boolean;
+    /** A value was erased from the history. */
+    readonly erased?: boolean;
+    /** The index of its last change. */
+    readonly index: number;
+    /** The time of the change; null: not known. */
+    readonly time: string | null;
+    /** If `time` is null: an upper bound for it, where one is known. */
+    readonly before?: string | null;
+    /** The accessor ID of the token that made the change; null: none is known. */
+    readonly by: string | null;
+    /** The description of that token. */
+    readonly by_name?: string;
+  }>;
+  /** Pass it as `from` for the next page. */
+  readonly next?: string;
+  /** The index at the start of the range. */
+  readonly since: number;
+  /** The index at the end of the range. */
+  readonly until: number;
+}
+
+/** With `differences` and another `kind`: the services and machines that differ. */
+export interface CatalogDifferences {
+  /** Sorted by name. */
+  readonly differences: ReadonlyArray<{
+    /** The kind of object. */
+    readonly of: "services" | "machines";
+    /** Its name. */
+    readonly name: string;
+    /** Its state at `since`, for operators. */
+    readonly was: string;
+    /** Its state at `until`, for operators. */
+    readonly now: string;
+  }>;
+  /** The index at the start of the range. */
+  readonly since: number;
+  /** The index at the end of the range. */
+  readonly until: number;
+}
+
+/** With `counts`: the number of changes in each period of ten minutes. */
+export interface ChangeCounts {
+  /** `[start in ms since 1970, kind, count]`; empty unless the token may read all keys and services. */
+  readonly counts: ReadonlyArray<ReadonlyArray<string | number | null>>;
+  /** The start of the history; null: it is empty. */
+  readonly begun: string | null;
+}
+
+/** With `since`, `until`, `prefix`, `by` or `kind`: the changes in that range. */
+export interface ChangePage {
+  /** Newest first. */
+  readonly changes: ReadonlyArray<{
+    /** The kind of object. */
+    readonly of: "keys" | "services" | "machines" | "access" | "cluster";
+    /** The key, service, machine, token, policy or setting. */
+    readonly name: string;
+    /** The instance of the service. */
+    readonly instance?: string;
+    /** What happened, such as `set`, `delete`, `register` or `critical`. */
+    readonly kind: string;
+    /** Details for operators. */
+    readonly text?: string;
+    /** The first removed line; null: the key did not exist. */
+    readonly was?: string | null;
+    /** The first added line; null: the key was deleted. */
+    readonly now?: string | null;
+    /** The number of lines that differ. */
+    readonly lines?: number;
+    /** One of the values is not text. */
+    readonly binary?: boolean;
+    /** A value was erased from the history. */
+    readonly erased?: boolean;
+    /** The index of the change. */
+    readonly modify_index: number;
+    /** The time of the change; null: not known. */
+    readonly time: string | null;
+    /** If `time` is null: an upper bound for it, where one is known. */
+    readonly before?: string | null;
+    /** The accessor ID of the token that made the change; null: none is known. */
+    readonly by: string | null;
+    /** The description of that token. */
+    readonly by_name?: string;
+  }>;
+  /** Pass it as `until` for the next page. */
+  readonly next?: number;
+  /** False: some were left out because of a limit, or are no longer retained. */
+  readonly is_complete: boolean;
 }
 
 /** A health check of an instance. */
@@ -491,12 +715,55 @@ export interface HistoryErased {
   readonly current: boolean;
 }
 
+/** Failing instances with a common cause. */
+export interface Incident {
+  /** When it began; null: not known. */
+  readonly since: string | null;
+  /** The probable cause. */
+  readonly cause: {
+    /** What `name` is. */
+    readonly kind: "machine" | "address" | "text";
+    /** The node, the address that the failing checks name, or their common output. */
+    readonly name: string;
+    /** The node that has this name or address. */
+    readonly machine?: string;
+    /** The address of that node. */
+    readonly address?: string;
+    /** The service that is registered at this address. */
+    readonly service?: string;
+    /** The ID of that instance. */
+    readonly instance?: string;
+    /** The status of that instance. */
+    readonly status?: "passing" | "warning" | "critical";
+    /** Since when it has this status; null: not known. */
+    readonly since?: string | null;
+    /** The output of its failing check. */
+    readonly output?: string;
+  };
+  /** The services that are down. */
+  readonly down: ReadonlyArray<AffectedService>;
+  /** The services that are degraded. */
+  readonly hurt: ReadonlyArray<AffectedService>;
+  /** The number of affected services. */
+  readonly all: number;
+  /** The changes of keys in the half hour before it began. */
+  readonly before?: ReadonlyArray<KeyChange>;
+  /** Some changes of keys were left out. */
+  readonly changes_truncated?: boolean;
+}
+
 /** The index was raised, or was already as high. */
 export interface IndexAdvanced {
   /** A summary for operators; the wording may change. */
   readonly message: string;
   /** The Raft index of this write. */
   readonly modify_index: number;
+}
+
+/** The times of indexes. */
+export interface IndexTimes {
+  /** `[index, ms since 1970]`, oldest first. */
+  readonly times: ReadonlyArray<ReadonlyArray<number>>;
 }
 
 /** The matches. */
@@ -516,6 +783,40 @@ export interface InstanceSearch {
   readonly count: number;
 }
 
+/** A change of a key that may explain an outage. */
+export interface KeyChange {
+  /** The key. */
+  readonly key: string;
+  /** The index of the change. */
+  readonly index: number;
+  /** The affected service or node whose name the key contains; empty: none. */
+  readonly service: string;
+  /** The first removed line; null: the key did not exist. */
+  readonly was?: string | null;
+  /** The first added line; null: the key was deleted. */
+  readonly now?: string | null;
+  /** The number of lines that differ. */
+  readonly lines?: number;
+  /** One of the values is not text. */
+  readonly binary?: boolean;
+  /** A value was erased from the history. */
+  readonly erased?: boolean;
+  /** Lines that start with `-` or `+`; absent if `was` and `now` are the whole values. */
+  readonly diff?: ReadonlyArray<string>;
+  /** The number of further lines. */
+  readonly diff_omitted?: number;
+  /** The key has not changed since. */
+  readonly is_latest: boolean;
+  /** The time of the change; null: not known. */
+  readonly time: string | null;
+  /** If `time` is null: an upper bound for it, where one is known. */
+  readonly before?: string | null;
+  /** The accessor ID of the token that made the change; null: none is known. */
+  readonly by: string | null;
+  /** The description of that token. */
+  readonly by_name?: string;
+}
+
 /** The key was deleted. */
 export interface KeyDeleted {
   /** A summary for operators; the wording may change. */
@@ -524,6 +825,63 @@ export interface KeyDeleted {
   readonly key: string;
   /** The Raft index of this write. */
   readonly modify_index: number;
+}
+
+/** With `differences`: the keys that differ between `since` and `until`. */
+export interface KeyDifferences {
+  /** In byte order of the keys. */
+  readonly differences: ReadonlyArray<{
+    /** The key. */
+    readonly key: string;
+    /** Its entry at `since`; null: it did not exist. */
+    readonly before: {
+      /** The key. */
+      readonly key?: string;
+      /** The value, if it is valid UTF-8. */
+      readonly value?: string;
+      /** Otherwise the value as base64. */
+      readonly value_base64?: string;
+      /** The index of the last write; use it as `cas`. */
+      readonly modify_index?: number;
+      /** The index of the write that created the key. */
+      readonly create_index?: number;
+      /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+      readonly flags?: number;
+      /** The fencing token of the key's lock, if it was ever acquired. */
+      readonly lock_index?: number;
+      /** The ID of the session that holds the lock. */
+      readonly session?: string;
+      /** A value was erased from the history. */
+      readonly erased?: boolean;
+    } | null;
+    /** Its entry at `until`; null: it did not exist. */
+    readonly after: {
+      /** The key. */
+      readonly key?: string;
+      /** The value, if it is valid UTF-8. */
+      readonly value?: string;
+      /** Otherwise the value as base64. */
+      readonly value_base64?: string;
+      /** The index of the last write; use it as `cas`. */
+      readonly modify_index?: number;
+      /** The index of the write that created the key. */
+      readonly create_index?: number;
+      /** The client's flags, 0 to 2^64-1; `JSON.parse` rounds them from 2^53 on. */
+      readonly flags?: number;
+      /** The fencing token of the key's lock, if it was ever acquired. */
+      readonly lock_index?: number;
+      /** The ID of the session that holds the lock. */
+      readonly session?: string;
+      /** A value was erased from the history. */
+      readonly erased?: boolean;
+    } | null;
+  }>;
+  /** Pass it as `from` for the next page. */
+  readonly next?: string;
+  /** The index at the start of the range. */
+  readonly since: number;
+  /** The index at the end of the range. */
+  readonly until: number;
 }
 
 /** A key with its value. */
@@ -658,7 +1016,7 @@ export interface KeyTreeLevel {
   readonly names: ReadonlyArray<string>;
 }
 
-/** A version of a key; it has no value if deleted, erased or `brief`. */
+/** A version of a key; it has no value if deleted or erased, and with `brief` a one-line diff instead. */
 export interface KeyVersion {
   /** The index of the last write; use it as `cas`. */
   readonly modify_index: number;
@@ -686,13 +1044,13 @@ export interface KeyVersion {
   readonly lock_index?: number;
   /** The ID of the session that holds the lock. */
   readonly session?: string;
-  /** With `brief`: the first removed line; null: the key did not exist. */
+  /** The first removed line; null: the key did not exist. */
   readonly was?: string | null;
-  /** With `brief`: the first added line; null: the key was deleted. */
+  /** The first added line; null: the key was deleted. */
   readonly now?: string | null;
-  /** With `brief`: the number of lines that differ. */
+  /** The number of lines that differ. */
   readonly lines?: number;
-  /** With `brief`: one of the values is not text. */
+  /** One of the values is not text. */
   readonly binary?: boolean;
   /** A value was erased from the history. */
   readonly erased?: boolean;
@@ -942,6 +1300,60 @@ export interface OperationError {
   readonly modify_index?: number;
 }
 
+/** The probable cause of an outage. */
+export interface OutageCause {
+  /** What `name` is, or a maintenance. */
+  readonly kind: "machine" | "address" | "text" | "maintenance" | "machine_maintenance";
+  /** The node, the address that the failing checks name, or their common output. */
+  readonly name: string;
+}
+
+/** With `outages`: the periods in which services were down or degraded. */
+export interface Outages {
+  /** By service and state, newest first. */
+  readonly outages: ReadonlyArray<{
+    /** The name of the service. */
+    readonly service: string;
+    /** `hurt` means degraded. */
+    readonly state: "down" | "hurt";
+    /** The probable cause of an outage. */
+    readonly cause: OutageCause;
+    /** The first line of a failing check's output. */
+    readonly output: string;
+    /** Its start; null: before the oldest retained change. */
+    readonly from: string | null;
+    /** Its end; null: it is ongoing. */
+    readonly to: string | null;
+  }>;
+  /** By cause, newest first; only with `with_changes` do they have the changes of keys. */
+  readonly incidents: ReadonlyArray<{
+    /** The probable cause of an outage. */
+    readonly cause: OutageCause;
+    /** The first line of a failing check's output. */
+    readonly output: string;
+    /** Its start; null: before the oldest retained change. */
+    readonly from: string | null;
+    /** Its end; null: it is ongoing. */
+    readonly to: string | null;
+    /** The services that were down. */
+    readonly down: ReadonlyArray<string>;
+    /** The services that were degraded. */
+    readonly hurt: ReadonlyArray<string>;
+    /** The services that had no usable instance during a maintenance. */
+    readonly unavailable: ReadonlyArray<string>;
+    /** The number of affected services. */
+    readonly all: number;
+    /** The changes of keys in the half hour before it began. */
+    readonly before?: ReadonlyArray<KeyChange>;
+    /** Some changes of keys were left out. */
+    readonly changes_truncated?: boolean;
+    /** The changes of related keys while it lasted. */
+    readonly during?: ReadonlyArray<KeyChange>;
+  }>;
+  /** False: some were left out because of a limit, or are no longer retained. */
+  readonly is_complete: boolean;
+}
+
 /** The servers. */
 export interface PeerList {
   /** All members. */
@@ -1159,6 +1571,27 @@ export interface Readiness {
   readonly reason?: string;
 }
 
+/** Without a point in time: the latest changes of keys, locks and services. */
+export interface RecentChanges {
+  /** Newest first. */
+  readonly changes: ReadonlyArray<{
+    /** Its position; pass it as `after` for newer changes. */
+    readonly id: string;
+    /** The time of the change; null: not known. */
+    readonly time: string | null;
+    /** If `time` is null: an upper bound for it, where one is known. */
+    readonly before?: string | null;
+    /** What happened, or an instance's new status. */
+    readonly kind: "set" | "delete" | "lock" | "unlock" | "register" | "deregister" | "passing" | "warning" | "critical" | "maintenance";
+    /** The key, or `SERVICE/INSTANCE`; only the service if the instance has the same name. */
+    readonly name: string;
+    /** An excerpt of the value or of the check's output; null: none. */
+    readonly text: string | null;
+  }>;
+  /** False: some were left out because of a limit, or are no longer retained. */
+  readonly is_complete: boolean;
+}
+
 /** The instance was registered. */
 export interface Registered {
   /** A summary for operators; the wording may change. */
@@ -1266,6 +1699,69 @@ export interface ServerHealth {
   readonly last_index: number;
 }
 
+/** The servers, and the figures of the cluster. */
+export interface ServerOverview {
+  /** All members. */
+  readonly servers: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** The node name. */
+    readonly name: string;
+    /** The address of its peer port. */
+    readonly address: string;
+    /** The address of its HTTP API. */
+    readonly http_address: string;
+    /** Its role, if it is reachable. */
+    readonly state: "leader" | "follower" | "candidate" | "learner" | "unreachable" | "removed";
+    /** It counts towards the quorum. */
+    readonly voter: boolean;
+    /** Its redundancy zone; null: none. */
+    readonly zone: string | null;
+    /** The release that it runs. */
+    readonly version: string;
+    /** Its replication lag in log entries; null: not known. */
+    readonly lag_entries: number | null;
+    /** Its free disk space; null: not known. */
+    readonly disk_free_bytes: number | null;
+    /** The last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one. */
+    readonly day: Timeline;
+  }>;
+  /** Those of the last 24 hours. */
+  readonly elections: ReadonlyArray<{
+    /** Its time. */
+    readonly time: string;
+    /** Names the new leader. */
+    readonly title: string;
+    /** Always empty. */
+    readonly text: string;
+  }>;
+  /** The figures of the cluster. */
+  readonly facts: {
+    /** The number of voters that form a majority. */
+    readonly quorum: number;
+    /** The number of voters. */
+    readonly voters: number;
+    /** The size of the state. */
+    readonly state_bytes: number;
+    /** The value of `limits.max_state_bytes`. */
+    readonly state_bytes_max: number;
+    /** The size of the Raft log. */
+    readonly log_bytes: number;
+    /** The time of the last backup; null: none is known. */
+    readonly last_backup: string | null;
+    /** The cluster version. */
+    readonly cluster_version: number;
+    /** The number of keys. */
+    readonly keys: number;
+    /** The start of the history; null: there is none. */
+    readonly history_since: string | null;
+    /** The size of the history; null: it is disabled. */
+    readonly history_bytes: number | null;
+  };
+  /** No leader could be reached: this is the local server's view. */
+  readonly partial?: boolean;
+}
+
 /** The instances of the service. */
 export interface Service {
   /** The name of the service. */
@@ -1327,6 +1823,14 @@ export interface ServiceInstance {
   readonly day?: Timeline;
   /** With `detail`: the node that it is registered on. */
   readonly machine?: string;
+}
+
+/** With `service`: the changes of keys that contain its name. */
+export interface ServiceKeyChanges {
+  /** Newest first. */
+  readonly changes: ReadonlyArray<KeyChange>;
+  /** False: some were left out because of a limit, or are no longer retained. */
+  readonly is_complete: boolean;
 }
 
 /** The services. */

@@ -56,16 +56,7 @@ test("every form of every operation's successful response is seen, and matches i
 });
 
 const READS = [
-  [
-    "/changes",
-    "/health",
-    "/health/live",
-    "/health/ready",
-    "/metrics",
-    "/debug?collect",
-    "/machines",
-    "/machines/app-1",
-  ],
+  ["/health", "/health/live", "/health/ready", "/metrics", "/debug?collect", "/machines", "/machines/app-1"],
   [
     "status",
     "leader",
@@ -112,6 +103,9 @@ async function useKeys(send: Send) {
 }
 
 async function useServices(send: Send, atMachine: Send) {
+  // An empty list matches several schemas, so each list gets a row.
+  const { modify_index: start } = await send("PUT /kv/app/web", "one");
+  await send("PUT /kv/app/web", "two");
   await atMachine("PUT /register", { name: "db", port: 5432 });
   await send("PUT /register", { name: "web", address: "10.0.0.1", port: 80, ttl: "1m", meta: { zone: "a" } });
   await send("PUT /heartbeat/web");
@@ -120,6 +114,10 @@ async function useServices(send: Send, atMachine: Send) {
   for (const path of ["/services/", "/services/web"])
     for (const form of ["", "detail"]) await send(`GET ${path}?${form}`);
   for (const path of ["/health/service/web", "/health/checks", "/find?text=10.0"]) await send(`GET ${path}`);
+  const forms = ["", "kind=all", "service=app", "counts"];
+  for (const form of ["differences", "differences&brief", "differences&kind=services", "outages&with_changes"])
+    forms.push(`since=${start}&${form}`);
+  for (const form of forms) await send(`GET /changes?${form}`);
   await send("DELETE /deregister/web");
 }
 

@@ -1,7 +1,6 @@
 import type { Described, DescribedResponse } from "../http/index.ts";
-import type { RouteOptions } from "./route.ts";
+import type { ResponseBody, RouteOptions } from "./route.ts";
 import { ERROR } from "./schemas/errors.ts";
-import type { Schema } from "./schemas/schema.ts";
 
 /** The errors that any route can return, mostly before its handler runs. */
 export const COMMON_FAILURES = {
@@ -26,7 +25,6 @@ export function describeRoute(options: RouteOptions): Described {
     ...options,
     get responses() {
       const all = {
-        200: { description: "the result" },
         ...COMMON_FAILURES,
         ...(options.body === undefined ? {} : BODY_FAILURES),
         ...options.responses,
@@ -36,7 +34,7 @@ export function describeRoute(options: RouteOptions): Described {
   };
 }
 
-function describeResponse(declared: Schema | Required<DescribedResponse> | string): DescribedResponse {
+function describeResponse(declared: ResponseBody | string): DescribedResponse {
   if (typeof declared === "string")
     return { description: declared, content: { "application/json": { schema: ERROR } } };
   if ("content" in declared) return declared;

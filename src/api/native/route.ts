@@ -22,6 +22,9 @@ export type Needs =
 /** Parses the request, calls the replica, and responds. @throws ApiError for every outcome but success */
 export type Handle<C = ServerContext> = (context: C, call: Call, query: Query) => Response | Promise<Response>;
 
+/** The schema of a JSON body, or bodies by media type. */
+export type ResponseBody = Schema | Required<DescribedResponse>;
+
 /** Everything about a route besides its path and its handler. */
 export interface RouteOptions extends RouteTraits {
   readonly needs: Needs;
@@ -32,10 +35,9 @@ export interface RouteOptions extends RouteTraits {
   readonly query?: readonly QueryParameter[] | "any";
   readonly body?: RequestBody;
   /**
-   * By status: the schema of a JSON body, a body of another type, or the meaning of an error. The errors that any
-   * route can return are added by `describeRoute`.
+   * By status. A string describes an error. `describeRoute` adds the errors that any route can return.
    */
-  readonly responses?: Readonly<Record<number, Schema | Required<DescribedResponse> | string>>;
+  readonly responses: { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
   /**
    * `taken`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
    * not keep that promise.

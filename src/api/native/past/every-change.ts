@@ -15,7 +15,7 @@ import type { ChangeFilter, RowChange } from "../../../history/index.ts";
 import type { KeyFields } from "../keys/key-fields.ts";
 import { authorOf, kindOf } from "./versions.ts";
 
-/** Kinds of things that change, with the tables that hold them. */
+/** The values of `?kind=`, with their tables. */
 export const KINDS: ReadonlyMap<string, readonly number[] | undefined> = new Map([
   ["all", undefined],
   ["keys", [KEYS_TABLE]],
@@ -25,54 +25,55 @@ export const KINDS: ReadonlyMap<string, readonly number[] | undefined> = new Map
   ["cluster", [RECORDED_TABLES.settings]],
 ]);
 
-export interface EveryChangeQuery extends ChangeFilter {
+export interface ChangeListQuery extends ChangeFilter {
   readonly afterIndex: LogIndex;
   readonly until: LogIndex;
   /** One of `KINDS`. */
   readonly kind: string;
-  /** In small letters: a part of the name, of who did it, or of the text. */
+  /** In lower case: a part of the name, the author or the text. */
   readonly text: string;
   readonly limit: number;
 }
 
-/** Changes that are looked at before an answer leaves. */
-const LOOKED_AT_MAX = 20_000;
+/** The number of changes that one request scans. */
+const SCANNED_MAX = 20_000;
 
 /**
- * The changes of all kinds that a client may know of, newest first. `next`: there may be more, up to this index. The
+ * The changes of all kinds that a client can read, newest first. `next`: there may be more, up to this index. The
  * changes of one entry stay together.
  */
 export async function everyChange(
   context: ServerContext,
   caller: Caller,
-  { kind, text, limit, until, ...filter }: EveryChangeQuery,
+  { kind, text, limit, until, ...filter }: ChangeListQuery,
 ): Promise<{ readonly changes: readonly KeyFields[]; readonly next?: LogIndex }> {
   const tables = KINDS.get(kind);
   const changes: KeyFields[] = [];
   let count = 0;
-  const way = { ...filter, ...(tables === undefined ? {} : { tables }), until };
-  for await (const entry of entriesNewestFirst(historyOf(context), way)) {
+  const range = { ...filter, ...(tables === undefined ? {} : { tables }), until };
+  for await (const entry of entriesNewestFirst(historyOf(context), range)) {
     for (const change of entry) {
-      const told = await tellAny(context, caller, change);
-      if (told !== undefined && (kind === "all" || told["of"] === kind) && holds(told, text)) changes.push(told);
+      const described = await changeFields(context, caller, change);
+      if (described !== undefined && (kind === "all" || described["of"] === kind) && matches(described, text))
+        changes.push(described);
     }
     count += entry.length;
-    if (changes.length >= limit || count >= LOOKED_AT_MAX) return { changes, next: (entry[0]?.index ?? 1) - 1 };
+    if (changes.length >= limit || count >= SCANNED_MAX) return { changes, next: (entry[0]?.index ?? 1) - 1 };
   }
   return { changes };
 }
 
-function holds(told: KeyFields, text: string): boolean {
+function matches(described: KeyFields, text: string): boolean {
   return (
     text === "" ||
     ["name", "instance", "by_name", "text", "was", "now"].some((field) => {
-      const value = told[field];
+      const value = described[field];
       return typeof value === "string" && value.toLowerCase().includes(text);
     })
   );
 }
 
-async function tellAny(context: ServerContext, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
+async function changeFields(context: ServerContext, caller: Caller, change: RowChange): Promise<KeyFields | undefined> {
   const { gate } = caller;
   const about = { modify_index: change.index, ...authorOf(context, change) };
   if (change.table === KEYS_TABLE) {
@@ -81,8 +82,8 @@ async function tellAny(context: ServerContext, caller: Caller, change: RowChange
     const [before, after] = [rowOf(change.before), await rowAfter(context, change)];
     return { of: "keys", name: gate.key(name), kind: kindOf(before, after), ...diffValues(before, after), ...about };
   }
-  const told = describeChange(change);
-  if (told === undefined || !caller.may(permissionToSee(told))) return undefined;
-  if (told.of === "services") gate.service(told.name);
-  return { ...told, ...about };
+  const described = describeChange(change);
+  if (described === undefined || !caller.may(permissionToSee(described))) return undefined;
+  if (described.of === "services") gate.service(described.name);
+  return { ...described, ...about };
 }

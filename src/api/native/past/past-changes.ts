@@ -24,22 +24,22 @@ import { everyChange, KINDS } from "./every-change.ts";
 import { momentOf, pointOf } from "./time-parameter.ts";
 import { authorOf } from "./versions.ts";
 
-const LIMIT = { usual: 200, max: 10_000 };
+const LIMIT = { default: 200, max: 10_000 };
 
-/** Changes between two moments, newest first, or what differs between them. @throws ApiError */
+/** The changes between two points in time, newest first, or the differences between them. @throws ApiError */
 export async function pastChanges(context: ServerContext, { caller }: Call, query: Query): Promise<KeyFields> {
-  if (query.has("after")) throw badRequest("after", "does not go with two moments: use until");
+  if (query.has("after")) throw badRequest("after", "does not go with a range of time: use since and until");
   const prefix = checkPrefix(query.text("prefix") ?? utf8(""));
   if (query.flag("counts")) return countFields(context, caller, countedSince(context, query));
   const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
   const since = await momentOf(context, query, "since", use);
   const until = Math.min((await momentOf(context, query, "until", use)) ?? now, now);
-  const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
+  const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.default;
   const kind = query.raw("kind") ?? "keys";
   if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
   if (query.flag("outages")) {
-    if (since === undefined) throw badRequest("since", "must name the first of the two moments");
+    if (since === undefined) throw badRequest("since", "is required, as the start of the range");
     for (const name of ["by", "kind", "prefix", "differences", "from"])
       if (query.has(name)) throw badRequest(name, "does not go with outages");
     const known = await listStart(context, query, since);
@@ -49,9 +49,9 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   if (query.has("with_changes")) throw badRequest("with_changes", "requires outages");
   if (query.has("service")) return serviceChangeFields(context, caller, query, { afterIndex: since ?? 0, until });
   if (query.flag("differences")) {
-    if (since === undefined) throw badRequest("since", "must name the first of the two moments");
+    if (since === undefined) throw badRequest("since", "is required, as the start of the range");
     for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
-    if (kind !== "keys") return otherFields(context, caller, { since, until });
+    if (kind !== "keys") return catalogDifferences(context, caller, { since, until });
     await demandKeys(caller, prefix);
     return differenceFields(
       context,
@@ -60,7 +60,7 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
       caller.gate,
     );
   }
-  // With the right to all of them, a client may hear of keys that are no more as well.
+  // The history also names deleted keys, so the client needs permission for the whole prefix.
   if (kind === "keys") await demandKeys(caller, prefix);
   const isKnown = since !== undefined && (await listStart(context, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
@@ -69,7 +69,7 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   return { ...found, is_complete: found.next === undefined && isKnown };
 }
 
-/** Where a list has no gaps from. A time before that gives an incomplete list, an index an error. @throws ApiError */
+/** The index from which a list has no gaps. A time before that gives an incomplete list, an index an error. @throws ApiError */
 async function listStart(context: ServerContext, query: Query, since: LogIndex): Promise<LogIndex> {
   if (pointOf(context, query, "since")?.kind === "index") await checkKnown(context, since);
   return Math.max(since, knownSince(await historyOf(context).state()));
@@ -113,8 +113,8 @@ async function differenceFields(
   return { differences: shown, ...(next === undefined ? {} : { next: gate.keyName(next) }), since, until };
 }
 
-/** Services and machines that the client may know of. */
-async function otherFields(
+/** The differences of the services and machines that the client can read. */
+async function catalogDifferences(
   context: ServerContext,
   caller: Caller,
   span: { readonly since: LogIndex; readonly until: LogIndex },

@@ -4,35 +4,40 @@ import { eventId, positionOf } from "../event-id.ts";
 import { lastChanges } from "../insight/latest-changes.ts";
 import { KINDS } from "../past/every-change.ts";
 import { pastChanges } from "../past/past-changes.ts";
-import { MOMENT } from "../past/time-parameter.ts";
+import { HISTORY_FAILURES, MOMENT } from "../past/time-parameter.ts";
 import { timeFields } from "../past/versions.ts";
 import type { Query } from "../query.ts";
 import { ANY_TOKEN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { CHANGES } from "../schemas/changes.ts";
 
-const LIMIT = { usual: 200, max: 1000 };
+const LIMIT = { default: 200, max: 1000 };
 
 export function changesRoute(router: Router): void {
   router.get("/changes", changes, {
     needs: ANY_TOKEN,
-    summary: "The last changes of keys, locks and services that the token may read, newest first",
+    summary: "Lists the changes that the token may read, or compares two points in time",
     query: [
-      parameter("after", "string", "only changes after the one with this id"),
-      parameter("filter", "string", "only names that contain this text; letter case does not count"),
-      parameter("limit", "integer", `at most so many; ${LIMIT.usual} by default, up to ${LIMIT.max}`),
-      parameter("since", "string", `behind this moment: ${MOMENT}`),
-      parameter("until", "string", `up to this moment: ${MOMENT}`),
-      parameter("kind", "string", `with a moment: ${[...KINDS.keys()].join(", ")}; keys by default`),
-      parameter("prefix", "string", "only keys that start with it"),
-      parameter("by", "string", "only what was written with the token of this accessor id"),
-      parameter("differences", "boolean", "what differs between the two moments: each key once, with both values"),
+      parameter("after", "string", "only changes after the one with this ID"),
+      parameter("filter", "string", "only names that contain this text, case-insensitive"),
+      parameter("limit", "integer", `at most this many; ${LIMIT.default} by default, up to ${LIMIT.max}`),
+      parameter("since", "string", `after this point in time: ${MOMENT}`),
+      parameter("until", "string", `up to this point in time: ${MOMENT}`),
+      parameter("kind", "string", `the kind of object: ${[...KINDS.keys()].join(", ")}; keys by default`),
+      parameter("prefix", "string", "only keys with this prefix"),
+      parameter("by", "string", "only changes by the token with this accessor ID"),
+      parameter(
+        "differences",
+        "boolean",
+        "compares `since` with `until`: each key that differs once, with both values",
+      ),
       parameter(
         "brief",
         "boolean",
-        "with differences: the first line that differs, who changed the key last, and when",
+        "with `differences`: the first changed line and the last author instead of the values",
       ),
-      parameter("counts", "boolean", "only how many changes of each kind there were, for every ten minutes since then"),
+      parameter("counts", "boolean", "only the number of changes by kind, for every ten minutes after `since`"),
       parameter(
         "outages",
         "boolean",
@@ -44,16 +49,13 @@ export function changesRoute(router: Router): void {
         "string",
         "with outages: only those of this service; otherwise the changes, with diffs, of keys whose name contains it",
       ),
-      parameter("from", "string", "with differences: the next of the page before"),
+      parameter("from", "string", "with `differences`: the `next` of the previous page"),
     ],
-    responses: {
-      200: { description: "the changes" },
-      410: "that is forgotten",
-    },
+    responses: { 200: CHANGES, ...HISTORY_FAILURES },
   });
 }
 
-const OF_THE_PAST = [
+const HISTORY_PARAMETERS = [
   "since",
   "until",
   "prefix",
@@ -70,12 +72,12 @@ async function changes(context: ServerContext, call: Call, query: Query): Promis
   const { caller, respond } = call;
   caller.refuseNobody();
   refuseIfUntrusted(context.replica);
-  if (OF_THE_PAST.some((name) => query.has(name))) return respond.json(await pastChanges(context, call, query));
+  if (HISTORY_PARAMETERS.some((name) => query.has(name))) return respond.json(await pastChanges(context, call, query));
   const id = query.raw("after");
   const { lineage } = context.replica.freshness();
-  const place = id === undefined ? undefined : positionOf("after", id, lineage);
-  const after = place === undefined ? undefined : { sub: Infinity, ...place };
-  const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.usual;
+  const position = id === undefined ? undefined : positionOf("after", id, lineage);
+  const after = position === undefined ? undefined : { sub: Infinity, ...position };
+  const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.default;
   const filter = query.raw("filter")?.toLowerCase() ?? "";
   const found = await lastChanges(context, {
     after,
@@ -92,7 +94,7 @@ async function changes(context: ServerContext, call: Call, query: Query): Promis
       name,
       text,
     })),
-    // After a change of another cluster, everything is new.
-    is_complete: found.isComplete && (id === undefined || place !== undefined),
+    // An ID from another cluster says nothing about what the client has seen.
+    is_complete: found.isComplete && (id === undefined || position !== undefined),
   });
 }

@@ -8,6 +8,7 @@ const PUBLIC: RouteOptions = {
   isHidden: true,
   takesOptions: true,
   summary: "",
+  responses: { 200: {} },
   query: "any",
 };
 

@@ -23,6 +23,7 @@ import type { Query } from "../query.ts";
 import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
+import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SERVER_OVERVIEW } from "../schemas/insight.ts";
 import { changesBefore } from "../insight/change-fields.ts";
 import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
 import { servicesByState } from "../insight/services-verdict.ts";
@@ -35,22 +36,26 @@ export function insightRoutes(router: Router): void {
   router
     .get("/cluster/attention", attention, {
       needs: ANY_TOKEN,
-      summary: "The state of the cluster in one sentence, and what needs attention, as far as the token may know",
+      summary: "Reports the overall status and the current problems, as far as the token may read them",
       query: "any",
+      responses: { 200: ATTENTION },
     })
     .get("/cluster/servers", servers, {
       needs: CLUSTER_READ,
-      summary: "The servers with their last 24 hours, and the figures of the cluster",
-      query: [parameter("own", "boolean", "only what the asked server knows itself"), MAX_AGE],
+      summary: "Lists the servers with their last 24 hours, and the figures of the cluster",
+      query: [parameter("own", "boolean", "only this server's local view"), MAX_AGE],
+      responses: { 200: SERVER_OVERVIEW },
     })
     .get("/cluster/backups", listBackups, {
       needs: CLUSTER_READ,
-      summary: "The backups of the last days",
+      summary: "Lists the recent backups",
+      responses: { 200: BACKUP_LIST },
     })
     .get("/cluster/times", times, {
       needs: ANY_TOKEN,
-      summary: "When the state was at which index, as pairs of index and ms since 1970",
-      query: [parameter("after", "integer", "only later ones")],
+      summary: "Maps indexes of the history to times",
+      query: [parameter("after", "integer", "only indexes after this one")],
+      responses: { 200: INDEX_TIMES },
     });
 }
 

@@ -1,5 +1,5 @@
 import { RELEASE, TERM } from "./cluster.ts";
-import { array, choice, integer, map, model, nullable, object, STRING, string, time } from "./schema.ts";
+import { array, choice, integer, INTEGER, map, model, nullable, object, STRING, string, time } from "./schema.ts";
 
 const BUILD_FIELDS = {
   version: RELEASE,
@@ -49,12 +49,12 @@ export const DEBUG_REPORT = model("DebugReport", "this server's part of a suppor
     arch: string("the CPU architecture"),
     pid: integer("the process ID"),
   }),
-  memory: map({ type: "integer", format: "int64" }, "memory usage in bytes, such as `rss` and `heapUsed`"),
+  memory: map(INTEGER, "memory usage in bytes, such as `rss` and `heapUsed`"),
   heap: nullable(
     object("the main thread's heap; null without `collect`", {
       bytes: integer("its size"),
       outside_bytes: integer("the memory that its objects hold outside of it"),
-      objects: map({ type: "integer", format: "int64" }, "the number of objects of the most frequent types"),
+      objects: map(INTEGER, "the number of objects of the most frequent types"),
     }),
   ),
   settings: map({}, "the configuration, with secrets redacted"),

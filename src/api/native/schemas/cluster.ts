@@ -11,7 +11,13 @@ export const PARTIAL = { "partial?": boolean("no leader could be reached: this i
 const STATE = choice(["healthy", "degraded", "unavailable"], "`unavailable`: no leader is known");
 const FAILURE_TOLERANCE = nullable(integer("the number of voters that can fail; null: not known"));
 const LAST_CONTACT = nullable(integer("milliseconds since the last contact; null: there was none"));
-const CLUSTER_VERSION = integer("the cluster version");
+export const CLUSTER_VERSION = integer("the cluster version");
+export const LAG_ENTRIES = nullable(integer("its replication lag in log entries; null: not known"));
+
+export const QUORUM_FIELDS = {
+  quorum: integer("the number of voters that form a majority"),
+  voters: integer("the number of voters"),
+};
 
 const ADDRESS_FIELDS = {
   id: NODE_ID,
@@ -24,7 +30,7 @@ export const MEMBER_ADDRESS = model("Leader", "the leader", ADDRESS_FIELDS);
 
 export const CURRENT_LEADER = model("CurrentLeader", "the leader and its term", { ...ADDRESS_FIELDS, term: TERM });
 
-const PEER_FIELDS = {
+export const PEER_FIELDS = {
   ...ADDRESS_FIELDS,
   state: choice(
     ["leader", "follower", "candidate", "learner", "unreachable", "removed"],
@@ -61,13 +67,12 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
       ...PEER_FIELDS,
       last_contact_ms: LAST_CONTACT,
       match_index: nullable(integer("the last index that it has stored; null: not known")),
-      lag_entries: nullable(integer("its replication lag in log entries; null: not known")),
+      lag_entries: LAG_ENTRIES,
       disk_full: boolean("it is out of disk space"),
     }),
     "all members",
   ),
-  quorum: integer("the number of voters that form a majority"),
-  voters: integer("the number of voters"),
+  ...QUORUM_FIELDS,
   healthy_voters: nullable(integer("the number of healthy voters; null: not known")),
   failure_tolerance: FAILURE_TOLERANCE,
   clocks_disagree: boolean("the servers do not agree on the time"),

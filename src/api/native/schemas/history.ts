@@ -28,22 +28,26 @@ export const AUTHOR_FIELDS = {
 
 /** The first line that differs between two values. */
 export const DIFF_FIELDS = {
-  "was?": nullable(string("with `brief`: the first removed line; null: the key did not exist")),
-  "now?": nullable(string("with `brief`: the first added line; null: the key was deleted")),
-  "lines?": integer("with `brief`: the number of lines that differ"),
-  "binary?": boolean("with `brief`: one of the values is not text"),
+  "was?": nullable(string("the first removed line; null: the key did not exist")),
+  "now?": nullable(string("the first added line; null: the key was deleted")),
+  "lines?": integer("the number of lines that differ"),
+  "binary?": boolean("one of the values is not text"),
   "erased?": boolean("a value was erased from the history"),
 };
 
 export const CHANGE_KINDS = ["set", "delete", "lock", "unlock"];
 
-const KEY_VERSION = model("KeyVersion", "a version of a key; it has no value if deleted, erased or `brief`", {
-  modify_index: integer("the index of the change"),
-  kind: choice(CHANGE_KINDS, "what the change did"),
-  ...AUTHOR_FIELDS,
-  ...optional(ENTRY_FIELDS),
-  ...DIFF_FIELDS,
-});
+const KEY_VERSION = model(
+  "KeyVersion",
+  "a version of a key; it has no value if deleted or erased, and with `brief` a one-line diff instead",
+  {
+    modify_index: integer("the index of the change"),
+    kind: choice(CHANGE_KINDS, "what the change did"),
+    ...AUTHOR_FIELDS,
+    ...optional(ENTRY_FIELDS),
+    ...DIFF_FIELDS,
+  },
+);
 
 const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the key", {
   key: KEY,

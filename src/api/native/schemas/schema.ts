@@ -21,6 +21,8 @@ type Fields = Readonly<Record<string, Schema>>;
 /** An item of a list or a value of a map, which the description of that field covers. */
 export const STRING: Schema = { type: "string" };
 
+export const INTEGER: Schema = { type: "integer", format: "int64" };
+
 export const MESSAGE = string("a summary for operators; the wording may change");
 
 export function string(description: string): Schema {
@@ -45,6 +47,11 @@ export function boolean(description: string): Schema {
 
 export function array(items: Schema, description: string): Schema {
   return { type: "array", items, description };
+}
+
+/** OpenAPI 3.0 has no tuples, so the description of the enclosing field lists the items. */
+export function tuple(): Schema {
+  return { type: "array", items: { anyOf: [STRING, nullable(INTEGER)] } };
 }
 
 export function map(values: Schema, description: string): Schema {

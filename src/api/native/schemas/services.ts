@@ -1,6 +1,5 @@
 import { WRITE_INDEX } from "./keys.ts";
 import {
-  anyOf,
   array,
   choice,
   integer,
@@ -13,6 +12,7 @@ import {
   STRING,
   string,
   time,
+  tuple,
 } from "./schema.ts";
 
 export const STATUSES = ["passing", "warning", "critical"];
@@ -24,7 +24,7 @@ export const INSTANCE_ID = string("the ID of the instance");
 export const TIMELINE = {
   title: "Timeline",
   ...array(
-    array(anyOf([STRING, { type: "integer", format: "int64", nullable: true }], "a state or a time"), "an interval"),
+    tuple(),
     "the last 24 hours as intervals `[state, from, to]`, oldest first, in ms since 1970; `to` is null for the current one",
   ),
 };
