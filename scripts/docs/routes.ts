@@ -57,7 +57,7 @@ function sectionOf(route: DeclaredRoute): string {
   const facts = [
     `${sentence(summary)} Permission: ${permissionOf(route)}.`,
     ...(common.length === 0 ? [] : [`[Read parameters](#read-parameters): ${common.join(", ")}.`]),
-    ...(idempotencyKey === "taken" ? ["Accepts `Idempotency-Key`."] : []),
+    ...(idempotencyKey === "accepted" ? ["Accepts `Idempotency-Key`."] : []),
   ];
   return blocks(
     `### ${method} ${path}`,

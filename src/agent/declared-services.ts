@@ -141,8 +141,8 @@ async function readOwn(
   if (token !== undefined && typeof token !== "string") throw new SettingsError(`${at}: token must be text`);
   const request = new Request("http://localhost/register", { method: "PUT", body: JSON.stringify(given) });
   try {
-    const { name, id, instance, saysRemoval } = await readRegistration(request, defaults);
-    const kind = saysRemoval ? "service-register-checked" : "service-register";
+    const { name, id, instance, hasDeregisterAfter } = await readRegistration(request, defaults);
+    const kind = hasDeregisterAfter ? "service-register-checked" : "service-register";
     return {
       at,
       command: { kind, name, id, instance },

@@ -20,10 +20,10 @@ export interface Described {
   readonly query?: readonly QueryParameter[] | "any";
   readonly body?: RequestBody;
   /**
-   * `taken`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
+   * `accepted`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
    * not keep that promise.
    */
-  readonly idempotencyKey?: "taken" | "ignored";
+  readonly idempotencyKey?: "accepted" | "ignored";
   /** By status. A string is a description without a body. */
   readonly responses: Readonly<Record<number, DescribedResponse | string>>;
 }
@@ -53,7 +53,7 @@ export function describeOperation(tag: string, method: Method, path: string, des
           } as const,
         ]),
     ...(query === "any" ? [] : query),
-    ...(idempotencyKey === "taken" ? [IDEMPOTENCY_KEY] : []),
+    ...(idempotencyKey === "accepted" ? [IDEMPOTENCY_KEY] : []),
   ];
   const responses = Object.fromEntries(
     Object.entries(described.responses).map(([status, one]) => [

@@ -25,7 +25,7 @@ export async function changeAcl(context: Context, call: WriteCall, command: AclC
 }
 
 /** The same for changes that are computed from the current state: see `editAcl`. @throws ApiError */
-export async function changeFrom(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
+export async function changeAclFromState(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
   // No `Idempotency-Key`: a retry computes different changes, and is harmless.
   const terms = withoutIdempotency(context, call);
   return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, terms)));

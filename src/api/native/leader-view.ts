@@ -8,7 +8,7 @@ const TIMEOUT_MS = 500;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** A handler that responds with the leader's view. Without a leader it returns the local view, marked as partial. */
-export function asLeaderSees(view: (context: ServerContext, call: Call) => Fields | Promise<Fields>): Handle {
+export function withLeaderView(view: (context: ServerContext, call: Call) => Fields | Promise<Fields>): Handle {
   return async (context, call) => {
     const remote = await leaderView(context, call);
     if (remote !== undefined) return call.respond.json(remote);

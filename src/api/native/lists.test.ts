@@ -4,7 +4,7 @@ import { utf8 } from "../../base/index.ts";
 import { createKonsulFsm, encodeCommand, type Command } from "../../fsm/index.ts";
 import { SharedLists } from "../../replica/index.ts";
 import { keyList } from "./keys/key-list.ts";
-import { answerList } from "./lists.ts";
+import { listResponse } from "./lists.ts";
 import { Query } from "./query.ts";
 
 test("permissions that a token gains while its list is built leak to no other token", async () => {
@@ -31,7 +31,7 @@ test("permissions that a token gains while its list is built leak to no other to
   const countFor = async (secret: string) => {
     const caller = new Caller({ replica, access, clock }, secret);
     const list = keyList({ replica, clock, limits: { page: 9 } }, new Query(new URL(url)), { at: undefined, caller });
-    return (await (await answerList({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
+    return (await (await listResponse({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
   };
   const answers = [countFor("one"), countFor("two")];
   apply({ kind: "acl-token-update", accessor: "one", ...token, policies: ["all"] });

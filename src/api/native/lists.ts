@@ -11,7 +11,7 @@ import type { Call } from "./route.ts";
 export const REGISTRY: readonly StateScope[] = [registryScope.everything, registryScope.nodes];
 
 /** The fields of a response, in order. An iterator value is written as an array. Undefined: a step without output. */
-export type FieldsInSteps = Rows<readonly [name: string, value: unknown]>;
+export type IncrementalFields = Rows<readonly [name: string, value: unknown]>;
 
 export interface List {
   /** The parts of the state that the response reflects. */
@@ -19,7 +19,7 @@ export interface List {
   /** The first step takes a snapshot, and no step reads more than a few rows. All clients with the same path and query
    * share the response, so it must depend on nothing else.
    */
-  readonly fields: (gate: OutputGate, reach: Reach | undefined) => FieldsInSteps;
+  readonly fields: (gate: OutputGate, reach: Reach | undefined) => IncrementalFields;
   /** The response also depends on the time, or on this server's local memory. */
   readonly isOfNow?: boolean;
   /** The maximum age of a cached response; undefined: it must reflect the current state. */
@@ -47,7 +47,7 @@ export function ageMsMaxOf(query: Query): number | undefined {
 }
 
 /** Responds with a list, which is built once for all concurrent requests. */
-export async function answerList(
+export async function listResponse(
   { replica }: Pick<Context, "replica">,
   { request, respond, caller }: Pick<Call, "request" | "respond" | "caller">,
   { fields, ageMsMax, reach, ...list }: List,
@@ -75,16 +75,16 @@ export async function answerList(
 interface Scan extends Pick<List, "isOfNow"> {
   readonly key: string;
   /** Like `fields` of a list: the first step takes a snapshot, and no step reads more than a few rows. */
-  readonly look: () => Generator<undefined, unknown>;
+  readonly scan: () => Generator<undefined, unknown>;
 }
 
 /** The result of an incremental scan of the registry, as parsed JSON. It is shared like a list. */
-export async function lookOnce({ replica }: Pick<Context, "replica">, { look, ...options }: Scan): Promise<unknown> {
+export async function sharedScan({ replica }: Pick<Context, "replica">, { scan, ...options }: Scan): Promise<unknown> {
   const { text } = await replica.lists.get({
     ...options,
     scopes: REGISTRY,
     *write() {
-      yield JSON.stringify(yield* look());
+      yield JSON.stringify(yield* scan());
       return {};
     },
   });

@@ -2,10 +2,10 @@ import { ApiError, NotLeading, type Failure, type ApiRequest } from "../../app/i
 import { OutputGate } from "../../fsm/index.ts";
 import { bearerOf, type Api, type Refused } from "../http/index.ts";
 import { addRoutes } from "./all-routes.ts";
-import { endInsteadOf, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
+import { errorAsEvent, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
 import { keyFields } from "./keys/key-fields.ts";
 import { isKeyPath } from "./keys/key-path.ts";
-import { PlainWrites } from "./keys/plain-writes.ts";
+import { WriteFastPath } from "./keys/write-fast-path.ts";
 import { Responder } from "./respond.ts";
 import { Router } from "./router.ts";
 import { homeRoutes } from "./routes/home.ts";
@@ -39,7 +39,7 @@ export function nativeApi(options: NativeApiOptions): Api {
       show: (name, row, { context, requestId }) =>
         new Responder(context.replica, requestId).json(keyFields(name, row, OutputGate.OPEN)),
       writes: (context, requests) => {
-        const writes = new PlainWrites(context, requests);
+        const writes = new WriteFastPath(context, requests);
         return (routed) => writes.handle(routed);
       },
     },
@@ -61,7 +61,7 @@ function refuse(failure: Failure, { request, pathname, requestId, context }: Ref
       : failure instanceof ApiError
         ? failure
         : new ApiError("internal", message, { status, headers });
-  const end = endInsteadOf(error, request, pathname);
+  const end = errorAsEvent(error, request, pathname);
   if (context !== undefined) {
     const respond = new Responder(context.replica, requestId);
     return end === undefined ? respond.error(error) : respond.bytes(end, { type: EVENTS, headers: EVENT_HEADERS });

@@ -2,7 +2,7 @@ import { DURATION } from "../../app/index.ts";
 import { parameter, type QueryParameter } from "../http/index.ts";
 
 /** Parameters of reads of sessions, tokens and policies. Their changes notify nobody, so these reads cannot block. */
-export const QUIET_READ: readonly QueryParameter[] = [
+export const NON_BLOCKING_READ: readonly QueryParameter[] = [
   parameter("consistent", "boolean", "a linearizable read, on any agent; without it, a stale read of the local state"),
   parameter("min_index", "integer", "waits until this agent has applied this index"),
   parameter("max_stale", "string", `fails if the last contact with the leader is older; ${DURATION}`),
@@ -10,7 +10,7 @@ export const QUIET_READ: readonly QueryParameter[] = [
 
 /** Parameters of reads that support blocking queries. */
 export const READ: readonly QueryParameter[] = [
-  ...QUIET_READ,
+  ...NON_BLOCKING_READ,
   parameter("index", "integer", "blocking query: waits until the result changes after this index"),
   parameter("wait", "string", `the maximum wait of a blocking query, 5m by default; ${DURATION}`),
 ];

@@ -16,5 +16,5 @@ export function prepareRead(
   query: Query,
   scope = EVERYTHING,
 ): undefined | Promise<undefined> {
-  return untilReadable(replica, query.readTerms(scope, request));
+  return untilReadable(replica, query.readOptions(scope, request));
 }

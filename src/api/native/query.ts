@@ -71,7 +71,7 @@ export class Query {
   }
 
   /** Parses the read parameters. */
-  readTerms(scope: StateScope, request: { readonly signal: AbortSignal }): ReadOptions {
+  readOptions(scope: StateScope, request: { readonly signal: AbortSignal }): ReadOptions {
     if (this.#parameters === undefined) return STALE_READ;
     const index = this.index("index");
     const waitMs = this.durationMs("wait") ?? DEFAULT_WAIT_MS;

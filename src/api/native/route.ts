@@ -39,10 +39,10 @@ export interface RouteOptions extends RouteTraits {
    */
   readonly responses: { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
   /**
-   * `taken`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
+   * `accepted`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
    * not keep that promise.
    */
-  readonly idempotencyKey?: "taken" | "ignored";
+  readonly idempotencyKey?: "accepted" | "ignored";
   /** Not in the OpenAPI document. */
   readonly isHidden?: true;
 }

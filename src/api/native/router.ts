@@ -1,7 +1,7 @@
 import type { Context } from "../../app/index.ts";
 import type { AtClient, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
 import { describeRoute } from "./describe-route.ts";
-import { isOperatorAction } from "./rights.ts";
+import { isOperatorAction } from "./permissions.ts";
 import type { Handle, RouteOptions } from "./route.ts";
 import { runRoute } from "./run-route.ts";
 

@@ -8,8 +8,8 @@ import {
   type AclRule,
 } from "../../../fsm/index.ts";
 import { readBytes } from "../../http/index.ts";
-import { BOOTSTRAP_BODY, POLICY_BODY, RULE_BODY, TOKEN_BODY, TOKEN_CHANGE_BODY } from "./bodies.ts";
 import { fieldsOf } from "./body.ts";
+import { BOOTSTRAP_BODY, POLICY_BODY, RULE_BODY, TOKEN_BODY, TOKEN_CHANGE_BODY } from "./request-schemas.ts";
 
 const BODY_BYTES_MAX = 512 * 1024;
 const NAME = /^[\w.-]+$/;
@@ -72,7 +72,7 @@ function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly s
 /** The secret that a client chose for the bootstrap token, so that a lost response does not lose it. Undefined: the
  * server generates one. @throws ApiError that names the field
  */
-export async function readFirstSecret(request: ApiRequest): Promise<string | undefined> {
+export async function readBootstrapSecret(request: ApiRequest): Promise<string | undefined> {
   // The body is optional, and may come without a `Content-Length`.
   const bytes = await readBytes(request, BODY_BYTES_MAX);
   if (bytes.length === 0) return undefined;

@@ -8,8 +8,7 @@ import {
 } from "../../../app/index.ts";
 import { isBase64, isObject, utf8, type LogIndex } from "../../../base/index.ts";
 import { isJson, parseJson, readBytes } from "../../http/index.ts";
-import { parseFlags } from "../keys/flags.ts";
-import { KEY_BODY } from "./bodies.ts";
+import { KEY_BODY } from "./request-schemas.ts";
 
 /** Escapes and base64 can make a value's JSON longer than the value by this factor. */
 export const JSON_GROWTH = 6;
@@ -54,7 +53,7 @@ export async function readValue(request: ApiRequest, valueBytesMax: number): Pro
 const BRACE = 0x7b;
 
 /** For a client that most likely meant JSON: curl sends a body as a form unless it is told its type. */
-export function hintOf({ headers }: ApiRequest, value: Uint8Array): string | undefined {
+export function contentTypeHint({ headers }: ApiRequest, value: Uint8Array): string | undefined {
   if (value[0] !== BRACE || headers.get("content-type") !== "application/x-www-form-urlencoded") return undefined;
   return "The whole body was stored. To send its fields, add Content-Type: application/json";
 }
@@ -85,4 +84,17 @@ function parseCas(value: unknown): LogIndex | undefined {
   if (value === undefined || value === null) return undefined;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   throw badRequest("cas", `must be a whole number from 0: it is ${JSON.stringify(value)}`);
+}
+
+const MAX = 2n ** 64n - 1n;
+
+/** 0 to 2^64-1, as text or number. @throws ApiError */
+export function parseFlags(value: unknown): bigint {
+  if (value === undefined || value === null) return 0n;
+  const isExact = typeof value === "string" || (typeof value === "number" && Number.isSafeInteger(value));
+  const text = isExact ? String(value) : "";
+  const flags = /^\d{1,20}$/.test(text) ? BigInt(text) : MAX + 1n;
+  if (flags > MAX)
+    throw badRequest("flags", `must be a whole number from 0 to 18446744073709551615: it is ${JSON.stringify(value)}`);
+  return flags;
 }

@@ -1,7 +1,7 @@
 import { badRequest, durationOf, namesOf, unknownField } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import type { ServiceInstance } from "../../../fsm/index.ts";
-import { CHECK_BODY } from "./bodies.ts";
+import { CHECK_BODY } from "./request-schemas.ts";
 
 type ActiveCheck = ServiceInstance["checks"][number];
 type RefuseCheck = (kind: "http" | "tcp", target: string) => string | undefined;

@@ -1,7 +1,7 @@
 import { badRequest, durationOf, type ServiceDefaults, type ApiRequest } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isFolderName, type CheckStatus, type ServiceInstance } from "../../../fsm/index.ts";
-import { CHECK_REPORT_BODY, REGISTRATION_BODY } from "./bodies.ts";
+import { CHECK_REPORT_BODY, REGISTRATION_BODY } from "./request-schemas.ts";
 import { readFields } from "./body.ts";
 import { readChecks } from "./check-body.ts";
 
@@ -17,9 +17,9 @@ export interface Registration {
   readonly instance: ServiceInstance;
   readonly cas: number | undefined;
   /** The request has `deregister_after`, which applies to any critical check. The default applies only to the TTL. */
-  readonly saysRemoval: boolean;
+  readonly hasDeregisterAfter: boolean;
   /** The request has no address, so the service gets that of the agent. */
-  readonly isHere: boolean;
+  readonly usesAgentAddress: boolean;
 }
 
 /** @throws ApiError that names the field */
@@ -40,9 +40,10 @@ export async function readRegistration(request: ApiRequest, defaults: ServiceDef
     throw badRequest("deregister_after", "must be 0 (never) or at least the TTL");
   }
   // If the port is missing as well, the error names the address, as in earlier releases.
-  const isHere = body["address"] === undefined && body["port"] !== undefined && defaults.address !== undefined;
+  const usesAgentAddress =
+    body["address"] === undefined && body["port"] !== undefined && defaults.address !== undefined;
   const instance: ServiceInstance = {
-    address: isHere ? defaults.address : textOf("address", body["address"]),
+    address: usesAgentAddress ? defaults.address : textOf("address", body["address"]),
     port: integerOf("port", body["port"], 65_535),
     tags: tagsOf(body["tags"]),
     meta: metaOf(body["meta"]),
@@ -52,7 +53,7 @@ export async function readRegistration(request: ApiRequest, defaults: ServiceDef
     checks,
   };
   const cas = body["cas"] === undefined ? undefined : integerOf("cas", body["cas"], Number.MAX_SAFE_INTEGER);
-  return { name, id, instance, cas, saysRemoval: after !== undefined, isHere };
+  return { name, id, instance, cas, hasDeregisterAfter: after !== undefined, usesAgentAddress };
 }
 
 export interface CheckReport {

@@ -1,7 +1,7 @@
 import { badRequest, durationOf, formatDuration, type ApiRequest } from "../../../app/index.ts";
 import { SESSION_LIMITS, type SessionTerms } from "../../../fsm/index.ts";
-import { SESSION_BODY } from "./bodies.ts";
 import { readFields } from "./body.ts";
+import { SESSION_BODY } from "./request-schemas.ts";
 
 const BODY_BYTES_MAX = 16 * 1024;
 /** Below this, a slow network would expire the sessions of live clients. */
@@ -11,7 +11,7 @@ const LOCK_DELAY_MS = 15_000;
 const LOCK_DELAY_MS_MAX = 60_000;
 
 /** The body of `POST /sessions`. @throws ApiError that names the field */
-export async function readSessionTerms(request: ApiRequest): Promise<SessionTerms> {
+export async function readSession(request: ApiRequest): Promise<SessionTerms> {
   const body = await readFields(request, SESSION_BODY, BODY_BYTES_MAX);
   const { name = "", behavior = "release" } = body;
   if (typeof name !== "string" || !name.isWellFormed() || Buffer.byteLength(name) > SESSION_LIMITS.nameBytesMax) {

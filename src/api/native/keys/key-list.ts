@@ -2,18 +2,18 @@ import type { Reach } from "../../../acl/index.ts";
 import { badRequest, checkPrefix, type Caller, type ServerContext } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.ts";
-import { ageMsMaxOf, type FieldsInSteps, type List } from "../lists.ts";
+import { ageMsMaxOf, type IncrementalFields, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
 import { expiryFields, keyFields, type KeyFields } from "./key-fields.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
-import { seenKeys, type SeenKeys } from "./seen-keys.ts";
+import { visibleKeys, type VisibleKeys } from "./visible-keys.ts";
 
 /** Limits the values in a page of a snapshot, so that one server can forward the page to another. */
 const FORWARDED_BYTES_MAX = 1024 * 1024;
 
 /** Whether the response has only key names. Every other form reveals something about the values. */
-export function isOfNames(query: Query): boolean {
+export function listsOnlyNames(query: Query): boolean {
   if (query.text("search") !== undefined || query.flag("ending")) return false;
   return query.flag("folders") || (query.flag("keys") && !query.flag("rows"));
 }
@@ -38,10 +38,10 @@ export function keyList(
   const reach = isPartial ? { reach: () => caller.reach("kv") } : {};
   const list = { prefix, scopes: [{ prefix }], ageMsMax: ageMsMaxOf(query), ...reach };
   const { kv } = context.replica.fsm;
-  const browse = (show: (keys: SeenKeys, gate: OutputGate) => FieldsInSteps): List["fields"] =>
+  const browse = (show: (keys: VisibleKeys, gate: OutputGate) => IncrementalFields): List["fields"] =>
     function* (gate, held) {
       const all = kv.moment();
-      yield* show(held === undefined ? all : yield* seenKeys(all, new ReadableNames(held, "kv")), gate);
+      yield* show(held === undefined ? all : yield* visibleKeys(all, new ReadableNames(held, "kv")), gate);
     };
   const wanted = query.text("search");
   if (wanted !== undefined) {
@@ -52,7 +52,7 @@ export function keyList(
     return { ...list, fields, isOfNow: true };
   }
   if (query.flag("ending")) {
-    const fields = (gate: OutputGate, held: Reach | undefined): FieldsInSteps => {
+    const fields = (gate: OutputGate, held: Reach | undefined): IncrementalFields => {
       const names = held && new ReadableNames(held, "kv");
       return expiringKeys(context.replica.fsm, {
         prefix,
@@ -89,7 +89,7 @@ function* pageOf(
   { replica, kvMoments }: ServerContext,
   { hasValues, at, ...range }: Page,
   gate: OutputGate,
-): FieldsInSteps {
+): IncrementalFields {
   const { fsm } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
   const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);

@@ -1,9 +1,9 @@
 import { BEFORE_HIT, shortText, textOf } from "../../../app/index.ts";
 import { compareBytes, fromUtf8, type Clock } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, OutputGate } from "../../../fsm/index.ts";
-import type { FieldsInSteps } from "../lists.ts";
+import type { IncrementalFields } from "../lists.ts";
 import { expiryFields } from "./key-fields.ts";
-import type { SeenKeys } from "./seen-keys.ts";
+import type { VisibleKeys } from "./visible-keys.ts";
 
 /** The keys that one step reads. Each is cheap. */
 const KEYS_IN_STEP = 10;
@@ -12,7 +12,7 @@ const NAMES_MAX = 200;
 const SEARCH_MS = 1000;
 
 /** The next level below a prefix: longer prefixes with their key counts at any depth, and the keys without a further slash. */
-export function* treeLevel(visible: SeenKeys, prefix: Uint8Array, gate: OutputGate): FieldsInSteps {
+export function* treeLevel(visible: VisibleKeys, prefix: Uint8Array, gate: OutputGate): IncrementalFields {
   const [first, end] = visible.placesUnder(prefix);
   const found: { readonly prefix: string; readonly keys: number }[] = [];
   const names: string[] = [];
@@ -38,10 +38,10 @@ export function* treeLevel(visible: SeenKeys, prefix: Uint8Array, gate: OutputGa
 
 /** The previews from an offset on, and the total number of keys. */
 export function* previews(
-  visible: SeenKeys,
+  visible: VisibleKeys,
   prefix: Uint8Array,
   { offset, limit, gate }: { readonly offset: number; readonly limit: number; readonly gate: OutputGate },
-): FieldsInSteps {
+): IncrementalFields {
   const [first, end] = visible.placesUnder(prefix);
   const total = end - first;
   yield ["total", total];
@@ -62,7 +62,7 @@ interface ExpiringKeysOptions {
 export function* expiringKeys(
   fsm: Pick<KonsulFsm, "kv" | "leases" | "dateOf">,
   { prefix, limit, gate, isVisible }: ExpiringKeysOptions,
-): FieldsInSteps {
+): IncrementalFields {
   const found: { readonly key: Uint8Array; readonly endsAt: number }[] = [];
   for (const { id, row } of fsm.leases.moment()) {
     for (const key of fsm.leases.keysOf(id))
@@ -97,10 +97,10 @@ interface Search {
  * `next` is then the key to continue after.
  */
 export function* search(
-  visible: SeenKeys,
+  visible: VisibleKeys,
   prefix: Uint8Array,
   { wanted, limit, after, clock, gate }: Search,
-): FieldsInSteps {
+): IncrementalFields {
   const low = wanted.toLowerCase();
   const until = clock.now() + SEARCH_MS;
   const [first, end] = visible.placesUnder(prefix);

@@ -15,13 +15,13 @@ import {
 } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../../fsm/index.ts";
-import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import { outageFields, serviceChangeFields } from "../insight/outage-fields.ts";
+import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 import { countFields } from "./count-changes.ts";
-import { everyChange, KINDS } from "./every-change.ts";
-import { momentOf, pointOf } from "./time-parameter.ts";
+import { KINDS, listChanges } from "./list-changes.ts";
+import { indexParameter, timeParameter } from "./time-parameter.ts";
 import { authorOf } from "./versions.ts";
 
 const LIMIT = { default: 200, max: 10_000 };
@@ -33,8 +33,8 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   if (query.flag("counts")) return countFields(context, caller, countedSince(context, query));
   const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
-  const since = await momentOf(context, query, "since", use);
-  const until = Math.min((await momentOf(context, query, "until", use)) ?? now, now);
+  const since = await indexParameter(context, query, "since", use);
+  const until = Math.min((await indexParameter(context, query, "until", use)) ?? now, now);
   const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.default;
   const kind = query.raw("kind") ?? "keys";
   if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
@@ -65,18 +65,18 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   const isKnown = since !== undefined && (await listStart(context, query, since)) === since;
   const [by, text] = [query.raw("by"), query.raw("filter")?.toLowerCase() ?? ""];
   const filter = { ...(by === undefined ? {} : { by }), ...(prefix.length === 0 ? {} : { prefix }) };
-  const found = await everyChange(context, caller, { ...filter, afterIndex: since ?? 0, until, kind, text, limit });
+  const found = await listChanges(context, caller, { ...filter, afterIndex: since ?? 0, until, kind, text, limit });
   return { ...found, is_complete: found.next === undefined && isKnown };
 }
 
 /** The index from which a list has no gaps. A time before that gives an incomplete list, an index an error. @throws ApiError */
 async function listStart(context: ServerContext, query: Query, since: LogIndex): Promise<LogIndex> {
-  if (pointOf(context, query, "since")?.kind === "index") await checkKnown(context, since);
+  if (timeParameter(context, query, "since")?.kind === "index") await checkKnown(context, since);
   return Math.max(since, knownSince(await historyOf(context).state()));
 }
 
 function countedSince(context: Context, query: Query): number {
-  const since = pointOf(context, query, "since");
+  const since = timeParameter(context, query, "since");
   if (since?.kind === "index") throw badRequest("since", "must be a time with counts, not an index");
   return since?.timeMs ?? context.clock.wall() - 86_400_000;
 }

@@ -9,7 +9,7 @@ export const HISTORY_FAILURES = {
 } as const;
 
 /** The syntax of a parameter that names a point in time. */
-export const MOMENT = "an index, a time such as 2026-05-01T22:00:00Z, or an age such as 2h";
+export const POINT_IN_TIME = "an index, a time such as 2026-05-01T22:00:00Z, or an age such as 2h";
 
 /** How far a client's clock may be ahead of this server's. */
 const AHEAD_MS_MAX = 60_000;
@@ -18,7 +18,7 @@ const AHEAD_MS_MAX = 60_000;
  * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's zone. Only the
  * end of a range, `until`, may be in the future. @throws ApiError
  */
-export function pointOf({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
+export function timeParameter({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
   const text = query.raw(name);
   if (text === undefined) return undefined;
   const now = clock.wall();
@@ -37,12 +37,12 @@ export function pointOf({ clock, replica }: Context, query: Query, name: string)
 }
 
 /** The index of the point in time that a parameter names; undefined: it is missing. @throws ApiError */
-export async function momentOf(
+export async function indexParameter(
   context: ServerContext,
   query: Query,
   name: string,
   use: Use = "state",
 ): Promise<LogIndex | undefined> {
-  const point = pointOf(context, query, name);
+  const point = timeParameter(context, query, name);
   return point && indexOf(context, point, use);
 }

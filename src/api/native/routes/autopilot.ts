@@ -1,18 +1,18 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, AUTOPILOT_BODY, changeAutopilot, showAutopilot, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
-import { jsonBody } from "../bodies/bodies.ts";
 import { readFields } from "../bodies/body.ts";
-import { asLeaderSees } from "../leader-view.ts";
+import { jsonBody } from "../bodies/request-schemas.ts";
+import { withLeaderView } from "../leader-view.ts";
+import { CLUSTER_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { AUTOPILOT_CONFIGURATION, AUTOPILOT_STATE, AUTOPILOT_STORED, CLUSTER_HEALTH } from "../schemas/cluster.ts";
 
 export function autopilotRoutes(router: Router): void {
   router
-    .get("/cluster/health", asLeaderSees(clusterHealth), {
+    .get("/cluster/health", withLeaderView(clusterHealth), {
       needs: CLUSTER_READ,
       summary: "Reports the leader's view of each server's health",
       query: "any",
@@ -37,7 +37,7 @@ export function autopilotRoutes(router: Router): void {
       body: jsonBody(AUTOPILOT_BODY),
       responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
-    .get("/cluster/autopilot/state", asLeaderSees(autopilotState), {
+    .get("/cluster/autopilot/state", withLeaderView(autopilotState), {
       needs: CLUSTER_READ,
       summary: "Reports autopilot's view of the servers, and what it waits for",
       query: "any",

@@ -13,9 +13,9 @@ import {
 } from "../../../app/index.ts";
 import { commandSince } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { BACKUP_REQUEST } from "../bodies/bodies.ts";
+import { BACKUP_REQUEST } from "../bodies/request-schemas.ts";
 import type { Query } from "../query.ts";
-import { BACKUP, RESTORE } from "../rights.ts";
+import { BACKUP, RESTORE } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";

@@ -1,13 +1,13 @@
 import { refuseIfUntrusted, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
-import { eventId, positionOf } from "../event-id.ts";
+import { eventId, positionOf } from "../event-stream.ts";
 import { lastChanges } from "../insight/latest-changes.ts";
-import { KINDS } from "../past/every-change.ts";
+import { KINDS } from "../past/list-changes.ts";
 import { pastChanges } from "../past/past-changes.ts";
-import { HISTORY_FAILURES, MOMENT } from "../past/time-parameter.ts";
+import { HISTORY_FAILURES, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { timeFields } from "../past/versions.ts";
+import { ANY_TOKEN } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { ANY_TOKEN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CHANGES } from "../schemas/changes.ts";
@@ -22,8 +22,8 @@ export function changesRoute(router: Router): void {
       parameter("after", "string", "only changes after the one with this ID"),
       parameter("filter", "string", "only names that contain this text, case-insensitive"),
       parameter("limit", "integer", `at most this many; ${LIMIT.default} by default, up to ${LIMIT.max}`),
-      parameter("since", "string", `after this point in time: ${MOMENT}`),
-      parameter("until", "string", `up to this point in time: ${MOMENT}`),
+      parameter("since", "string", `after this point in time: ${POINT_IN_TIME}`),
+      parameter("until", "string", `up to this point in time: ${POINT_IN_TIME}`),
       parameter("kind", "string", `the kind of object: ${[...KINDS.keys()].join(", ")}; keys by default`),
       parameter("prefix", "string", "only keys with this prefix"),
       parameter("by", "string", "only changes by the token with this accessor ID"),

@@ -1,17 +1,17 @@
 import { badRequest, isHeard, noInstance, write, type Context } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
-import { CHECK_REPORT_BODY, jsonBody } from "../bodies/bodies.ts";
+import { CHECK_REPORT_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { checkName, readCheckReport } from "../bodies/service-body.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { FILTERS, PASSING, READ } from "../parameters.ts";
+import { onCheck, onEveryService, onNamed } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { onCheck, onEveryService, onNamed } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CHECK_LIST, CHECK_UPDATED, SERVICE_HEALTH } from "../schemas/services.ts";
 import { splitCheckId } from "../services/check-id.ts";
 import { checksOf, instanceFields } from "../services/instance-fields.ts";
-import { answerInstances } from "../services/matching-instances.ts";
+import { instancesResponse } from "../services/matching-instances.ts";
 
 /** Health checks of service instances. */
 export function checkRoutes(router: Router): void {
@@ -38,14 +38,14 @@ export function checkRoutes(router: Router): void {
       summary: "Reports the status of a check",
       name: "the check ID, `service:NAME:INSTANCE`",
       body: jsonBody(CHECK_REPORT_BODY),
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: { 200: CHECK_UPDATED, 404: "the check does not exist", ...WRITE_FAILURES },
     });
 }
 
 async function serviceHealth(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
-  return answerInstances(context, call, query, {
+  return instancesResponse(context, call, query, {
     name,
     *fields(instances) {
       const checks: object[] = [];
@@ -61,7 +61,7 @@ async function serviceHealth(context: Context, call: Call, query: Query): Promis
 }
 
 async function listChecks(context: Context, call: Call, query: Query): Promise<Response> {
-  return answerInstances(context, call, query, {
+  return instancesResponse(context, call, query, {
     fields: (instances) => [
       ["checks", instances.flatMap((entry) => (entry === undefined ? [entry] : checksOf(entry)))],
     ],

@@ -12,9 +12,9 @@ import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
 import { failureTolerance } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
-import { asLeaderSees, leaderView } from "../leader-view.ts";
+import { leaderView, withLeaderView } from "../leader-view.ts";
+import { CLUSTER_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CLUSTER_STATUS, CURRENT_LEADER, PEER_LIST, RAFT_CONFIGURATION, SNAPSHOT_TAKEN } from "../schemas/cluster.ts";
@@ -34,7 +34,7 @@ export function clusterRoutes(router: Router): void {
       query: "any",
       responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known" },
     })
-    .get("/cluster/peers", asLeaderSees(clusterPeers), {
+    .get("/cluster/peers", withLeaderView(clusterPeers), {
       needs: CLUSTER_READ,
       summary: "Lists the servers",
       query: "any",

@@ -1,14 +1,14 @@
 import { badRequest, type Context } from "../../../app/index.ts";
 import { overallStatus, type OutputGate, type ServiceEntry } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
-import { answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
+import { listResponse, REGISTRY, type IncrementalFields, type List } from "../lists.ts";
+import { toListServices } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { READABLE } from "../readable.ts";
-import { toListServices } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { INSTANCE_SEARCH } from "../schemas/services.ts";
-import { readableServices, shownServices } from "../services/readable-services.ts";
+import { readableServices, serviceFilter } from "../services/matching-instances.ts";
 
 const FOUND_MAX = 50;
 
@@ -26,8 +26,8 @@ async function find(context: Context, call: Call, query: Query): Promise<Respons
   if (text === "") throw badRequest("text", "must be a part of an instance ID or address");
   const readable = await readableServices(call, query);
   const fields: List["fields"] = (gate, reach) =>
-    matching(context.replica.fsm.services.list(), text, shownServices(reach), gate);
-  return answerList(context, call, { ...readable, scopes: REGISTRY, fields });
+    matching(context.replica.fsm.services.list(), text, serviceFilter(reach), gate);
+  return listResponse(context, call, { ...readable, scopes: REGISTRY, fields });
 }
 
 /** Exact matches come first. */
@@ -36,7 +36,7 @@ function* matching(
   text: string,
   isVisible: (service: string) => boolean,
   gate: OutputGate,
-): FieldsInSteps {
+): IncrementalFields {
   const [exact, others]: [object[], object[]] = [[], []];
   let count = 0;
   for (const { name, id, row } of all) {

@@ -4,8 +4,8 @@ import { overallStatus } from "../../../fsm/index.ts";
 import { REMOVED_MESSAGE } from "../../../replica/index.ts";
 import { PROBES } from "../../http/index.ts";
 import { clockItems } from "../insight/clock-problems.ts";
-import { lookOnce } from "../lists.ts";
-import { CLUSTER_READ } from "../rights.ts";
+import { sharedScan } from "../lists.ts";
+import { CLUSTER_READ } from "../permissions.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { HEALTH, LIVENESS, READINESS } from "../schemas/agent.ts";
@@ -111,7 +111,7 @@ function* countInstances({ replica }: Context): Generator<undefined, object> {
 }
 
 async function health(context: ServerContext, { respond }: Call): Promise<Response> {
-  const services = await lookOnce(context, { key: "number of instances", look: () => countInstances(context) });
+  const services = await sharedScan(context, { key: "number of instances", scan: () => countInstances(context) });
   const node = context.replica.status();
   const { core, leaderCommit } = node;
   const lag = Math.max(0, leaderCommit - core.applied);

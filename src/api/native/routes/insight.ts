@@ -20,7 +20,7 @@ import { verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../rights.ts";
+import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../permissions.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SERVER_OVERVIEW } from "../schemas/insight.ts";

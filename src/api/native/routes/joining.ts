@@ -1,6 +1,6 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { admitMember, leaveCluster, type Context, type ServerContext } from "../../../app/index.ts";
-import { JOIN_BODY, jsonBody } from "../bodies/bodies.ts";
+import { JOIN_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { readFields } from "../bodies/body.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";

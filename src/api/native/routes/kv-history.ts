@@ -23,7 +23,7 @@ import type { OutputGate } from "../../../fsm/index.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { pastFields, type KeyFields } from "../keys/key-fields.ts";
 import type { NamedKey } from "../keys/key-path.ts";
-import { momentOf, pointOf } from "../past/time-parameter.ts";
+import { indexParameter, timeParameter } from "../past/time-parameter.ts";
 import type { Query } from "../query.ts";
 import type { Call } from "../route.ts";
 
@@ -91,7 +91,7 @@ export async function revertPrefix(context: ServerContext, call: Call, query: Qu
   const limit = query.integer("limit", { min: 1, max: 1_000_000 }) ?? Infinity;
   const isDryRun = query.flag("dry_run");
   const target = await targetOf(context, call, query);
-  const until = await momentOf(context, query, "until");
+  const until = await indexParameter(context, query, "until");
   const wanted = {
     prefix,
     from: compareBytes(from, prefix) < 0 ? prefix : from,
@@ -119,7 +119,7 @@ async function targetOf(
   { request }: WriteCall,
   query: Query,
 ): Promise<KeyFields & { readonly to: LogIndex }> {
-  const point = pointOf(context, query, "revert");
+  const point = timeParameter(context, query, "revert");
   if (point === undefined) throw badRequest("revert", "must name the point in time to revert to");
   await untilReadable(context.replica, { isConsistent: true, signal: request.signal });
   const to = await indexOf(context, point);

@@ -17,23 +17,22 @@ import {
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../../fsm/index.ts";
 import { parameter, type QueryParameter } from "../../http/index.ts";
-import { KEY_REQUEST } from "../bodies/bodies.ts";
-import { hintOf, readValue } from "../bodies/body.ts";
-import { parseFlags } from "../keys/flags.ts";
+import { contentTypeHint, parseFlags, readValue } from "../bodies/body.ts";
+import { KEY_REQUEST } from "../bodies/request-schemas.ts";
 import { failureOf } from "../keys/key-failure.ts";
 import { expiryFields, keyFields } from "../keys/key-fields.ts";
 import { keyList } from "../keys/key-list.ts";
 import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
-import { pageElsewhere } from "../keys/page-elsewhere.ts";
-import { answerList, MAX_AGE } from "../lists.ts";
+import { remotePage } from "../keys/remote-page.ts";
+import { listResponse, MAX_AGE } from "../lists.ts";
 import { CAS, READ } from "../parameters.ts";
-import { HISTORY_FAILURES, MOMENT, momentOf } from "../past/time-parameter.ts";
+import { HISTORY_FAILURES, indexParameter, POINT_IN_TIME } from "../past/time-parameter.ts";
 import { versionsOf } from "../past/versions.ts";
+import { toDelete, toList, toListAll, toRevert } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
 import { demandSome, READABLE } from "../readable.ts";
 import type { Responder } from "../respond.ts";
-import { toDelete, toList, toListAll, toRevert } from "../rights.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
 import { HISTORY_ERASED, KEY_READ, KEY_REVERTED, PREFIX_REVERTED } from "../schemas/history.ts";
@@ -83,7 +82,7 @@ export function keyRoutes(router: Router): void {
         parameter(
           "at",
           "string",
-          `lists the keys at a point in time: ${MOMENT}. For consistent paging, pass 0, then the \`at\` of the first page`,
+          `lists the keys at a point in time: ${POINT_IN_TIME}. For consistent paging, pass 0, then the \`at\` of the first page`,
         ),
         parameter("folders", "boolean", "only the next level: longer prefixes with their key counts, and keys"),
         parameter("rows", "boolean", "keys with an excerpt of their values, and the total count"),
@@ -108,8 +107,8 @@ export function keyRoutes(router: Router): void {
       summary: "Reverts all keys under a prefix to a point in time",
       query: [
         parameter("prefix", "string", "only keys with this prefix"),
-        { ...parameter("revert", "string", `the point in time to revert to: ${MOMENT}`), required: true },
-        parameter("until", "string", `keys that changed after this point in time are skipped: ${MOMENT}`),
+        { ...parameter("revert", "string", `the point in time to revert to: ${POINT_IN_TIME}`), required: true },
+        parameter("until", "string", `keys that changed after this point in time are skipped: ${POINT_IN_TIME}`),
         DRY_RUN,
         parameter("limit", "integer", "at most this many keys; the response then has `next`"),
         parameter("from", "string", "the `next` of the previous response"),
@@ -120,7 +119,7 @@ export function keyRoutes(router: Router): void {
       needs: ({ url }) => toDelete(url, ""),
       summary: "Deletes all keys; requires `recurse`",
       query: DELETED,
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: {
         200: anyOf([PREFIX_DELETED, HISTORY_ERASED], "the result"),
         400: "`recurse` is missing",
@@ -172,7 +171,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         ...own,
         ...READ,
         parameter("raw", "boolean", "returns only the value, as bytes"),
-        parameter("at", "string", `reads the key at a point in time: ${MOMENT}`),
+        parameter("at", "string", `reads the key at a point in time: ${POINT_IN_TIME}`),
         parameter("versions", "boolean", "returns the key's history instead"),
         parameter("brief", "boolean", "with `versions`: the first changed line instead of each value"),
         parameter("limit", "integer", `with \`versions\`: 1 to ${VERSIONS.max}, ${VERSIONS.default} by default`),
@@ -188,12 +187,12 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         CAS,
         parameter("flags", "string", "0 to 2^64-1, for the client's own use"),
         parameter("ttl", "string", "the key expires after this duration, such as 60s, unless it is written again"),
-        parameter("revert", "string", `instead of a value, reverts the key to a point in time: ${MOMENT}`),
+        parameter("revert", "string", `instead of a value, reverts the key to a point in time: ${POINT_IN_TIME}`),
         DRY_RUN,
         ...LOCK,
       ],
       body: KEY_REQUEST,
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: {
         200: anyOf([KEY_WRITTEN, LOCK_WRITTEN, KEY_REVERTED], "the result"),
         ...WRITE_FAILURES,
@@ -208,7 +207,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       summary: "Deletes a key, or all keys with this prefix",
       name,
       query: [...own, ...DELETED],
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: {
         200: anyOf([KEY_DELETED, PREFIX_DELETED, HISTORY_ERASED], "the result"),
         ...WRITE_FAILURES,
@@ -246,19 +245,19 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
   const lock = lockOperation(query, cas);
   if (lock !== undefined) return putLocked(context, call, { ...lock, key, value, flags });
   const { respond, keyText, request } = call;
-  const stores = { respond, keyText, hint: hintOf(request, value) };
+  const stores = { respond, keyText, hint: contentTypeHint(request, value) };
   const ttlMs = query.durationMs("ttl");
   if (ttlMs !== undefined) {
     if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be from 1s to one year");
     const put = { ttlMs, key, value, flags };
-    return stored(context, stores, await putWithTtl(context, call, cas === undefined ? put : { ...put, cas }));
+    return storedResponse(context, stores, await putWithTtl(context, call, cas === undefined ? put : { ...put, cas }));
   }
   const command: KvCommand = { kind: "kv-set", key, value, flags };
-  return stored(context, stores, await write(context, call, cas === undefined ? command : { ...command, cas }));
+  return storedResponse(context, stores, await write(context, call, cas === undefined ? command : { ...command, cas }));
 }
 
 /** The response to a write of a value. @throws ApiError if it was not applied */
-export function stored(
+export function storedResponse(
   context: ServerContext,
   { respond, keyText, hint }: Pick<KvCall, "respond" | "keyText"> & { readonly hint: string | undefined },
   result: KvResult,
@@ -300,7 +299,7 @@ function keyResponse(context: ServerContext, call: KvCall, query: Query): Respon
 
 async function historyResponse(context: ServerContext, call: KvCall, query: Query): Promise<Response> {
   if (!query.flag("versions")) {
-    const at = (await momentOf(context, query, "at")) ?? 0;
+    const at = (await indexParameter(context, query, "at")) ?? 0;
     return rowResponse(context, call, rejectErased(await keyAt(context, call.key, at)), query);
   }
   const limit = query.integer("limit", { min: 1, max: VERSIONS.max }) ?? VERSIONS.default;
@@ -380,7 +379,7 @@ async function deleteBatch(
 }
 
 async function listKeys(context: ServerContext, call: Call, query: Query): Promise<Response> {
-  const at = await momentOf(context, query, "at");
+  const at = await indexParameter(context, query, "at");
   for (const name of ["folders", "rows", "ending", "search"])
     if (at !== undefined && query.has(name))
       throw badRequest(name, "applies only to the current state: it does not go with at");
@@ -390,8 +389,8 @@ async function listKeys(context: ServerContext, call: Call, query: Query): Promi
     await demandSome(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
   await prepareRead(context, call, query, { prefix: list.prefix });
   context.kvCounters.list.increase();
-  if (at === undefined || at === 0 || context.kvMoments.has(at)) return answerList(context, call, list);
-  const page = await pageElsewhere(context, call);
+  if (at === undefined || at === 0 || context.kvMoments.has(at)) return listResponse(context, call, list);
+  const page = await remotePage(context, call);
   if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
   return call.respond.json(await pastPage(context, query, at, caller.gate));
 }

@@ -1,22 +1,22 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   ApiError,
+  conditionOf,
+  MaintenanceImpact,
   withoutIdempotency,
   write,
   type Context,
   type ServerContext,
-  conditionOf,
-  MaintenanceImpact,
 } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
 import { decodeName } from "../keys/key-path.ts";
-import { asLeaderSees } from "../leader-view.ts";
-import { lookOnce } from "../lists.ts";
+import { withLeaderView } from "../leader-view.ts";
+import { sharedScan } from "../lists.ts";
+import { CLUSTER_READ } from "../permissions.ts";
 import { ReadableNames } from "../readable.ts";
-import { CLUSTER_READ } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MACHINE, MACHINE_LIST, MACHINE_REMOVED } from "../schemas/machines.ts";
@@ -25,13 +25,13 @@ type Fields = Readonly<Record<string, unknown>>;
 
 export function machineRoutes(router: Router): void {
   router
-    .get("/machines", asLeaderSees(machines), {
+    .get("/machines", withLeaderView(machines), {
       needs: CLUSTER_READ,
       summary: "Lists the machines that have a client agent, with their connection state",
       query: "any",
       responses: { 200: MACHINE_LIST },
     })
-    .get("/machines/:name", asLeaderSees(oneMachine), {
+    .get("/machines/:name", withLeaderView(oneMachine), {
       needs: CLUSTER_READ,
       summary: "Reads a machine with its service instances, even if it has no client agent",
       name: "name of the machine, or its address",
@@ -48,8 +48,8 @@ export function machineRoutes(router: Router): void {
 
 async function machines(context: ServerContext, { caller }: Call): Promise<Fields> {
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
-  const look = (): ReturnType<typeof rows> => rows(context, new ReadableNames(reach, "service"), gate);
-  return { machines: await lookOnce(context, { key: `machines ${reach.rules}`, isOfNow: true, look }) };
+  const scan = (): ReturnType<typeof rows> => rows(context, new ReadableNames(reach, "service"), gate);
+  return { machines: await sharedScan(context, { key: `machines ${reach.rules}`, isOfNow: true, scan }) };
 }
 
 /** All instances are counted, but only the services that the client may read are named. */
@@ -116,10 +116,10 @@ async function oneMachine(context: ServerContext, { rawName, caller }: Call): Pr
   const own = registry.checksOn(name).filter(({ service }) => service === "");
   const day = await context.insight.day.get();
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
-  const runs = await lookOnce(context, {
+  const runs = await sharedScan(context, {
     key: `machine ${name} ${reach.rules}`,
     isOfNow: true,
-    look: () => machineInstances(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
+    scan: () => machineInstances(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
   });
   return {
     ...machineFields(context)(node),

@@ -4,7 +4,7 @@ import { parameter } from "../../http/index.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { INSTANCE } from "../parameters.ts";
 import type { Query } from "../query.ts";
-import { onNamed } from "../rights.ts";
+import { onNamed } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { MAINTENANCE_SET } from "../schemas/services.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../../app/index.ts";
 import { fromUtf8, isObject } from "../../../base/index.ts";
 import { parseJson, readBytes } from "../../http/index.ts";
-import { jsonBody, TRANSFER_BODY } from "../bodies/bodies.ts";
+import { jsonBody, TRANSFER_BODY } from "../bodies/request-schemas.ts";
 import { percentDecode } from "../keys/key-path.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";

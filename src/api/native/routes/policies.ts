@@ -2,13 +2,13 @@ import { ApiError, writeFailure, type Context } from "../../../app/index.ts";
 import type { AclPolicyRow } from "../../../fsm/index.ts";
 import { ACLS_DISABLED, changeAcl, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readPolicy } from "../bodies/acl-body.ts";
-import { jsonBody, POLICY_BODY } from "../bodies/bodies.ts";
+import { jsonBody, POLICY_BODY } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
-import { answerList } from "../lists.ts";
-import { QUIET_READ } from "../parameters.ts";
+import { listResponse } from "../lists.ts";
+import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_ADMIN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { POLICY, POLICY_CHANGED, POLICY_LIST } from "../schemas/acl.ts";
@@ -21,14 +21,14 @@ export function policyRoutes(router: Router): void {
     .get("/acl/policies", listPolicies, {
       needs: ACL_ADMIN,
       summary: "Lists policies",
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: POLICY_LIST, 409: ACLS_DISABLED },
     })
     .get("/acl/policies/:name", getPolicy, {
       needs: ACL_ADMIN,
       summary: "Reads a policy",
       name: NAME,
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: POLICY, 404: "the policy does not exist", 409: ACLS_DISABLED },
     })
     .put("/acl/policies/:name", putPolicy, {
@@ -55,7 +55,7 @@ async function listPolicies(context: Context, call: Call, query: Query): Promise
   requireEnabled(context);
   await prepareRead(context, call, query);
   const { acl } = context.replica.fsm;
-  return answerList(context, call, {
+  return listResponse(context, call, {
     scopes: [{ all: "acl" }],
     fields: () => [["policies", Iterator.from(acl.moment().policies()).map(([name, row]) => policyFields(name, row))]],
   });

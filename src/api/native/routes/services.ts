@@ -16,20 +16,20 @@ import { CLUSTER_VERSION_MIN } from "../../../base/index.ts";
 import type { ServiceEntry, ServiceResult } from "../../../fsm/index.ts";
 import { agentNodeFields } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
-import { jsonBody, REGISTRATION_BODY } from "../bodies/bodies.ts";
+import { jsonBody, REGISTRATION_BODY } from "../bodies/request-schemas.ts";
 import { checkName, readRegistration } from "../bodies/service-body.ts";
 import { instanceDetail, ServiceDetails, serviceEvents } from "../insight/service-detail.ts";
 import { decodeName } from "../keys/key-path.ts";
 import { MAX_AGE } from "../lists.ts";
 import { FILTERS, INSTANCE, PASSING, READ } from "../parameters.ts";
+import { onNamed, toListServices } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import { READABLE } from "../readable.ts";
-import { onNamed, toListServices } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { instanceFields } from "../services/instance-fields.ts";
-import { answerInstances } from "../services/matching-instances.ts";
+import { instancesResponse } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
 
 const NAME = "the name of the service";
@@ -47,7 +47,7 @@ export function serviceRoutes(router: Router): void {
       atClient: "local",
       summary: "Registers or updates a service instance",
       body: jsonBody(REGISTRATION_BODY),
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: { 200: REGISTERED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
     .delete("/deregister/:name", deregister, {
@@ -56,7 +56,7 @@ export function serviceRoutes(router: Router): void {
       summary: "Deregisters one instance of a service, or all",
       name: NAME,
       query: [INSTANCE],
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: { 200: DEREGISTERED, 404: "the instance does not exist", ...WRITE_FAILURES },
     })
     .put("/heartbeat/:name", heartbeat, {
@@ -90,14 +90,14 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const { request, respond, caller } = call;
   const address = localAddress(context, call);
   const read = await readRegistration(request, { ...context.services, address });
-  const { name, id, instance, cas, saysRemoval, isHere } = read;
+  const { name, id, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
   const given = cas === undefined ? {} : { cas };
-  const isChecked = saysRemoval && context.replica.fsm.registry.isConverted;
+  const isChecked = hasDeregisterAfter && context.replica.fsm.registry.isConverted;
   const kind = isChecked ? "service-register-checked" : "service-register";
   const options = writeOptionsOf(context, call);
   const command = { kind, name, id, instance, ...given } as const;
-  const result = isHere
+  const result = usesAgentAddress
     ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
     : await write(context, call, command, options);
   if (result.kind === "service-registered") {
@@ -144,7 +144,7 @@ async function heartbeat(context: Context, call: Call, query: Query): Promise<Re
 async function listServices(context: Context, call: Call, query: Query): Promise<Response> {
   const server = serverForDetail(context, query);
   let day: Day | undefined;
-  return answerInstances(context, call, query, {
+  return instancesResponse(context, call, query, {
     prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [["services", summaries(instances, server && day && new ServiceDetails(server, day))]],
     isOfNow: server !== undefined,
@@ -159,7 +159,7 @@ async function getService(context: Context, call: Call, query: Query): Promise<R
     ...instanceFields(entry),
     ...(server === undefined || day === undefined ? {} : instanceDetail(server, day, entry)),
   });
-  return answerInstances(context, call, query, {
+  return instancesResponse(context, call, query, {
     name,
     prepare: async () => void (day = await server?.insight.day.get()),
     fields: (instances) => [

@@ -11,13 +11,13 @@ import {
 } from "../../../app/index.ts";
 import { fromUtf8, utf8 } from "../../../base/index.ts";
 import type { OutputGate, SessionEntry, SessionQueries } from "../../../fsm/index.ts";
-import { jsonBody, SESSION_BODY } from "../bodies/bodies.ts";
-import { readSessionTerms } from "../bodies/session-body.ts";
-import { answerList } from "../lists.ts";
-import { QUIET_READ } from "../parameters.ts";
+import { jsonBody, SESSION_BODY } from "../bodies/request-schemas.ts";
+import { readSession } from "../bodies/session-body.ts";
+import { listResponse } from "../lists.ts";
+import { NON_BLOCKING_READ } from "../parameters.ts";
+import { SESSION_READ, SESSION_WRITE } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
-import { SESSION_READ, SESSION_WRITE } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { SESSION, SESSION_DESTROYED, SESSION_LIST } from "../schemas/sessions.ts";
@@ -32,28 +32,28 @@ export function sessionRoutes(router: Router): void {
     .get("/sessions", listSessions, {
       needs: SESSION_READ,
       summary: "Lists sessions",
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: SESSION_LIST },
     })
     .post("/sessions", createSession, {
       needs: SESSION_WRITE,
       summary: "Creates a session, which holds locks: write a key with `?acquire=ID` or `?release=ID`",
       body: jsonBody(SESSION_BODY),
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: { 200: SESSION, ...WRITE_FAILURES },
     })
     .get("/sessions/:id", getSession, {
       needs: SESSION_READ,
       summary: "Reads a session",
       name: ID,
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: SESSION, 404: NO_SESSION },
     })
     .delete("/sessions/:id", destroySession, {
       needs: SESSION_WRITE,
       summary: "Destroys a session and releases its locks",
       name: ID,
-      idempotencyKey: "taken",
+      idempotencyKey: "accepted",
       responses: { 200: SESSION_DESTROYED, 404: NO_SESSION, ...WRITE_FAILURES },
     })
     .put("/sessions/:id/renew", renewSession, {
@@ -68,7 +68,7 @@ export function sessionRoutes(router: Router): void {
 
 export async function createSession(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
-  const terms = await readSessionTerms(request);
+  const terms = await readSession(request);
   const options = writeOptionsOf(context, call);
   const id = newSessionId(options);
   const result = await write(context, call, { kind: "session-create", id, terms }, options);
@@ -90,7 +90,7 @@ function newSessionId({ onceKey, secret }: ReturnType<typeof writeOptionsOf>): s
 
 async function listSessions(context: Context, call: Call, query: Query): Promise<Response> {
   await prepareRead(context, call, query);
-  return answerList(context, call, {
+  return listResponse(context, call, {
     // Acquiring or releasing a lock changes the list, too.
     scopes: [{ all: "sessions" }, { prefix: utf8("") }],
     reach: () => call.caller.reach("kv"),

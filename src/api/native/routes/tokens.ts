@@ -1,16 +1,16 @@
 import { ApiError, hashSecret, write, type Context, type ServerContext } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
-import { ACLS_DISABLED, changeAcl, changeFrom, failureOf, requireEnabled } from "../acl-writes.ts";
-import { checkAclName, readFirstSecret, readToken, readTokenChange } from "../bodies/acl-body.ts";
-import { BOOTSTRAP_BODY, jsonBody, TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/bodies.ts";
+import { ACLS_DISABLED, changeAcl, changeAclFromState, failureOf, requireEnabled } from "../acl-writes.ts";
+import { checkAclName, readBootstrapSecret, readToken, readTokenChange } from "../bodies/acl-body.ts";
+import { BOOTSTRAP_BODY, jsonBody, TOKEN_BODY, TOKEN_CHANGE_BODY } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
-import { answerList } from "../lists.ts";
-import { QUIET_READ } from "../parameters.ts";
+import { listResponse } from "../lists.ts";
+import { NON_BLOCKING_READ } from "../parameters.ts";
+import { ACL_ADMIN, ANY_TOKEN } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
 import type { Responder } from "../respond.ts";
-import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { ANONYMOUS_TOKEN, BOOTSTRAP_TOKEN, TOKEN, TOKEN_CHANGED, TOKEN_CREATED, TOKEN_LIST } from "../schemas/acl.ts";
@@ -35,7 +35,7 @@ export function tokenRoutes(router: Router): void {
     .get("/acl/tokens", listTokens, {
       needs: ACL_ADMIN,
       summary: "Lists tokens, without their secrets",
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: TOKEN_LIST, 409: ACLS_DISABLED },
     })
     .post("/acl/tokens", createToken, {
@@ -47,7 +47,7 @@ export function tokenRoutes(router: Router): void {
     .get("/acl/tokens/self", ownToken, {
       needs: ANY_TOKEN,
       summary: "Reads the token of the request",
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: {
         200: anyOf([TOKEN, ANONYMOUS_TOKEN], "the token"),
         404: "the token was just deleted",
@@ -58,7 +58,7 @@ export function tokenRoutes(router: Router): void {
       needs: ACL_ADMIN,
       summary: "Reads a token",
       name: ACCESSOR,
-      query: QUIET_READ,
+      query: NON_BLOCKING_READ,
       responses: { 200: TOKEN, 404: NO_TOKEN, 409: ACLS_DISABLED },
     })
     .put("/acl/tokens/:id", updateToken, {
@@ -82,7 +82,7 @@ export function tokenRoutes(router: Router): void {
 async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
-  const { accessor, secret, secretHash } = newCredentials(await readFirstSecret(request));
+  const { accessor, secret, secretHash } = newCredentials(await readBootstrapSecret(request));
   const resetIndex = readReset(context);
   const done = context.replica.leadingTerm() === undefined ? undefined : context.replica.fsm.acl.bootstrapIndex;
   // Rejected without a log entry, because this route needs no token.
@@ -133,7 +133,7 @@ export async function listTokens(context: Context, call: Call, query: Query): Pr
   requireEnabled(context);
   await prepareRead(context, call, query);
   const { acl } = context.replica.fsm;
-  return answerList(context, call, {
+  return listResponse(context, call, {
     scopes: [{ all: "acl" }],
     fields: () => [
       ["tokens", Iterator.from(acl.moment().tokens()).map(([accessor, row]) => tokenFields(accessor, row))],
@@ -177,7 +177,9 @@ async function updateToken(context: Context, call: Call): Promise<Response> {
   const change = { kind: "acl-token-update", accessor, description } as const;
   const modifyIndex =
     policies === undefined
-      ? await changeFrom(context, call, (state) => [{ ...change, policies: state.token(accessor)?.policies ?? [] }])
+      ? await changeAclFromState(context, call, (state) => [
+          { ...change, policies: state.token(accessor)?.policies ?? [] },
+        ])
       : await changeAcl(context, call, { ...change, policies });
   return respond.json({ message: "Updated", accessor_id: accessor, modify_index: modifyIndex });
 }

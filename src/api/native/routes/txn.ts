@@ -17,9 +17,8 @@ import {
 import { fromUtf8, isObject, utf8 } from "../../../base/index.ts";
 import type { KvCommand, KvOperation, KvOperationResult, OutputGate } from "../../../fsm/index.ts";
 import { isJson, parameter, parseJson, readBytes } from "../../http/index.ts";
-import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/bodies.ts";
-import { checkSize, JSON_GROWTH, valueOf } from "../bodies/body.ts";
-import { parseFlags } from "../keys/flags.ts";
+import { checkSize, JSON_GROWTH, parseFlags, valueOf } from "../bodies/body.ts";
+import { jsonBody, OPERATION_BODIES, TXN_BODY } from "../bodies/request-schemas.ts";
 import { keyFields } from "../keys/key-fields.ts";
 import { previewOf } from "../keys/txn-preview.ts";
 import type { Query } from "../query.ts";
@@ -36,7 +35,7 @@ export function transactionRoute(router: Router): void {
     summary: "Applies up to 128 operations atomically",
     query: [parameter("dry_run", "boolean", "writes nothing, and reports the effect of each `set` and `delete`")],
     body: jsonBody(TXN_BODY),
-    idempotencyKey: "taken",
+    idempotencyKey: "accepted",
     responses: {
       200: anyOf([TRANSACTION_RESULT, TRANSACTION_PREVIEW], "the results"),
       ...WRITE_FAILURES,

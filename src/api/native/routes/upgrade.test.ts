@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX, VERSION } from "../../../base/index.ts";
-import { membersNow } from "./upgrade.ts";
+import { runningMembers } from "./upgrade.ts";
 
-test("membersNow() has the release that each member runs, even if its record has the previous one", () => {
+test("runningMembers() has the release that each member runs, even if its record has the previous one", () => {
   const old = { version: "0.1.0", commandVersion: 1 };
   const members = new Map(["a~0", "b~0", "c~0"].map((key) => [key, old]));
   const peers = [
@@ -10,7 +10,7 @@ test("membersNow() has the release that each member runs, even if its record has
     { key: "c~0", isConnected: false, version: "", commandVersion: 0 },
   ];
   const replica = { status: () => ({ self: "a~0", core: { peers, membership: { members } } }) };
-  expect(membersNow({ replica }).map(({ member }) => member)).toEqual([
+  expect(runningMembers({ replica }).map(({ member }) => member)).toEqual([
     { version: VERSION, commandVersion: CLUSTER_VERSION_MAX },
     { version: "9.0.0", commandVersion: 9 },
     old,

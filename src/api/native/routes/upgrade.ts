@@ -1,7 +1,7 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import { ApiError, finish, notLeading, type Context } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base/index.ts";
-import { CLUSTER_READ } from "../rights.ts";
+import { CLUSTER_READ } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { UPGRADE_FINALIZED, UPGRADE_STATUS } from "../schemas/cluster.ts";
@@ -36,7 +36,7 @@ interface VersionStatus {
 /**
  * The members with the release that each runs now, as far as this node knows. After an upgrade, their member records show the old release for up to a second.
  */
-export function membersNow({ replica }: Context) {
+export function runningMembers({ replica }: Context) {
   const { core, self } = replica.status();
   const running = new Map(core.peers.flatMap((peer) => (peer.isConnected ? [[peer.key, peer] as const] : [])));
   return [...core.membership.members].map(([key, member]) => {
@@ -48,7 +48,7 @@ export function membersNow({ replica }: Context) {
 
 function versionStatus(context: Context): VersionStatus {
   const { membership } = context.replica.status().core;
-  const members = membersNow(context).map(({ member }) => member);
+  const members = runningMembers(context).map(({ member }) => member);
   const known = members.map(({ commandVersion }) => commandVersion);
   const best = Math.max(...known);
   const behind = members
@@ -65,7 +65,7 @@ function upgradeStatus(context: Context, { respond }: Call): Response {
     /** The version that `finalize` would set. */
     next_version: reachable > current ? reachable : null,
     behind,
-    members: membersNow(context).map(({ key, member: { id, version, commandVersion } }) => ({
+    members: runningMembers(context).map(({ key, member: { id, version, commandVersion } }) => ({
       id,
       version,
       voter: membership.voters.includes(key),
@@ -84,7 +84,7 @@ async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Res
     throw new ApiError("conflict", why, { fields: { reason: "unsupported-version" } });
   }
   const outcome = await context.replica.change([
-    ...membersNow(context).map(({ member }) => ({ kind: "update", member }) as const),
+    ...runningMembers(context).map(({ member }) => ({ kind: "update", member }) as const),
     { kind: "raise-version", version: reachable },
   ]);
   finish(outcome, "The cluster version was not raised");

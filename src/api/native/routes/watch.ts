@@ -11,12 +11,11 @@ import { CLUSTER_VERSION_MIN, fromUtf8, utf8, type LogIndex } from "../../../bas
 import type { ChangesSince, CoveredKeys, OutputGate, StateScope } from "../../../fsm/index.ts";
 import type { ReadFailure } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
-import { eventId, positionOf, type Position } from "../event-id.ts";
-import { event, EVENT_HEADERS, EVENTS, WATCH_PATH } from "../event-stream.ts";
+import { event, EVENT_HEADERS, eventId, EVENTS, positionOf, WATCH_PATH, type Position } from "../event-stream.ts";
 import { keyFields } from "../keys/key-fields.ts";
+import { toWatch } from "../permissions.ts";
 import type { Query } from "../query.ts";
 import type { Responder } from "../respond.ts";
-import { toWatch } from "../rights.ts";
 import type { Router } from "../router.ts";
 import { WATCH_EVENT } from "../schemas/watch.ts";
 

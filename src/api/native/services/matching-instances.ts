@@ -1,10 +1,12 @@
+import type { Reach } from "../../../acl/index.ts";
 import { ApiError, badRequest, type Context } from "../../../app/index.ts";
 import { overallStatus, registryScope, type OutputGate, type ServiceEntry } from "../../../fsm/index.ts";
-import { ageMsMaxOf, answerList, REGISTRY, type FieldsInSteps, type List } from "../lists.ts";
+import { ageMsMaxOf, listResponse, REGISTRY, type IncrementalFields, type List } from "../lists.ts";
+import { onEveryService } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
+import { demandSome, ReadableNames } from "../readable.ts";
 import type { Call } from "../route.ts";
-import { readableServices, shownServices } from "./readable-services.ts";
 
 /** One instance per step. Undefined: a step whose instance does not match. */
 type Instances = Generator<ServiceEntry | undefined>;
@@ -15,14 +17,14 @@ interface InstanceList extends Pick<List, "isOfNow"> {
   /** Runs after the wait, and before the list is built. */
   readonly prepare?: () => Promise<void>;
   /** The instances are sorted by service. */
-  readonly fields: (instances: Instances) => FieldsInSteps;
+  readonly fields: (instances: Instances) => IncrementalFields;
 }
 
 /**
  * Waits as the read parameters require, then responds with the instances that match the filters.
  * @throws ApiError not_found if the service has no instances at all
  */
-export async function answerInstances(
+export async function instancesResponse(
   context: Context,
   call: Call,
   query: Query,
@@ -34,11 +36,11 @@ export async function answerInstances(
   await prepare?.();
   const readable = await readableServices(call, query);
   const found: List["fields"] = (gate, reach) => {
-    const isVisible = shownServices(reach);
+    const isVisible = serviceFilter(reach);
     const isShown = (entry: ServiceEntry): boolean => isWanted(entry) && isVisible(entry.name);
     return fields(matching(context.replica.fsm.services.list(name), isShown, name, gate));
   };
-  return answerList(context, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
+  return listResponse(context, call, { ...list, ...readable, scopes: REGISTRY, fields: found, ageMsMax });
 }
 
 function* matching(
@@ -70,4 +72,17 @@ function filterOf(query: Query): (entry: ServiceEntry) => boolean {
     (!isPassingOnly || overallStatus(row) === "passing") &&
     tags.every((tag) => row.tags.includes(tag)) &&
     fields.every(([name, value]) => row.meta.some((field) => field[0] === name && field[1] === value));
+}
+
+/** With `?readable`, limits a list to the services that the client can read. @throws ApiError (or rejects with one) */
+export async function readableServices({ caller }: Pick<Call, "caller">, query: Query): Promise<Pick<List, "reach">> {
+  if (!query.flag("readable")) return {};
+  await demandSome(caller, "service", { prefix: "", needs: onEveryService("service")() });
+  return { reach: () => caller.reach("service") };
+}
+
+/** A predicate for the service names that a list may include. */
+export function serviceFilter(reach: Reach | undefined): (name: string) => boolean {
+  const names = reach && new ReadableNames(reach, "service");
+  return (name) => names?.allows(name) ?? true;
 }

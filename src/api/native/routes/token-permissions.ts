@@ -9,13 +9,13 @@ import {
   type AclRule,
 } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
+import { ACL_ADMIN, ANY_TOKEN } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { ACL_ADMIN, ANY_TOKEN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { PERMISSIONS } from "../schemas/acl.ts";
 
-export function mayRoute(router: Router): void {
+export function permissionsRoute(router: Router): void {
   router.get("/acl/may", tokenPermissions, {
     needs: ANY_TOKEN,
     summary: "Reports a token's permissions for a name, and the rule that decides each",

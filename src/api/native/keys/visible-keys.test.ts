@@ -3,7 +3,7 @@ import { createPrng, utf8 } from "../../../base/index.ts";
 import { createKonsulFsm, encodeCommand, isAllowed, OutputGate } from "../../../fsm/index.ts";
 import { ReadableNames } from "../readable.ts";
 import { previews, search, treeLevel } from "./kv-browse.ts";
-import { seenKeys } from "./seen-keys.ts";
+import { visibleKeys } from "./visible-keys.ts";
 
 const gate = OutputGate.OPEN;
 
@@ -28,7 +28,7 @@ function seenBy(names, rules) {
   const granting = rules.filter(({ capabilities }) => !capabilities.includes("deny"));
   const beginnings = granting.map(({ match: { pattern } }) => pattern.split("*")[0]);
   const reach = { beginnings, may: (need) => isAllowed(rules, need) };
-  const steps = seenKeys(momentWith(names), new ReadableNames(reach, "kv"));
+  const steps = visibleKeys(momentWith(names), new ReadableNames(reach, "kv"));
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   return step.value;
@@ -53,11 +53,11 @@ test("the keys that a token can read are listed as if no others existed (seed 31
     const views = [seenBy(names, rules), momentWith(names.filter(isOpen))];
     for (const prefix of ["", "a/", nameOf(2)].map(utf8)) {
       const [offset, limit, after] = [prng.between(0, 5), prng.between(1, 6), utf8(nameOf(2))];
-      const look = { gate, wanted: "a", limit, after, clock: { now: () => 0 } };
+      const scan = { gate, wanted: "a", limit, after, clock: { now: () => 0 } };
       const [seen, alone] = views.map((keys) => [
         read(treeLevel(keys, prefix, gate)),
         read(previews(keys, prefix, { offset, limit, gate })),
-        read(search(keys, prefix, look)),
+        read(search(keys, prefix, scan)),
       ]);
       expect(seen).toEqual(alone);
     }

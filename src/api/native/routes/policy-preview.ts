@@ -2,10 +2,10 @@ import type { Context } from "../../../app/index.ts";
 import { EMPTY_BYTES, fromUtf8 } from "../../../base/index.ts";
 import { beginningsIn, isAllowed, registryScope, SERVERS, type AclNeed } from "../../../fsm/index.ts";
 import { readPolicy } from "../bodies/acl-body.ts";
-import { jsonBody, POLICY_BODY } from "../bodies/bodies.ts";
-import { seenKeys } from "../keys/seen-keys.ts";
+import { jsonBody, POLICY_BODY } from "../bodies/request-schemas.ts";
+import { visibleKeys } from "../keys/visible-keys.ts";
+import { ACL_ADMIN } from "../permissions.ts";
 import { ReadableNames } from "../readable.ts";
-import { ACL_ADMIN } from "../rights.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { POLICY_PREVIEW } from "../schemas/acl.ts";
@@ -13,7 +13,7 @@ import { POLICY_PREVIEW } from "../schemas/acl.ts";
 const PREFIXES_MAX = 20;
 const SLASH = 0x2f;
 
-export function previewRoute(router: Router): void {
+export function policyPreviewRoute(router: Router): void {
   router.post("/acl/preview", preview, {
     needs: ACL_ADMIN,
     summary: "Previews what a token with only these rules could read. Changes nothing",
@@ -48,7 +48,7 @@ type State = Pick<Context["replica"], "fsm">;
 
 function* readableKeys({ fsm }: State, names: ReadableNames): Generator<undefined, object> {
   const snapshot = fsm.kv.moment();
-  const visible = yield* seenKeys(snapshot, names);
+  const visible = yield* visibleKeys(snapshot, names);
   const folders: { readonly prefix: string; readonly keys: number }[] = [];
   for (const prefix of names.beginnings) {
     const [first, end] = visible.placesUnder(prefix);

@@ -14,15 +14,15 @@ import {
   type RequestMetrics,
   type Routed,
 } from "../../http/index.ts";
-import { hintOf } from "../bodies/body.ts";
+import { contentTypeHint } from "../bodies/body.ts";
 import { Responder } from "../respond.ts";
-import { stored } from "../routes/kv.ts";
+import { storedResponse } from "../routes/kv.ts";
 import { rawKeyOf } from "./key-path.ts";
 
 /** The fast path for the most frequent write: a raw value for a key without parameters, on the leader. Every other write
  * takes the regular route, which gives the same responses.
  */
-export class PlainWrites {
+export class WriteFastPath {
   readonly #context: ServerContext;
   readonly #requests: RequestMetrics;
   /** ACLs and tracing are disabled. */
@@ -55,7 +55,7 @@ export class PlainWrites {
     return request
       .bytes()
       .then((value) => {
-        hint = hintOf(request, value);
+        hint = contentTypeHint(request, value);
         // Leadership may have changed while the body arrived.
         return replica.write(
           { kind: "kv-set", key, value, flags: 0n },
@@ -65,7 +65,7 @@ export class PlainWrites {
           },
         );
       })
-      .then((outcome) => stored(this.#context, { respond, keyText, hint }, resultOf(outcome)))
+      .then((outcome) => storedResponse(this.#context, { respond, keyText, hint }, resultOf(outcome)))
       .then(finish, (cause: unknown) => finish(errorResponse(this.#context, routed, incoming.requestId, cause)));
   }
 }

@@ -8,7 +8,7 @@ const TOO_LARGE = 504;
 /** A page of a snapshot that another server holds, as JSON. Behind a load balancer, each page may be requested from a
  * different server. Undefined: no server has the snapshot.
  */
-export async function pageElsewhere(context: Context, call: Call): Promise<Uint8Array | undefined> {
+export async function remotePage(context: Context, call: Call): Promise<Uint8Array | undefined> {
   // The server that forwarded this request queries all servers itself.
   if (!canForward(context, call)) return undefined;
   const { url } = call;

@@ -3,7 +3,7 @@ import type { KvMoment, KvPage, KvPair, KvRange } from "../../../fsm/index.ts";
 import type { ReadableNames } from "../readable.ts";
 
 /** The keys that a client can read, as if no others existed. */
-export type SeenKeys = Pick<KvMoment, "placesUnder" | "keyAt" | "pairs">;
+export type VisibleKeys = Pick<KvMoment, "placesUnder" | "keyAt" | "pairs">;
 
 /** A run of readable keys: positions `first` to `end` in the full list, and the number of readable keys before it. */
 interface Run {
@@ -13,7 +13,7 @@ interface Run {
 }
 
 /** Filters a snapshot by a client's permissions. */
-export function* seenKeys(snapshot: KvMoment, names: ReadableNames): Generator<undefined, SeenKeys> {
+export function* visibleKeys(snapshot: KvMoment, names: ReadableNames): Generator<undefined, VisibleKeys> {
   const runs: Run[] = [];
   const add = (first: number, end: number): void => {
     const last = runs.at(-1);
@@ -46,7 +46,7 @@ function readablePrefixOf(key: string, names: ReadableNames): string | undefined
   return undefined;
 }
 
-class VisibleRuns implements SeenKeys {
+class VisibleRuns implements VisibleKeys {
   readonly #snapshot: KvMoment;
   readonly #runs: readonly Run[];
 

@@ -42,7 +42,7 @@ const SCANNED_MAX = 20_000;
  * The changes of all kinds that a client can read, newest first. `next`: there may be more, up to this index. The
  * changes of one entry stay together.
  */
-export async function everyChange(
+export async function listChanges(
   context: ServerContext,
   caller: Caller,
   { kind, text, limit, until, ...filter }: ChangeListQuery,

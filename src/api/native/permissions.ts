@@ -2,7 +2,7 @@ import { anywhere, CLUSTER_ADMIN, type Capability } from "../../acl/index.ts";
 import { checkKey, checkPrefix, type RequestUrl } from "../../app/index.ts";
 import { fromUtf8, utf8 } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
-import { isOfNames } from "./keys/key-list.ts";
+import { listsOnlyNames } from "./keys/key-list.ts";
 import { decodeName } from "./keys/key-path.ts";
 import { Query } from "./query.ts";
 import type { Call, Needs } from "./route.ts";
@@ -56,7 +56,7 @@ export function toList({ url }: Call): readonly AclNeed[] {
 /** To list all keys under `?prefix=`, and to read their values unless only names are requested. */
 export function toListAll(query: Query): readonly AclNeed[] {
   const [list, read] = underPrefix(query);
-  return isOfNames(query) ? [list] : [list, read];
+  return listsOnlyNames(query) ? [list] : [list, read];
 }
 
 /** To write and to delete all keys under `?prefix=`, and to read the values that are restored. */
