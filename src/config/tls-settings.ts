@@ -73,7 +73,7 @@ export const API_TLS = {
       key: "tls.client_auth",
       default: "off",
       choices: ["off", "require"],
-      help: "whether clients must show a certificate; its rights come from tokens alone",
+      help: "whether clients must present a certificate; it grants no permission, except through etcd.certificate_tokens",
     }),
     (word) => word === "require",
   ),

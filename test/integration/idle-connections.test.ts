@@ -31,20 +31,32 @@ async function untilClosed(
 
 test("a connection on which nothing is asked ends by itself, and one that waits for its answer does not", async () => {
   const idleSeconds = 2;
+  // Longer than the server's idle timeout, which is exact to four seconds.
+  const slowly = async () => Bun.sleep(idleSeconds * 1000 + 5000).then(() => "slow");
   const app: App = {
-    fetch: async ({ url }) => {
-      // Longer than the server's idle timeout, which is exact to four seconds.
-      if (url.includes("?")) await Bun.sleep(idleSeconds * 1000 + 5000);
-      return new Response(url.includes("?") ? "slow" : "fast");
+    fetch: (request, listener) => {
+      if (request.url.includes("?"))
+        return listener.keepOpen(
+          request,
+          slowly().then((text) => new Response(text)),
+        );
+      if (!request.url.endsWith("/stream")) return new Response("fast");
+      listener.keepStreamOpen(request);
+      return new Response(async function* () {
+        yield "created, ";
+        yield await slowly();
+      });
     },
   };
   const server = startHttpServer(app, { host: "127.0.0.1", port: 0, idleSeconds });
+  const streamed = fetch(`http://127.0.0.1:${server.port}/stream`).then(async (response) => response.text());
   const ended = await Promise.all([
     untilClosed(server.port, ["/kv/a"]),
     untilClosed(server.port, ["/kv/a?wait=1m"]),
     untilClosed(server.port, ["/kv/a?wait=1m", "/kv/a"]),
   ]);
   expect(ended).toEqual([["fast"], ["slow"], ["slow", "fast"]]);
+  expect(await streamed).toBe("created, slow");
   await server.stop(true);
 }, 300_000);
 

@@ -1,6 +1,7 @@
 // Requests on etcd's port that are not gRPC: JSON, probes and metrics, by either version of HTTP.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { encodeHeaders, type Http2Stream } from "../../http2/index.ts";
+import { PROBES } from "../http/index.ts";
 import { BODY_BYTES_MAX } from "./body.ts";
 import type { Client } from "./client.ts";
 import { readAll, sendToStream, sendToWritable } from "./flow.ts";
@@ -12,9 +13,10 @@ const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
 const PATHS: ReadonlyMap<string, string> = new Map([
   ["/version", "/v3/version"],
   ["/health", "/v3/health"],
-  ["/metrics", "/metrics"],
-  ["/livez", "/health/live"],
-  ["/readyz", "/health/ready"],
+]);
+const PROBE_PATHS: ReadonlyMap<string, string> = new Map([
+  ["/livez", PROBES.live],
+  ["/readyz", PROBES.ready],
 ]);
 
 /** HTTP/2 forbids them. */
@@ -79,17 +81,17 @@ async function serve(exchange: Exchange, client: Client): Promise<void> {
   const { method, host = "localhost", target, headers, body, abort, send } = exchange;
   const url = target.startsWith("/") && !/[/?#\\@]/.test(host) ? URL.parse(`http://${host}${target}`) : null;
   if (url === null) return send(plainText(400, "The host or the path is invalid"));
-  const { pathname: etcdPath } = url;
-  const path =
-    PATHS.get(etcdPath) ?? (/^\/v3(?:beta)?\//.test(etcdPath) ? etcdPath.replace("/v3beta/", "/v3/") : undefined);
-  if (path === undefined) return send(plainText(404, "This port serves etcd's API, below /v3/"));
+  const isProbe = PROBE_PATHS.has(url.pathname);
+  const path = PROBE_PATHS.get(url.pathname) ?? PATHS.get(url.pathname) ?? url.pathname.replace(/^\/v3beta\//, "/v3/");
+  const ofCertificate = client.defaultAuthorization();
+  // The other ports cannot see a client's certificate, so a client that has an identity by it gets all APIs here.
+  const isServed = isProbe || path.startsWith("/v3/") || path === "/metrics" || ofCertificate !== undefined;
+  if (!isServed) return send(plainText(404, "This port serves etcd's API, below /v3/"));
   if (body === undefined) return send(plainText(413, `The body exceeds ${BODY_BYTES_MAX} bytes`));
-  const isProbe = path.startsWith("/health/");
   url.pathname = path;
   // etcd's `verbose` and `exclude` concern checks that do not exist here.
   if (isProbe) url.search = "";
-  const authorization = headers.has("authorization") ? undefined : client.defaultAuthorization();
-  if (authorization !== undefined) headers.set("authorization", authorization);
+  if (ofCertificate !== undefined && !headers.has("authorization")) headers.set("authorization", ofCertificate);
   headers.delete("transfer-encoding");
   headers.set("content-length", String(body.length));
   const sent = method === "GET" || method === "HEAD" ? {} : { body };

@@ -44,7 +44,9 @@ export function createApp(context: Context, options: AppOptions): NodeApp {
     fetch: (request, listener) => {
       const routed = route(request, FROM_CLIENT, listener);
       const response = ofFullRequest(outer(routed));
-      if (response instanceof Response || !mayTakeLong(routed.endpoint, routed.url)) return response;
+      const isSilent = routed.endpoint?.isStream === true && routed.endpoint.waits === true;
+      if (isSilent) listener?.keepStreamOpen?.(request);
+      if (isSilent || response instanceof Response || !mayTakeLong(routed.endpoint, routed.url)) return response;
       return listener?.keepOpen?.(request, response) ?? response;
     },
     fetchForwarded: (request, origin) => ofFullRequest(inner(route(request, origin, undefined))),

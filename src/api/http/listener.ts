@@ -7,6 +7,8 @@ export interface Listener {
   requestIP(request: ApiRequest): { readonly address: string } | null;
   /** Suspends the idle timeout of the request's connection until the response is ready. */
   keepOpen?(request: Request, response: Promise<Response>): Promise<Response>;
+  /** Disables the idle timeout, for a response that may be silent for any time. */
+  keepStreamOpen?(request: Request): void;
 }
 
 export interface App {

@@ -40,6 +40,7 @@ type Server = ReturnType<typeof Bun.serve>;
 function listenerOf(server: Server, idleSeconds: number, original?: Request): Listener {
   return {
     requestIP: (request) => (request instanceof Request ? server.requestIP(original ?? request) : null),
+    keepStreamOpen: (request) => server.timeout(original ?? request, 0),
     keepOpen: async (request, response) => {
       server.timeout(original ?? request, 0);
       return response.finally(() => server.timeout(original ?? request, idleSeconds));

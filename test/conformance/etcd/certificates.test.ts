@@ -42,12 +42,18 @@ test.if(requires("go"))("a listed certificate has the permissions of its token, 
   for (const name of ["other", "early"]) expect(await put(name, "app/1")).toBe("etcdserver: user name is empty");
   expect(agent.log()).toContain("Cannot read the token of a client certificate");
 
-  const tls = Object.fromEntries(
-    Object.entries(filesOf("app")).map(([name, file]) => [name, readFileSync(file, "utf8")]),
-  );
+  const tlsOf = (as: string) =>
+    Object.fromEntries(Object.entries(filesOf(as)).map(([name, file]) => [name, readFileSync(file, "utf8")]));
   const body = JSON.stringify({ key: btoa("app/2") });
-  const putJson = async () => (await fetch(`${endpoints}/v3/kv/put`, { method: "POST", body, tls })).status;
+  const putJson = async () =>
+    (await fetch(`${endpoints}/v3/kv/put`, { method: "POST", body, tls: tlsOf("app") })).status;
   expect(await putJson()).toBe(200);
+  const statusOf = async (path: string, as = "app", headers = {}) =>
+    (await fetch(`${endpoints}${path}`, { method: "PUT", body: "1", headers, tls: tlsOf(as) })).status;
+  for (const api of ["/kv", "/v1/kv"]) {
+    expect([await statusOf(`${api}/app/3`), await statusOf(`${api}/b`)]).toEqual([200, 403]);
+    expect([await statusOf(`${api}/b`, "app", root), await statusOf(`${api}/app/3`, "other")]).toEqual([200, 404]);
+  }
   await leader.call(`DELETE /acl/tokens/${created.accessor_id}`, undefined, root);
   await until("the deleted token is rejected", putJson, { equals: 401 });
 });
