@@ -39,9 +39,10 @@ export class AgentList {
     }
   }
 
-  /** Moves on to the next address, unless another request already did. */
-  skip(address = this.#current): void {
-    if (address === this.#current) [this.#at, this.#isProbed] = [(this.#at + 1) % this.#addresses.length, false];
+  /** Moves on from the agent of this address or URL to the next, unless another request already did. */
+  skip(url = this.#current): void {
+    if (`${url}/`.startsWith(`${this.#current}/`))
+      [this.#at, this.#isProbed] = [(this.#at + 1) % this.#addresses.length, false];
   }
 
   get #current(): string {

@@ -26,6 +26,8 @@ export interface ReadOptions extends CallOptions {
   readonly stale?: boolean | undefined;
 }
 
+/** Above every limit of the server, which explains those. A URL that is much longer fails with obscure errors. */
+const NAME_CHARACTERS_MAX = 4096;
 const FLAGS: ReadonlySet<string> = new Set(["stale", "dryRun", "includeUnhealthy"]);
 
 /** Rejects options that the call does not know, so that a misspelled condition or limit is never ignored. */
@@ -55,6 +57,8 @@ export function checkText(name: string, text: unknown): string {
 
 export function checkName(name: string, text: unknown): string {
   if (text === "") throw new TypeError(`${name} must not be empty`);
+  if (typeof text === "string" && text.length > NAME_CHARACTERS_MAX)
+    throw new TypeError(`${name} is too long: it has ${text.length} characters`);
   return checkText(name, text);
 }
 

@@ -1,3 +1,4 @@
+import { ConnectionError } from "./connection-error.ts";
 import { isTransient, type KonsulError } from "./errors.ts";
 import { errorOf, withQuery, type Reply } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
@@ -59,7 +60,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       const isSameCluster = headers.get("x-konsul-cluster") === cluster;
       reading = await read(reply, waitMs > 1 && isSameCluster && performance.now() - sentAt >= waitMs);
       // An agent without a leader learns of no changes, and another one may.
-      if (headers.get("x-konsul-known-leader") === "false") transport.skip();
+      if (headers.get("x-konsul-known-leader") === "false") transport.skip(reply.url);
       failures = 0;
       if (reading === undefined) continue;
       cluster = headers.get("x-konsul-cluster");
@@ -67,7 +68,8 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     } catch (error) {
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
-      if (error.status !== undefined) consistent = false;
+      // Without a quorum, a linearizable read fails or hangs.
+      if (!(error instanceof ConnectionError) || error.mayHaveArrived) consistent = false;
       failures += 1;
       if (failures === 1) onError?.(error);
       await sleep(backoffMs(failures), signal);

@@ -36,7 +36,7 @@ export class Context {
   }
 
   /** Precedes work that retries without end, so that a wrong address is an error and not a hang. @throws KonsulError */
-  async connect(signal: AbortSignal): Promise<void> {
+  async connect(signal: AbortSignal | undefined): Promise<void> {
     if (this.#hasConnected) return;
     const reply = await this.transport.request({ path: "/health/live", signal });
     if (bodyOf<{ readonly status?: unknown }>(reply).status !== "live") throw notAnAgent(reply);

@@ -34,7 +34,6 @@ export async function* followEvents(transport: Transport, query: EventQuery): As
         if (event.name !== "") yield event;
         [last, failures] = [event.id, 0];
       }
-      transport.skip();
     } catch (error) {
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;

@@ -111,12 +111,16 @@ export class Konsul implements AsyncDisposable {
 }
 
 function addressesOf({ addresses }: KonsulOptions): readonly string[] {
-  if (addresses === undefined) return parseAddresses(variable("KONSUL_HTTP_ADDR") ?? "", "KONSUL_HTTP_ADDR");
+  if (addresses === undefined) return parse(variable("KONSUL_HTTP_ADDR") ?? "", "KONSUL_HTTP_ADDR");
   checkList("addresses", addresses);
   if (addresses.length === 0) throw new TypeError("addresses must not be empty");
-  return addresses.flatMap((one) =>
-    parseAddresses(checkName("An address", checkText("An address", one).trim()), "An address"),
-  );
+  return addresses.flatMap((one) => parse(checkName("An address", checkText("An address", one).trim()), "An address"));
+}
+
+/** Runtimes differ in what they do with credentials in a URL, and some print them in errors. */
+function parse(list: string, source: string): readonly string[] {
+  if (list.includes("@")) throw new TypeError(`${source} must not contain credentials: use the option token`);
+  return parseAddresses(list, source);
 }
 
 function tokenOf({ token }: KonsulOptions): string | undefined {

@@ -94,9 +94,11 @@ export class KeyValueStore {
       await this.#transport.json({ method: "DELETE", path, retry: "with-key", signal: options.signal });
       return true;
     } catch (error) {
-      if (hasCode(error, "not_found")) return false;
-      throw error;
+      if (!hasCode(error, "not_found")) throw error;
     }
+    // A wrong base URL gives the same 404.
+    await this.#context.connect(options.signal);
+    return false;
   }
 
   /**

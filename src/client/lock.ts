@@ -83,7 +83,10 @@ class Wait {
   }
 
   /** @throws KonsulError after the deadline */
-  noteTaken(error: KonsulError): void {
+  noteTaken({ status, requestId, details }: KonsulError): void {
+    const why = typeof details.session === "string" ? `session ${details.session} holds it` : "it is in its lock delay";
+    const message = `The lock ${this.#request.key} was not free in time: ${why}`;
+    const error = new KonsulError("lock_held", message, { status, requestId, details });
     const isFirst = this.#taken === undefined;
     [this.#taken, this.#failures, this.#isReported] = [error, 0, false];
     if (this.leftMs === 0) throw error;

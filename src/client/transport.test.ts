@@ -144,3 +144,19 @@ test("a lock is acquired through rate limits, and at an agent that rejects the i
   });
   expect(await konsul.withLock("k", {}, ({ fencingToken }) => fencingToken)).toBe(5);
 });
+
+test("a write whose agent dies is unknown, also when an earlier read left a connection open", async () => {
+  const server = Bun.listen({
+    hostname: "127.0.0.1",
+    port: 0,
+    socket: {
+      data(socket, bytes) {
+        if (bytes.toString().startsWith("PUT")) server.stop(true);
+        else socket.write('HTTP/1.1 200 OK\r\nX-Konsul-Index: 1\r\nContent-Length: 11\r\n\r\n{"key":"k"}');
+      },
+    },
+  });
+  const { kv } = new Konsul({ addresses: [`127.0.0.1:${server.port}`], timeout: "200ms" });
+  await until("the key is read", async () => kv.get("k").catch(() => undefined));
+  expect(await kv.put("k", "v").catch((error) => error.name)).toBe("OutcomeUnknownError");
+});

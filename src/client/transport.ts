@@ -135,9 +135,9 @@ export class Transport {
     }
   }
 
-  /** Leaves the current agent: it responds, but too slowly or with old data. */
-  skip(): void {
-    this.#agents.skip();
+  /** Leaves the agent of this URL, by default the current one: it responds, but too slowly or with old data. */
+  skip(url?: string): void {
+    this.#agents.skip(url);
   }
 
   #mayRetry({ retry, shouldRetry }: Prepared, error: KonsulError): boolean {

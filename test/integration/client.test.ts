@@ -322,6 +322,22 @@ test("with ACLs, through a follower and a client agent: the documented permissio
   }
 });
 
+test("without a quorum, watches and discovery start from the agent's local state", async () => {
+  const { leader, followers } = await startCluster();
+  await leader.call("PUT /register", { name: "db", address: "a", port: 1 });
+  await leader.call("PUT /kv/k", "last");
+  for (const follower of followers) await follower.stop();
+  const { kv, services } = connect({ addresses: [leader.url], timeout: "500ms" });
+  expect((await kv.watch({ key: "k" }).next()).value?.value).toBe("last");
+  expect((await services.discover("db")).pick()?.port).toBe(1);
+});
+
+test("a base URL with a wrong path is an error, not a missing key", async () => {
+  const { kv, services } = connect({ addresses: [`${agent.url}/wrong`] });
+  const calls = [kv.get("k"), kv.delete("k"), kv.watch({ key: "k" }).next(), services.instances("db")];
+  for (const error of await Promise.all(calls.map(errorOf))) expect(error.message).toContain("/wrong/");
+});
+
 test("a wrong argument is named, and nothing is sent", async () => {
   const konsul: any = connect({ addresses: ["a.invalid", "b.invalid"], fetch: () => expect.unreachable() });
   const { kv, services } = konsul;
@@ -329,6 +345,9 @@ test("a wrong argument is named, and nothing is sent", async () => {
     ['Unknown field "address"', () => new Konsul({ address: "a" } as any)],
     ["addresses must be an array", () => new Konsul({ addresses: "a" } as any)],
     ["must be HOST:PORT", () => new Konsul({ addresses: ["8888"] })],
+    ["must not contain credentials", () => new Konsul({ addresses: ["http://user:secret@a"] })],
+    ["key is too long", () => kv.get("k".repeat(100_000))],
+    ["port is required", () => services.register({ name: "a", address: "b" })],
     ["timeout must be a duration", () => new Konsul({ timeout: 5 } as any)],
     ["token must consist of", () => new Konsul({ token: "a b" })],
     ["key must be a string", () => kv.get(undefined)],
