@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { addRoutes } from "../src/api/native/all-routes.ts";
 import { Router } from "../src/api/native/router.ts";
 import { STATUS_OF } from "../src/app/index.ts";
-import { checkArguments } from "../src/cli/arguments.ts";
+import { parseArguments } from "../src/cli/arguments.ts";
 import { COMMANDS } from "../src/cli/commands.ts";
 import { EXAMPLES } from "../src/cli/examples.ts";
 import { resolveCommand } from "../src/cli/tree.ts";
@@ -94,7 +94,7 @@ describe("the examples of commands", () => {
       for (const [, call = ""] of lines.join("\n").matchAll(/(?:^|[( ])konsul ([^|>)\n]+)/gm)) {
         await resolveCommand(call.match(/'[^']*'|\S+/g) ?? [], async ({ path, command }, rest) => {
           expect(command, call).toBeDefined();
-          checkArguments(command, rest);
+          parseArguments(command, rest);
           called.push(path.join(" "));
         });
       }

@@ -56,14 +56,14 @@ export function manPage(version: string): string {
 }
 
 function commandSection(command: Command): readonly string[] {
-  const { path, summary, positions, flags, note } = command;
+  const { path, summary, positionals, flags, note } = command;
   const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
   const own = flags.filter((flag) => !callsAgent || !COMMON_FLAGS.includes(flag));
   return [
     `.SS ${escape(synopsisOf(command))}`,
     escape(`${summary}.${callsAgent ? " Accepts the common options." : ""}`),
     ...(note === undefined ? [] : paragraph(note)),
-    ...positions.flatMap(({ name, help }) => item(name, help)),
+    ...positionals.flatMap(({ name, help }) => item(name, help)),
     ...[...Map.groupBy(own, (flag) => flag.section)].flatMap(([title, group]) => [
       ...(title === undefined ? [] : [".PP", `\\fI${escape(title)}\\fR`]),
       ...group.flatMap(flagItem),

@@ -1,7 +1,7 @@
 import { basename } from "node:path";
-import { endWhenOutputFails, endOutput } from "./cli/terminal/standard-output.ts";
+import { endOutput, exitOnOutputError } from "./cli/terminal/standard-output.ts";
 
-endWhenOutputFails();
+exitOnOutputError();
 const words = process.argv.slice(2);
 // Scripts and units that start Consul go on when this executable has its name. Only the called command line is loaded.
 process.exitCode = /^consul(?:\.exe)?$/i.test(basename(process.argv0))

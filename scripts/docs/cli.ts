@@ -22,14 +22,14 @@ function linkTo({ path }: Command): string {
 }
 
 function sectionOf(command: Command): string {
-  const { path, summary, positions, flags, note } = command;
+  const { path, summary, positionals, flags, note } = command;
   const name = path.join(" ");
   const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
   const own = flags.filter((flag) => flag.isSetting !== true && !(callsAgent && COMMON_FLAGS.includes(flag)));
-  const rows = [...positions.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
+  const rows = [...positionals.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
   const facts = [
     sentence(summary),
-    ...(positions.length === 0 ? [] : [`Usage: ${code(synopsisOf(command))}.`]),
+    ...(positionals.length === 0 ? [] : [`Usage: ${code(synopsisOf(command))}.`]),
     ...(callsAgent ? ["Accepts the [common flags](#common-flags)."] : []),
     ...(flags.some(({ isSetting }) => isSetting === true) ? ["Every [setting](settings.md) is also a flag."] : []),
   ];

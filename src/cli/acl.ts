@@ -1,70 +1,70 @@
 import { Client, failure } from "./agent-api/client.ts";
 import { toRecord } from "./agent-api/json-record.ts";
-import type { Call } from "./command.ts";
-import { NoAnswer } from "./agent-api/unreachable.ts";
-import { CommandFailed, UsageError } from "./failures.ts";
-import { parseJson, readText } from "./given.ts";
-import { answer, confirm, fieldTable, rowsOf, table, text } from "./terminal/output.ts";
+import { NoResponse } from "./agent-api/unreachable.ts";
+import type { ParsedArgs } from "./command.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
+import { parseJson, readText } from "./input.ts";
+import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
 type Body = Readonly<Record<string, unknown>>;
 
-async function send(call: Call, method: string, path: string, body?: unknown): Promise<Body> {
-  return new Client(call).json(method, path, body);
+async function send(args: ParsedArgs, method: string, path: string, body?: unknown): Promise<Body> {
+  return new Client(args).json(method, path, body);
 }
 
 /** Prints only the secret to standard output, so that a script can read it. */
-function showSecret(call: Call, body: Body): number {
+function showSecret(args: ParsedArgs, body: Body): number {
   const note = `token ${text(body["accessor_id"])}; its secret is shown only now:`;
-  return answer(call, body, { note, text: text(body["secret"]) });
+  return printResult(args, body, { note, text: text(body["secret"]) });
 }
 
 /** The command chooses the secret. So it is not lost with the answer, and tells whether the token was made. */
-export async function bootstrap(call: Call): Promise<number> {
+export async function bootstrap(args: ParsedArgs): Promise<number> {
   const secret = Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64url");
   try {
-    const made = await new Client(call).request("POST", "/acl/bootstrap", { secret });
-    if (made.status < 300) return showSecret(call, { secret, ...toRecord(made.bytes) });
+    const made = await new Client(args).request("POST", "/acl/bootstrap", { secret });
+    if (made.status < 300) return showSecret(args, { secret, ...toRecord(made.bytes) });
     if (made.status !== 504) throw failure(made);
   } catch (cause) {
-    if (!(cause instanceof NoAnswer) || !cause.isSent) throw cause;
+    if (!(cause instanceof NoResponse) || !cause.isSent) throw cause;
   }
-  const asIt = new Client(call.with("token", secret));
+  const asIt = new Client(args.with("token", secret));
   const own = await asIt.request("GET", "/acl/tokens/self?consistent=true");
-  if (own.status < 300) return showSecret(call, { ...toRecord(own.bytes), secret });
+  if (own.status < 300) return showSecret(args, { ...toRecord(own.bytes), secret });
   throw new CommandFailed("The agent did not say whether it made the token, and does not know it now: run this again");
 }
 
-export async function tokenCreate(call: Call): Promise<number> {
-  const ttl = call.one("ttl");
-  const description = call.one("description");
+export async function tokenCreate(args: ParsedArgs): Promise<number> {
+  const ttl = args.one("ttl");
+  const description = args.one("description");
   const body = {
-    policies: call.all("policy"),
+    policies: args.all("policy"),
     ...(ttl === undefined ? {} : { ttl }),
     ...(description === undefined ? {} : { description }),
   };
-  return showSecret(call, await send(call, "POST", "/acl/tokens", body));
+  return showSecret(args, await send(args, "POST", "/acl/tokens", body));
 }
 
-export async function tokenList(call: Call): Promise<number> {
-  const body = await send(call, "GET", "/acl/tokens");
+export async function tokenList(args: ParsedArgs): Promise<number> {
+  const body = await send(args, "GET", "/acl/tokens");
   const rows = rowsOf(body["tokens"], ["accessor_id", "description", "policies", "expires_at"]);
-  return answer(call, body, { text: table(["ACCESSOR", "DESCRIPTION", "POLICIES", "EXPIRES"], rows) });
+  return printResult(args, body, { text: table(["ACCESSOR", "DESCRIPTION", "POLICIES", "EXPIRES"], rows) });
 }
 
-export async function tokenGet(call: Call): Promise<number> {
-  const body = await send(call, "GET", `/acl/tokens/${encodeURIComponent(call.positions[0] ?? "self")}`);
-  return answer(call, body, { text: fieldTable(body) });
+export async function tokenGet(args: ParsedArgs): Promise<number> {
+  const body = await send(args, "GET", `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "self")}`);
+  return printResult(args, body, { text: fieldTable(body) });
 }
 
 /** Updates a token. Without a description it gets these policies and no others, also none. */
-export async function tokenUpdate(call: Call): Promise<number> {
-  const path = `/acl/tokens/${encodeURIComponent(call.positions[0] ?? "")}`;
-  const [policies, description] = [call.flags.get("policy"), call.one("description")];
-  const client = new Client(call);
+export async function tokenUpdate(args: ParsedArgs): Promise<number> {
+  const path = `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`;
+  const [policies, description] = [args.flags.get("policy"), args.one("description")];
+  const client = new Client(args);
   if (description !== undefined) {
     // Only the server knows which policies the token has when this change comes. One of release 0.2.0 wants to be told.
     const done = await client.request("PUT", path, { policies, description });
-    if (done.status < 300) return confirm(call, toRecord(done.bytes));
+    if (done.status < 300) return printConfirmation(args, toRecord(done.bytes));
     if (policies !== undefined || done.status !== 400) throw failure(done);
   }
   const found = await client.request("GET", `${path}?consistent`);
@@ -75,36 +75,45 @@ export async function tokenUpdate(call: Call): Promise<number> {
     policies: policies ?? (description === undefined ? [] : (present["policies"] ?? [])),
     description: description ?? present["description"] ?? "",
   };
-  return confirm(call, await send(call, "PUT", path, body));
+  return printConfirmation(args, await send(args, "PUT", path, body));
 }
 
-export async function tokenDelete(call: Call): Promise<number> {
-  return confirm(call, await send(call, "DELETE", `/acl/tokens/${encodeURIComponent(call.positions[0] ?? "")}`));
+export async function tokenDelete(args: ParsedArgs): Promise<number> {
+  return printConfirmation(
+    args,
+    await send(args, "DELETE", `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`),
+  );
 }
 
-export async function policySet(call: Call): Promise<number> {
-  const file = call.one("file");
-  const rules = call.all("rule").map(parseRule);
+export async function policySet(args: ParsedArgs): Promise<number> {
+  const file = args.one("file");
+  const rules = args.all("rule").map(parseRule);
   if ((file === undefined) === (rules.length === 0)) {
     throw new UsageError("Give rules: --rule kv:prefix:web/:read,list (any number of times), or --file POLICY.json");
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
-  return confirm(call, await send(call, "PUT", `/acl/policies/${encodeURIComponent(call.positions[0] ?? "")}`, body));
+  return printConfirmation(
+    args,
+    await send(args, "PUT", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`, body),
+  );
 }
 
-export async function policyList(call: Call): Promise<number> {
-  const body = await send(call, "GET", "/acl/policies");
+export async function policyList(args: ParsedArgs): Promise<number> {
+  const body = await send(args, "GET", "/acl/policies");
   const rows = rowsOf(body["policies"], ["name", "description"]);
-  return answer(call, body, { text: table(["NAME", "DESCRIPTION"], rows) });
+  return printResult(args, body, { text: table(["NAME", "DESCRIPTION"], rows) });
 }
 
-export async function policyGet(call: Call): Promise<number> {
-  const body = await send(call, "GET", `/acl/policies/${encodeURIComponent(call.positions[0] ?? "")}`);
-  return answer(call, body, { text: fieldTable(body) });
+export async function policyGet(args: ParsedArgs): Promise<number> {
+  const body = await send(args, "GET", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`);
+  return printResult(args, body, { text: fieldTable(body) });
 }
 
-export async function policyDelete(call: Call): Promise<number> {
-  return confirm(call, await send(call, "DELETE", `/acl/policies/${encodeURIComponent(call.positions[0] ?? "")}`));
+export async function policyDelete(args: ParsedArgs): Promise<number> {
+  return printConfirmation(
+    args,
+    await send(args, "DELETE", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`),
+  );
 }
 
 /** Parses RESOURCE:CAPABILITIES or RESOURCE:MATCH:PATTERN:CAPABILITIES. The pattern may contain colons. */

@@ -1,18 +1,18 @@
 import { err, type Result } from "../base/index.ts";
 import { loadConfig, type Config, type Sources } from "../config/index.ts";
-import type { Call } from "./command.ts";
-import { CommandFailed, UsageError } from "./failures.ts";
-import { readText } from "./given.ts";
+import type { ParsedArgs } from "./command.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
+import { readText } from "./input.ts";
 import { say } from "./terminal/messages.ts";
 
-export async function agent(call: Call): Promise<number> {
-  const flags = new Map(call.flags);
+export async function agent(args: ParsedArgs): Promise<number> {
+  const flags = new Map(args.flags);
   flags.delete("dev");
   flags.delete("config");
-  const isDev = call.has("dev");
+  const isDev = args.has("dev");
   if (isDev && flags.has("data-dir"))
     throw new UsageError("--dev keeps nothing: leave out --data-dir, or --dev to keep the data there");
-  const fileName = call.one("config");
+  const fileName = args.one("config");
   let text = "";
   const read = (file: string): string => {
     const now = readText(file);

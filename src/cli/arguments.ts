@@ -1,20 +1,20 @@
 import { suggestion } from "../config/index.ts";
-import { Call, type Command } from "./command.ts";
-import { UsageError } from "./failures.ts";
+import { ParsedArgs, type Command } from "./command.ts";
+import { UsageError } from "./errors.ts";
 
 /** Parses a command's arguments and flags. Rejects unknown ones, and missing required arguments. @throws UsageError */
-export function checkArguments(command: Command, rest: readonly string[]): Call {
+export function parseArguments(command: Command, rest: readonly string[]): ParsedArgs {
   const flags = new Map<string, string[]>();
-  const positions: string[] = [];
+  const positionals: string[] = [];
   const known = new Map(command.flags.map((flag) => [flag.name, flag]));
   const queue = [...rest];
   for (let word = queue.shift(); word !== undefined; word = queue.shift()) {
     if (word === "--") {
-      positions.push(...queue.splice(0));
+      positionals.push(...queue.splice(0));
       break;
     }
     if (!word.startsWith("--")) {
-      positions.push(word);
+      positionals.push(word);
       continue;
     }
     const [name = "", ...written] = word.slice(2).split("=");
@@ -31,16 +31,16 @@ export function checkArguments(command: Command, rest: readonly string[]): Call 
     if (flag.value === undefined && value === "false" && flag.isSetting !== true) continue;
     flags.set(name, [...(before ?? []), value]);
   }
-  checkPositions(command, positions);
-  return new Call(positions, flags);
+  checkPositions(command, positionals);
+  return new ParsedArgs(positionals, flags);
 }
 
-function checkPositions(command: Command, positions: readonly string[]): void {
+function checkPositions(command: Command, positionals: readonly string[]): void {
   const name = `konsul ${command.path.join(" ")}`;
-  const missing = command.positions.slice(positions.length).find(({ isOptional }) => isOptional !== true);
+  const missing = command.positionals.slice(positionals.length).find(({ isOptional }) => isOptional !== true);
   if (missing !== undefined) throw new UsageError(`${name} needs ${missing.name}: ${missing.help}`);
-  const more = positions[command.positions.length];
-  if (more === undefined || command.positions.at(-1)?.isRepeatable === true) return;
+  const more = positionals[command.positionals.length];
+  if (more === undefined || command.positionals.at(-1)?.isRepeatable === true) return;
   if (/^-[a-z]/i.test(more)) throw unknownFlag(command, more);
   throw new UsageError(`Unexpected argument "${more}": see ${name} --help`);
 }

@@ -1,7 +1,7 @@
 import type * as x509Library from "@peculiar/x509";
 import { createPrivateKey } from "node:crypto";
 import { readTextFile } from "../config/index.ts";
-import { CommandFailed, fromFile } from "./failures.ts";
+import { CommandFailed, valueOrFail } from "./errors.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 /** By the names that OpenSSL has for kinds of keys and for curves. */
@@ -48,13 +48,13 @@ interface Made {
   readonly key: string;
 }
 
-export interface AuthorityTerms extends Terms {
+export interface CaOptions extends Terms {
   readonly names?: readonly Name[];
   /** Certificates for other names are not trusted. */
   readonly domains?: readonly string[];
 }
 
-export interface CertificateTerms extends Terms {
+export interface CertificateOptions extends Terms {
   readonly names: readonly Name[];
   /** Files of the authority that signs. */
   readonly authority: string;
@@ -62,7 +62,7 @@ export interface CertificateTerms extends Terms {
 }
 
 function readAuthority(x509: X509, file: string): x509Library.X509Certificate {
-  const pem = fromFile(readTextFile(file));
+  const pem = valueOrFail(readTextFile(file));
   let authority: x509Library.X509Certificate;
   try {
     authority = new x509.X509Certificate(pem);
@@ -80,7 +80,7 @@ interface SigningKey {
 
 /** Reads a key of any common kind, in any form of PEM: other tools make authorities, too. */
 async function readAuthorityKey(file: string): Promise<SigningKey> {
-  const pem = fromFile(readTextFile(file));
+  const pem = valueOrFail(readTextFile(file));
   try {
     const given = createPrivateKey(pem);
     const kind = given.asymmetricKeyDetails?.namedCurve ?? given.asymmetricKeyType ?? "";
@@ -100,7 +100,7 @@ async function exportKey(x509: X509, key: CryptoKey): Promise<string> {
 }
 
 /** Makes a certificate authority. */
-export async function makeAuthority({ name, days, names = [], domains = [] }: AuthorityTerms): Promise<Made> {
+export async function createCa({ name, days, names = [], domains = [] }: CaOptions): Promise<Made> {
   const x509 = await library();
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -138,7 +138,7 @@ function der(tag: number, content: Uint8Array): Uint8Array {
 }
 
 /** Makes a certificate that an authority signs. @throws CommandFailed */
-export async function makeCertificate(terms: CertificateTerms): Promise<Made> {
+export async function issueCertificate(terms: CertificateOptions): Promise<Made> {
   const x509 = await library();
   const authority = readAuthority(x509, terms.authority);
   const signing = await readAuthorityKey(terms.authorityKey);

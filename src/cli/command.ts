@@ -12,7 +12,7 @@ export interface Flag {
 }
 
 /** A positional argument. */
-export interface Position {
+export interface Positional {
   readonly name: string;
   readonly help: string;
   readonly isOptional?: boolean;
@@ -21,12 +21,12 @@ export interface Position {
 }
 
 /** A command line that has been validated against its command. The values are still strings. */
-export class Call {
-  readonly positions: readonly string[];
+export class ParsedArgs {
+  readonly positionals: readonly string[];
   readonly flags: ReadonlyMap<string, readonly string[]>;
 
-  constructor(positions: readonly string[], flags: ReadonlyMap<string, readonly string[]>) {
-    this.positions = positions;
+  constructor(positionals: readonly string[], flags: ReadonlyMap<string, readonly string[]>) {
+    this.positionals = positionals;
     this.flags = flags;
   }
 
@@ -45,20 +45,20 @@ export class Call {
   }
 
   /** The same call with another value of a flag. */
-  with(flag: string, value: string): Call {
-    return new Call(this.positions, new Map([...this.flags, [flag, [value]]]));
+  with(flag: string, value: string): ParsedArgs {
+    return new ParsedArgs(this.positionals, new Map([...this.flags, [flag, [value]]]));
   }
 }
 
 /** Runs a command and returns its exit code. */
-export type Handler = (call: Call) => Promise<number>;
+export type Handler = (args: ParsedArgs) => Promise<number>;
 
 /** A command's definition, from which its parsing, help, completion, man page and reference are derived. */
 export interface Command {
   /** The words after `konsul`, such as `kv get`. */
   readonly path: readonly string[];
   readonly summary: string;
-  readonly positions: readonly Position[];
+  readonly positionals: readonly Positional[];
   readonly flags: readonly Flag[];
   /** Printed at the end of the help: facts to know before using the command. */
   readonly note?: string;
@@ -67,7 +67,7 @@ export interface Command {
 }
 
 interface CommandOptions {
-  readonly positions?: readonly Position[];
+  readonly positionals?: readonly Positional[];
   readonly flags?: readonly Flag[];
   readonly note?: string;
   readonly load: Command["load"];
@@ -77,9 +77,9 @@ interface CommandOptions {
 export function command(
   words: string,
   summary: string,
-  { positions = [], flags = [], ...more }: CommandOptions,
+  { positionals = [], flags = [], ...more }: CommandOptions,
 ): Command {
-  return { path: words.split(" "), summary, positions, flags, ...more };
+  return { path: words.split(" "), summary, positionals, flags, ...more };
 }
 
 /** Defines a command that calls an agent, and so also takes the common flags. */
@@ -88,8 +88,8 @@ export function agentCommand(words: string, summary: string, options: CommandOpt
 }
 
 /** Such as `konsul kv list [PREFIX]`. */
-export function synopsisOf({ path, positions }: Command): string {
-  const words = positions.map(({ name, isOptional, isRepeatable }) => {
+export function synopsisOf({ path, positionals }: Command): string {
+  const words = positionals.map(({ name, isOptional, isRepeatable }) => {
     const word = isRepeatable === true ? `${name}…` : name;
     return isOptional === true ? `[${word}]` : word;
   });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
 import { flagOf, SETTINGS } from "../config/index.ts";
-import { checkArguments } from "./arguments.ts";
+import { parseArguments } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
+import { UsageError } from "./errors.ts";
 import { EXAMPLES } from "./examples.ts";
-import { UsageError } from "./failures.ts";
 import { helpOf } from "./help.ts";
 import { resolveCommand, type CommandNode } from "./tree.ts";
 
@@ -32,10 +32,10 @@ describe("the command table", () => {
   });
 
   test("says of each command and flag what it does, in one line that fits", () => {
-    for (const { path, summary, flags, positions } of COMMANDS) {
+    for (const { path, summary, flags, positionals } of COMMANDS) {
       // Texts of settings belong to the table of docs/settings.md, where a line may wrap.
       const own = flags.filter(({ isSetting }) => isSetting !== true);
-      const texts = [summary, ...own.map(({ help }) => help), ...positions.map(({ help }) => help)];
+      const texts = [summary, ...own.map(({ help }) => help), ...positionals.map(({ help }) => help)];
       for (const text of texts) {
         expect([path.join(" "), text, text.length > 3 && text.length <= 160 && !/[.\n]$/.test(text)]).toEqual([
           path.join(" "),
@@ -113,29 +113,29 @@ describe("the command table", () => {
 
   test("names a flag that was meant, and none that merely is as short", () => {
     const get = commandOf("kv get");
-    expect(() => checkArguments(get, ["--consistnt"])).toThrow(
+    expect(() => parseArguments(get, ["--consistnt"])).toThrow(
       "Unknown flag --consistnt for konsul kv get (did you mean --consistent?)",
     );
-    expect(() => checkArguments(get, ["--nope"])).toThrow(
+    expect(() => parseArguments(get, ["--nope"])).toThrow(
       "Unknown flag --nope for konsul kv get: see konsul kv get --help",
     );
-    expect(() => checkArguments(commandOf("agent"), ["-dev"])).toThrow("(did you mean --dev?)");
-    expect(() => checkArguments(get, ["--timeout"])).toThrow("--timeout needs a value: DURATION");
+    expect(() => parseArguments(commandOf("agent"), ["-dev"])).toThrow("(did you mean --dev?)");
+    expect(() => parseArguments(get, ["--timeout"])).toThrow("--timeout needs a value: DURATION");
   });
 
   test("takes a switch with true or false and nothing else; off is as if it was not there", () => {
     const [list, agent] = [commandOf("kv list"), commandOf("agent")];
-    expect(checkArguments(list, ["--json=false", "--keys=true"]).flags).toEqual(new Map([["keys", ["true"]]]));
-    expect(() => checkArguments(list, ["--json=maybe"])).toThrow(UsageError);
+    expect(parseArguments(list, ["--json=false", "--keys=true"]).flags).toEqual(new Map([["keys", ["true"]]]));
+    expect(() => parseArguments(list, ["--json=maybe"])).toThrow(UsageError);
     // A setting that is off goes before a variable that says on.
-    expect(checkArguments(agent, ["--raft=false"]).flags).toEqual(new Map([["raft", ["false"]]]));
+    expect(parseArguments(agent, ["--raft=false"]).flags).toEqual(new Map([["raft", ["false"]]]));
   });
 
   test("keeps repeated flags, values that begin with a dash, and all words behind --", () => {
-    const register = checkArguments(commandOf("service register"), ["web", "--tag", "a", "--tag=-b"]);
-    expect([register.all("tag"), register.positions]).toEqual([["a", "-b"], ["web"]]);
-    expect(checkArguments(commandOf("kv put"), ["n", "-5"]).positions).toEqual(["n", "-5"]);
-    const lock = checkArguments(commandOf("lock"), ["k", "--", "sh", "-c", "--", "--json"]);
-    expect(lock.positions).toEqual(["k", "sh", "-c", "--", "--json"]);
+    const register = parseArguments(commandOf("service register"), ["web", "--tag", "a", "--tag=-b"]);
+    expect([register.all("tag"), register.positionals]).toEqual([["a", "-b"], ["web"]]);
+    expect(parseArguments(commandOf("kv put"), ["n", "-5"]).positionals).toEqual(["n", "-5"]);
+    const lock = parseArguments(commandOf("lock"), ["k", "--", "sh", "-c", "--", "--json"]);
+    expect(lock.positionals).toEqual(["k", "sh", "-c", "--", "--json"]);
   });
 });

@@ -20,8 +20,8 @@ export const COMMANDS: readonly Command[] = [
   ...LOCAL_COMMANDS,
   // Defined here because its handler needs this list.
   command("completion", "Print a shell completion script", {
-    positions: [{ name: "SHELL", help: "bash, zsh or fish" }],
-    load: async () => async (call) => (await import("./completion.ts")).completion(call, COMMANDS),
+    positionals: [{ name: "SHELL", help: "bash, zsh or fish" }],
+    load: async () => async (args) => (await import("./completion.ts")).completion(args, COMMANDS),
   }),
 ];
 

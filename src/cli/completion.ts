@@ -1,9 +1,9 @@
-import type { Call, Command } from "./command.ts";
-import { UsageError } from "./failures.ts";
+import type { Command, ParsedArgs } from "./command.ts";
+import { UsageError } from "./errors.ts";
 import { print } from "./terminal/output.ts";
 
-export async function completion(call: Call, commands: readonly Command[]): Promise<number> {
-  print(completionScript(call.positions[0] ?? "", commands));
+export async function completion(args: ParsedArgs, commands: readonly Command[]): Promise<number> {
+  print(completionScript(args.positionals[0] ?? "", commands));
   return 0;
 }
 
@@ -78,7 +78,7 @@ function quote(text: string): string {
 
 function fish(commands: readonly Command[]): string {
   const lines: string[] = [
-    // The words of the command so far, without flags, their values and positions.
+    // The words of the command so far, without flags, their values and positionals.
     "function __konsul_path",
     '  set -l path ""',
     "  for word in (commandline -opc)[2..-1]",

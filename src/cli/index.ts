@@ -1,18 +1,17 @@
 // What the command line of Consul shares with that of Konsul.
 export { KeptSession, type SessionCalls } from "../client/index.ts";
-export { keepLoopbackDirect } from "./agent-api/proxy.ts";
 export { toRecord } from "./agent-api/json-record.ts";
-export { makeAuthority, makeCertificate, type Name } from "./certificates.ts";
-export { isStandardOutput, replaceFile, writeChecked } from "./checked-file.ts";
-export { ConsulClient, keyPath, naming, shaped, type Answer } from "./consul-api/client.ts";
+export { bypassProxyForLoopback } from "./agent-api/proxy.ts";
+export { createCa, issueCertificate, type Name } from "./certificates.ts";
+export { ConsulClient, keyPath, requireBody, withErrorContext, type ConsulResponse } from "./consul-api/client.ts";
 export { VARIABLES, type Target } from "./consul-api/target.ts";
-export { CommandFailed, fromFile, fromSystem, Unreachable, UsageError } from "./failures.ts";
-export { readBytes, readText } from "./given.ts";
+export { CommandFailed, readOrFail, Unreachable, UsageError, valueOrFail } from "./errors.ts";
+export { readBytes, readText } from "./input.ts";
 export { readEntry, type Entry } from "./kv/entry.ts";
 export { jsonObjects } from "./kv/json-values.ts";
-export type { HeldCommand } from "./lock/held-command.ts";
-export { patient, RETRY_MS, untilLed } from "./lock/patience.ts";
-export { runHeld } from "./lock/run-held.ts";
+export { runUnderLock, type LockedCommand } from "./lock/locked-command.ts";
+export { RETRY_MS, retryUntilLeader, unlessUnreachable } from "./lock/retry.ts";
 export { stopTimes } from "./lock/stop-times.ts";
-export { timeInName, writeBundle } from "./operations/support-bundle.ts";
-export { writeNew } from "./new-files.ts";
+export { writeNewFiles } from "./new-files.ts";
+export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
+export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";

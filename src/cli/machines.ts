@@ -1,17 +1,17 @@
 import { Client } from "./agent-api/client.ts";
-import type { Call } from "./command.ts";
-import { answer, confirm, rowsOf, table, text } from "./terminal/output.ts";
 import { toFields } from "./agent-api/json-record.ts";
+import type { ParsedArgs } from "./command.ts";
+import { printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
-export async function list(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/machines");
+export async function list(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/machines");
   const columns = ["name", "state", "since", "address", "instances", "server", "version"];
   const head = ["NAME", "STATE", "SINCE", "ADDRESS", "INSTANCES", "SERVER", "VERSION"];
   const rows = rowsOf(body["machines"], columns);
   const notes = (Array.isArray(body["machines"]) ? body["machines"] : []).map(maintenanceNote);
   // Scripts read the usual columns, so this one is last, and only there when it has something to say.
   const hasNotes = notes.some((note) => note !== "-");
-  return answer(call, body, {
+  return printResult(args, body, {
     text: hasNotes
       ? table(
           [...head, "NOTE"],
@@ -29,7 +29,7 @@ function maintenanceNote(machine: unknown): string {
   return `in maintenance${reason === "" ? "" : ` (${text(reason)})`}${impact}`;
 }
 
-export async function remove(call: Call): Promise<number> {
-  const [name = ""] = call.positions;
-  return confirm(call, await new Client(call).json("DELETE", `/machines/${encodeURIComponent(name)}`));
+export async function remove(args: ParsedArgs): Promise<number> {
+  const [name = ""] = args.positionals;
+  return printConfirmation(args, await new Client(args).json("DELETE", `/machines/${encodeURIComponent(name)}`));
 }

@@ -1,10 +1,9 @@
-import { Client, failure } from "./agent-api/client.ts";
+import { Client, failure, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
-import { tellPending } from "./agent-api/pending.ts";
-import type { Call } from "./command.ts";
-import { CommandFailed, UsageError } from "./failures.ts";
-import { answer, text } from "./terminal/output.ts";
-import { askToGoOn, mustAsk } from "./terminal/prompt.ts";
+import type { ParsedArgs } from "./command.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
+import { printResult, text } from "./terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };
 
@@ -18,21 +17,21 @@ interface Target {
   readonly write: () => Promise<unknown>;
 }
 
-export async function serviceMaintenance(call: Call): Promise<number> {
-  const isEnabling = readMode(call);
-  const [name = ""] = call.positions;
-  const id = call.one("id") ?? name;
-  const client = new Client(call);
+export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
+  const isEnabling = readMode(args);
+  const [name = ""] = args.positionals;
+  const id = args.one("id") ?? name;
+  const client = new Client(args);
   const path = `/services/${encodeURIComponent(name)}`;
-  const query = new URLSearchParams({ id, enable: String(isEnabling), reason: call.one("reason") ?? "" });
-  return apply(call, {
+  const query = new URLSearchParams({ id, enable: String(isEnabling), reason: args.one("reason") ?? "" });
+  return apply(args, {
     label: `instance ${id} of ${name}`,
     fields: { name, id },
     lastInstanceOf: await serviceImpact(client, { path, name, id }),
     write: async () => {
       const response = await client.request("PUT", `${path}/maintenance?${query.toString()}`);
       if (response.status >= 300) throw failure(response);
-      tellPending(response.headers);
+      warnIfPending(response.headers);
     },
   });
 }
@@ -57,15 +56,15 @@ async function serviceImpact(
 }
 
 /** The native API has no route for this, so it writes the node's check through Consul's catalog, like the web UI. */
-export async function machineMaintenance(call: Call): Promise<number> {
-  const isEnabling = readMode(call);
-  const client = new Client(call);
+export async function machineMaintenance(args: ParsedArgs): Promise<number> {
+  const isEnabling = readMode(args);
+  const client = new Client(args);
   // This read also keeps the catalog from creating a node for a misspelt name.
-  const machine = await client.json("GET", `/machines/${encodeURIComponent(call.positions[0] ?? "")}`);
+  const machine = await client.json("GET", `/machines/${encodeURIComponent(args.positionals[0] ?? "")}`);
   const { name: node, last_instance_of: services } = machine;
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
-  const check = { ...NODE_CHECK, Status: "critical", Notes: call.one("reason") ?? "" };
-  return apply(call, {
+  const check = { ...NODE_CHECK, Status: "critical", Notes: args.one("reason") ?? "" };
+  return apply(args, {
     label: `machine ${node}`,
     fields: { name: node },
     // Servers before 0.4.0 do not report it.
@@ -81,27 +80,28 @@ export async function machineMaintenance(call: Call): Promise<number> {
 }
 
 /** Whether maintenance begins. @throws UsageError */
-function readMode(call: Call): boolean {
-  if (call.has("enable") === call.has("disable")) throw new UsageError("Use either --enable or --disable");
-  const extra = ["reason", "dry-run"].find((flag) => call.has(flag) && call.has("disable"));
+function readMode(args: ParsedArgs): boolean {
+  if (args.has("enable") === args.has("disable")) throw new UsageError("Use either --enable or --disable");
+  const extra = ["reason", "dry-run"].find((flag) => args.has(flag) && args.has("disable"));
   if (extra !== undefined) throw new UsageError(`--${extra} needs --enable`);
-  return call.has("enable");
+  return args.has("enable");
 }
 
-async function apply(call: Call, { label, fields, lastInstanceOf, write }: Target): Promise<number> {
-  if (call.has("disable")) {
+async function apply(args: ParsedArgs, { label, fields, lastInstanceOf, write }: Target): Promise<number> {
+  if (args.has("disable")) {
     await write();
-    return answer(call, { ...fields, maintenance: false }, { note: `Ended the maintenance of ${label}` });
+    return printResult(args, { ...fields, maintenance: false }, { note: `Ended the maintenance of ${label}` });
   }
-  const isDryRun = call.has("dry-run");
+  const isDryRun = args.has("dry-run");
   const services = (lastInstanceOf ?? []).join(", ");
-  if (services !== "" && mustAsk(call)) await askToGoOn(`This leaves no healthy instance of: ${services}. Continue?`);
+  if (services !== "" && shouldPrompt(args))
+    await confirmOrCancel(`This leaves no healthy instance of: ${services}. Continue?`);
   if (!isDryRun) await write();
   const result = isDryRun
     ? `Would put ${label} into maintenance. Nothing was changed`
     : `Put ${label} into maintenance`;
   const json = { ...fields, maintenance: true, dry_run: isDryRun, last_instance_of: lastInstanceOf };
-  return answer(call, json, { note: [result, impactText(lastInstanceOf)] });
+  return printResult(args, json, { note: [result, impactText(lastInstanceOf)] });
 }
 
 function impactText(services: Target["lastInstanceOf"]): string {

@@ -1,7 +1,7 @@
-import { messageOf } from "../base/index.ts";
 import { closeSync, fsyncSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { CommandFailed } from "./failures.ts";
+import { messageOf } from "../base/index.ts";
+import { CommandFailed } from "./errors.ts";
 
 export interface NewFile {
   readonly path: string;
@@ -13,7 +13,7 @@ export interface NewFile {
  * Writes all files or none. Never overwrites a file, as a lost key cannot be restored. @throws CommandFailed with a
  * remedy
  */
-export function writeNew(files: readonly NewFile[], remedy: string): void {
+export function writeNewFiles(files: readonly NewFile[], remedy: string): void {
   const made: string[] = [];
   for (const { path, text, mode } of files) {
     try {

@@ -1,5 +1,5 @@
-import { checkArguments } from "./arguments.ts";
-import { CommandFailed, UsageError } from "./failures.ts";
+import { parseArguments } from "./arguments.ts";
+import { CommandFailed, UsageError } from "./errors.ts";
 import { say } from "./terminal/messages.ts";
 import { print } from "./terminal/output.ts";
 import { missingSubcommand, resolveCommand, type CommandNode } from "./tree.ts";
@@ -28,10 +28,10 @@ async function printHelp(node: CommandNode, isRequested: boolean): Promise<numbe
 
 async function execute(node: CommandNode, rest: readonly string[]): Promise<number> {
   if (node.command === undefined) throw new UsageError(missingSubcommand(node));
-  const call = checkArguments(node.command, rest);
+  const args = parseArguments(node.command, rest);
   if (node.command.flags.some(({ name }) => name === "http-addr")) await warnOfVariables();
   const handle = await node.command.load();
-  return handle(call);
+  return handle(args);
 }
 
 /** With a misspelt variable, a command would silently call another agent, or lack its token. */

@@ -1,9 +1,9 @@
 import { defineCommand, runCommand, type ArgsDef, type CommandDef } from "citty";
 import { suggestion } from "../config/index.ts";
-import { checkArguments } from "./arguments.ts";
+import { parseArguments } from "./arguments.ts";
 import type { Command } from "./command.ts";
 import { COMMANDS, GROUPS } from "./commands.ts";
-import { UsageError } from "./failures.ts";
+import { UsageError } from "./errors.ts";
 
 /** A node in the tree of commands: a command, a group of commands, or both, such as `cluster upgrade`. */
 export interface CommandNode {
@@ -62,7 +62,7 @@ function checkWord({ path, command, next }: CommandNode, rest: readonly string[]
   const [word] = rest;
   if (word === undefined || next.has(word)) return;
   if (command !== undefined) {
-    checkArguments(command, rest);
+    parseArguments(command, rest);
     return;
   }
   if (path.length > 0 && word.startsWith("-")) throw new UsageError(missingSubcommand({ path, next }));
@@ -130,9 +130,9 @@ export function missingSubcommand({ path, next }: Pick<CommandNode, "path" | "ne
   return `${name} needs a subcommand, one of ${[...next].join(", ")}: see ${name} --help`;
 }
 
-export function cittyArguments({ positions, flags }: Command): ArgsDef {
+export function cittyArguments({ positionals, flags }: Command): ArgsDef {
   const all: ArgsDef = {};
-  for (const { name, help, isOptional } of positions)
+  for (const { name, help, isOptional } of positionals)
     all[name] = { type: "positional", description: help, required: isOptional !== true };
   for (const { name, help, value } of flags)
     all[name] =

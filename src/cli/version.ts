@@ -1,13 +1,13 @@
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, COMMIT, VERSION } from "../base/index.ts";
-import type { Call } from "./command.ts";
-import { answer } from "./terminal/output.ts";
+import type { ParsedArgs } from "./command.ts";
+import { printResult } from "./terminal/output.ts";
 
 /** Versions of the peer protocol that this release speaks, and of clusters that it can be part of. */
 const PROTOCOLS = { peer: { min: 1, max: 1 }, cluster: { min: CLUSTER_VERSION_MIN, max: CLUSTER_VERSION_MAX } };
 
-export async function version(call: Call): Promise<number> {
+export async function version(args: ParsedArgs): Promise<number> {
   const { peer, cluster } = PROTOCOLS;
   const versions = `peer protocol ${peer.min} to ${peer.max}, cluster version ${cluster.min} to ${cluster.max}`;
   const json = { version: VERSION, commit: COMMIT, protocols: PROTOCOLS, bun: Bun.version };
-  return answer(call, json, { text: `konsul ${VERSION} (commit ${COMMIT}), ${versions}` });
+  return printResult(args, json, { text: `konsul ${VERSION} (commit ${COMMIT}), ${versions}` });
 }

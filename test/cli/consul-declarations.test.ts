@@ -6,7 +6,7 @@ import { absence } from "../../src/cli/consul/absent.ts";
 import { readLine } from "../../src/cli/consul/declaration.ts";
 import { COMMANDS, runConsul } from "../../src/cli/consul/run.ts";
 import { AGENT_FLAGS } from "../../src/cli/consul/asking.ts";
-import { CommandFailed } from "../../src/cli/failures.ts";
+import { CommandFailed } from "../../src/cli/errors.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { CONSUL_FLAGS, LEFT_OUT } from "./consul-flags.ts";
 import { LINES, MONITOR } from "./consul-lines.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Call } from "../command.ts";
+import { ParsedArgs } from "../command.ts";
 import { Client } from "./client.ts";
 
 const WHOLE = "HTTP/1.1 200 OK\r\nX-Konsul-Index: 1\r\nContent-Length: 2\r\n\r\n{}";
@@ -26,7 +26,7 @@ function breakingServer(answers: readonly string[]): {
     },
   });
   const flags = new Map([["http-addr", [`http://127.0.0.1:${server.port}`]]]);
-  return { client: new Client(new Call([], flags)), asked, stop: () => server.stop(true) };
+  return { client: new Client(new ParsedArgs([], flags)), asked, stop: () => server.stop(true) };
 }
 
 async function failureOf(work: Promise<unknown>): Promise<string> {
@@ -66,7 +66,7 @@ test("a download waits no longer than it was told to, for the answer and for eac
       ["http-addr", [`http://127.0.0.1:${server.port}`]],
       ["timeout", ["100ms"]],
     ]);
-    const client = new Client(new Call([], flags));
+    const client = new Client(new ParsedArgs([], flags));
     expect(await failureOf(Array.fromAsync(client.download("/snapshot")))).toContain("within 100 ms");
     server.stop(true);
   }
@@ -91,7 +91,7 @@ test("a write that the agent does once is repeated with the same key until its o
   });
   const clientFor = (timeout: string) =>
     new Client(
-      new Call(
+      new ParsedArgs(
         [],
         new Map([
           ["http-addr", [String(server.url)]],
@@ -112,7 +112,7 @@ test("an answer that ends with its connection is not whole without its last brac
   const cut = 'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n{"a":1,"b';
   const socket = { data: (one: Bun.Socket) => void one.end(cut) };
   const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
-  const client = new Client(new Call([], new Map([["http-addr", [`http://127.0.0.1:${server.port}`]]])));
+  const client = new Client(new ParsedArgs([], new Map([["http-addr", [`http://127.0.0.1:${server.port}`]]])));
   expect(await failureOf(client.json("GET", "/a"))).toContain("broke before the whole answer was there");
   server.stop(true);
 });

@@ -1,19 +1,18 @@
 import { ConnectionError, errorOf, KonsulError, Transport, type AgentRequest, type Reply } from "../../client/index.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { connectionOf, type Connection } from "./connection.ts";
 import { toRecord } from "./json-record.ts";
-import { tellPending } from "./pending.ts";
-import { keepLoopbackDirect } from "./proxy.ts";
-import { noAnswer } from "./unreachable.ts";
+import { bypassProxyForLoopback } from "./proxy.ts";
+import { noResponse } from "./unreachable.ts";
 
 /** The request was not applied, and another attempt or agent is likely to succeed. */
 const RETRIED: ReadonlySet<string> = new Set(["no_leader", "overloaded", "shutting_down", "untrusted_node"]);
 /** A longer wait is explained. Most elections are over before. */
 const SILENT_MS = 900;
 
-export type Answer = Pick<Reply, "status" | "headers" | "bytes">;
+export type ApiResponse = Pick<Reply, "status" | "headers" | "bytes">;
 type Body = Readonly<Record<string, unknown>>;
 
 /**
@@ -22,13 +21,13 @@ type Body = Readonly<Record<string, unknown>>;
  * body as JSON. Every method throws CommandFailed.
  */
 export class Client {
-  /** For watches, lists and locks. Its errors go through `explained`. */
+  /** For watches, lists and locks. Its errors go through `toCommandError`. */
   readonly transport: Transport;
   readonly #connection: Connection;
 
-  constructor(call: Call) {
-    keepLoopbackDirect();
-    this.#connection = connectionOf(call);
+  constructor(args: ParsedArgs) {
+    bypassProxyForLoopback();
+    this.#connection = connectionOf(args);
     const { addresses, token, timeoutMs } = this.#connection;
     const send = async (url: string, init: RequestInit): Promise<Response> =>
       fetch(url, { ...init, keepalive: false, ...this.#tlsFor(url) });
@@ -41,19 +40,19 @@ export class Client {
   }
 
   /** The response of the first agent that is reachable, whatever its status. */
-  async attempt(method: string, path: string, body?: unknown): Promise<Answer> {
+  async attempt(method: string, path: string, body?: unknown): Promise<ApiResponse> {
     let left = this.#connection.addresses.length;
     const shouldRetry = (error: KonsulError): boolean => isOfOneAgent(error) && (left -= 1) > 0;
     return this.#send({ method, path, body: encoded(body), shouldRetry });
   }
 
   /** Like `attempt`, but retries while the cluster has no leader, until the timeout. */
-  async request(method: string, path: string, body?: unknown): Promise<Answer> {
+  async request(method: string, path: string, body?: unknown): Promise<ApiResponse> {
     return this.#send({ method, path, body: encoded(body), shouldRetry: this.retryPolicy() });
   }
 
   /** Like `request`, with an idempotency key, so that it also retries after an unknown outcome. */
-  async write(method: string, path: string, body?: unknown): Promise<Answer> {
+  async write(method: string, path: string, body?: unknown): Promise<ApiResponse> {
     return this.#send({ method, path, body: encoded(body), retry: "with-key", shouldRetry: this.retryPolicy(true) });
   }
 
@@ -66,13 +65,13 @@ export class Client {
   async change(method: string, path: string, body?: unknown): Promise<Body> {
     const answer = await this.write(method, path, body);
     const changed = bodyOf(answer);
-    tellPending(answer.headers);
+    warnIfPending(answer.headers);
     return changed;
   }
 
   /** A long response as it arrives. `busyMs`: how long the agent works before it responds. */
   download(path: string, busyMs = 0): AsyncGenerator<Uint8Array> {
-    return explaining(this.transport.stream({ path, attemptMs: busyMs + this.timeoutMs }, this.timeoutMs));
+    return withCommandErrors(this.transport.stream({ path, attemptMs: busyMs + this.timeoutMs }, this.timeoutMs));
   }
 
   /** Sends a long body, without a time limit. */
@@ -94,11 +93,11 @@ export class Client {
     };
   }
 
-  async #send(request: AgentRequest): Promise<Answer> {
+  async #send(request: AgentRequest): Promise<ApiResponse> {
     try {
       return await this.transport.request(request);
     } catch (cause) {
-      throw explained(cause, request.method);
+      throw toCommandError(cause, request.method);
     }
   }
 
@@ -115,10 +114,10 @@ export class Client {
 }
 
 /** The command's failure for an error of `src/client`. Any other error is returned as it is. */
-export function explained(cause: KonsulError, method?: string): CommandFailed;
-export function explained(cause: unknown, method?: string): unknown;
-export function explained(cause: unknown, method = "GET"): unknown {
-  if (cause instanceof ConnectionError) return noAnswer(cause, method);
+export function toCommandError(cause: KonsulError, method?: string): CommandFailed;
+export function toCommandError(cause: unknown, method?: string): unknown;
+export function toCommandError(cause: unknown, method = "GET"): unknown {
+  if (cause instanceof ConnectionError) return noResponse(cause, method);
   if (!(cause instanceof KonsulError)) return cause;
   const { code, message, status, details } = cause;
   if ("text" in details) return new CommandFailed(`The agent responded with status ${status}`);
@@ -127,21 +126,21 @@ export function explained(cause: unknown, method = "GET"): unknown {
   return new CommandFailed(`${message} (${code})${hint}`);
 }
 
-/** The items of a generator of `src/client`, with its errors `explained`. */
-export async function* explaining<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item> {
+/** The items of a generator of `src/client`, with its errors `toCommandError`. */
+export async function* withCommandErrors<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item> {
   try {
     yield* items;
   } catch (cause) {
-    throw explained(cause);
+    throw toCommandError(cause);
   }
 }
 
-export function failure(answer: Answer): CommandFailed {
-  return explained(errorOf(answer));
+export function failure(answer: ApiResponse): CommandFailed {
+  return toCommandError(errorOf(answer));
 }
 
 /** The server is older than a parameter of the request, and has done nothing. */
-export function isUnknownParameter({ status, bytes }: Answer): boolean {
+export function isUnknownParameter({ status, bytes }: ApiResponse): boolean {
   return status === 400 && String(toRecord(bytes)["message"]).includes("is no parameter of this route");
 }
 
@@ -153,7 +152,27 @@ function encoded(body: unknown): AgentRequest["body"] {
   return body === undefined || body instanceof Uint8Array || typeof body === "string" ? body : JSON.stringify(body);
 }
 
-function bodyOf(answer: Answer): Body {
+function bodyOf(answer: ApiResponse): Body {
   if (answer.status >= 300) throw failure(answer);
   return toRecord(answer.bytes);
+}
+
+/**
+ * What the leader says, as only the leader hears all the others. An agent passes the question on to it. One of 0.1.0
+ * gives its own, partial view, so the leader is then asked itself.
+ */
+export async function getFromLeader(args: ParsedArgs, path: string): Promise<Readonly<Record<string, unknown>>> {
+  const client = new Client(args);
+  const seen = await client.json("GET", path);
+  if (seen["partial"] !== true) return seen;
+  const found = await client.attempt("GET", "/cluster/leader");
+  const address = toRecord(found.bytes)["http_address"];
+  if (found.status !== 200 || typeof address !== "string") return seen;
+  return new Client(args.with("http-addr", address)).json("GET", path);
+}
+
+/** The agent of a machine takes changes of its services also while the cluster does not. Whoever made one must know. */
+export function warnIfPending(headers: Headers): void {
+  if (headers.get("x-konsul-pending") !== "true") return;
+  say.warn("Only this machine's agent knows this so far. It tells the cluster later: konsul cluster status says why");
 }

@@ -1,9 +1,9 @@
 import { messageOf } from "../../base/index.ts";
 import { isValidToken, parseAddresses } from "../../client/index.ts";
 import { parseDuration, readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
-import type { Call } from "../command.ts";
-import { fromFile, UsageError } from "../failures.ts";
-import { pathOf } from "../given.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError, valueOrFail } from "../errors.ts";
+import { inputPath } from "../input.ts";
 
 /** How an agent is reached, as the common flags and their variables say. */
 export interface Connection {
@@ -23,15 +23,15 @@ const TLS_FILES = [
 ] as const;
 
 /** @throws UsageError and CommandFailed */
-export function connectionOf(call: Call): Connection {
-  const timeout = parseDuration(call.one("timeout") ?? "10s");
-  if (!timeout.ok) throw new UsageError(`--timeout ${timeout.error}: it is "${call.one("timeout") ?? ""}"`);
+export function connectionOf(args: ParsedArgs): Connection {
+  const timeout = parseDuration(args.one("timeout") ?? "10s");
+  if (!timeout.ok) throw new UsageError(`--timeout ${timeout.error}: it is "${args.one("timeout") ?? ""}"`);
   return {
-    addresses: addressesOf(call.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? ""),
-    token: tokenOf(call),
+    addresses: addressesOf(args.one("http-addr") ?? process.env["KONSUL_HTTP_ADDR"] ?? ""),
+    token: tokenOf(args),
     timeoutMs: timeout.value,
-    tls: tlsOf(call),
-    serverName: call.one("tls-server-name"),
+    tls: tlsOf(args),
+    serverName: args.one("tls-server-name"),
   };
 }
 
@@ -44,13 +44,13 @@ export function addressesOf(list: string): readonly string[] {
   }
 }
 
-function tokenOf(call: Call): string | undefined {
-  const file = call.one("token-file");
-  if (file === undefined || call.has("token")) {
-    const token = call.one("token") ?? process.env["KONSUL_TOKEN"]?.trim();
-    return token === undefined ? undefined : checkToken(token, call.has("token") ? "--token" : "KONSUL_TOKEN");
+function tokenOf(args: ParsedArgs): string | undefined {
+  const file = args.one("token-file");
+  if (file === undefined || args.has("token")) {
+    const token = args.one("token") ?? process.env["KONSUL_TOKEN"]?.trim();
+    return token === undefined ? undefined : checkToken(token, args.has("token") ? "--token" : "KONSUL_TOKEN");
   }
-  return fromFile(readSingleToken(pathOf(file), "--token-file"));
+  return valueOrFail(readSingleToken(inputPath(file), "--token-file"));
 }
 
 /** @throws UsageError */
@@ -59,11 +59,11 @@ export function checkToken(token: string, source: string): string {
   throw new UsageError(`${source} must be a token of visible ASCII characters`);
 }
 
-function tlsOf(call: Call): Connection["tls"] {
+function tlsOf(args: ParsedArgs): Connection["tls"] {
   const files = TLS_FILES.flatMap(({ option, flag, variable, read }) => {
     const [file, source] =
-      call.one(flag) === undefined ? [process.env[variable], variable] : [call.one(flag), `--${flag}`];
-    return file === undefined || file === "" ? [] : [[option, fromFile(read(pathOf(file), source))] as const];
+      args.one(flag) === undefined ? [process.env[variable], variable] : [args.one(flag), `--${flag}`];
+    return file === undefined || file === "" ? [] : [[option, valueOrFail(read(inputPath(file), source))] as const];
   });
   const tls: Connection["tls"] = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))

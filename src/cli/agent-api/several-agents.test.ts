@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { followEvents } from "../../client/index.ts";
-import { Call } from "../command.ts";
+import { ParsedArgs } from "../command.ts";
 import { Client } from "./client.ts";
 import { addressesOf } from "./connection.ts";
 
@@ -30,7 +30,7 @@ function agent(answer: (request: Request) => Response): { readonly address: stri
 
 function clientOf(addresses: readonly string[], timeout = "5s"): Client {
   return new Client(
-    new Call(
+    new ParsedArgs(
       [],
       new Map([
         ["http-addr", [addresses.join(",")]],
@@ -119,14 +119,14 @@ test("a read that breaks says nothing of a write, and no message speaks of the r
 });
 
 test("a file that is not what its flag wants is named with the flag", () => {
-  const clientWith = (flag: string, file: string) => () => new Client(new Call([], new Map([[flag, [file]]])));
+  const clientWith = (flag: string, file: string) => () => new Client(new ParsedArgs([], new Map([[flag, [file]]])));
   expect(clientWith("ca-cert", "/nowhere")).toThrow("Cannot read /nowhere (--ca-cert): there is no such file");
   expect(clientWith("ca-cert", "/dev/null")).toThrow("/dev/null (--ca-cert) contains no PEM certificate");
   expect(clientWith("token-file", "/dev/null")).toThrow("/dev/null (--token-file) contains no token");
 });
 
 test("a token that no header can carry is named, and not taken for an agent that is away", () => {
-  const withToken = (token: string) => () => new Client(new Call([], new Map([["token", [token]]])));
+  const withToken = (token: string) => () => new Client(new ParsedArgs([], new Map([["token", [token]]])));
   expect(withToken('{\n  "secret": "s"\n}')).toThrow("--token must be a token of visible ASCII characters");
   expect(withToken("s3cret")).not.toThrow();
 });

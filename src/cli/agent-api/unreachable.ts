@@ -1,5 +1,5 @@
 import type { ConnectionError } from "../../client/index.ts";
-import { Unreachable } from "../failures.ts";
+import { Unreachable } from "../errors.ts";
 
 /** Explains the runtime's error codes. Its own messages name functions that users do not know. */
 const REASONS: ReadonlyMap<string, string> = new Map([
@@ -14,7 +14,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** No response arrived, or only a part of it. */
-export class NoAnswer extends Unreachable {
+export class NoResponse extends Unreachable {
   /** Whether the agent may have received the request. */
   readonly isSent: boolean;
 
@@ -25,13 +25,13 @@ export class NoAnswer extends Unreachable {
 }
 
 /** Explains why a request got no response, and names a remedy. */
-export function noAnswer({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoAnswer {
+export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoResponse {
   const { url, probed, timeoutMs } = failure;
   const why =
     mayHaveArrived || timeoutMs !== undefined
       ? brokenOff(failure, mayHaveArrived && method !== "GET")
       : notReached(url, systemCode);
-  return new NoAnswer(probed === undefined ? why : `None of ${probed.join(", ")} answers. ${why}`, mayHaveArrived);
+  return new NoResponse(probed === undefined ? why : `None of ${probed.join(", ")} answers. ${why}`, mayHaveArrived);
 }
 
 function brokenOff({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {

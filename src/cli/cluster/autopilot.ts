@@ -1,27 +1,26 @@
-import { askLeader } from "../agent-api/at-leader.ts";
-import { Client } from "../agent-api/client.ts";
+import { Client, getFromLeader } from "../agent-api/client.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
-import { answer, fieldTable, table, text } from "../terminal/output.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { fieldTable, printResult, table, text } from "../terminal/output.ts";
 
-export async function get(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/cluster/autopilot");
-  return answer(call, body, { text: fieldTable(body, "SETTING") });
+export async function get(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/cluster/autopilot");
+  return printResult(args, body, { text: fieldTable(body, "SETTING") });
 }
 
-export async function set(call: Call): Promise<number> {
-  const pairs = call.positions.map((pair) => {
+export async function set(args: ParsedArgs): Promise<number> {
+  const pairs = args.positionals.map((pair) => {
     const at = pair.indexOf("=");
     if (at < 1) throw new UsageError(`Settings are given as NAME=VALUE: "${pair}" is none`);
     return [pair.slice(0, at).replaceAll("-", "_"), valueOf(pair.slice(at + 1))] as const;
   });
-  const body = await new Client(call).json("PUT", "/cluster/autopilot", Object.fromEntries(pairs));
-  return answer(call, body, { note: "Stored" });
+  const body = await new Client(args).json("PUT", "/cluster/autopilot", Object.fromEntries(pairs));
+  return printResult(args, body, { note: "Stored" });
 }
 
-export async function state(call: Call): Promise<number> {
-  const body = await askLeader(call, "/cluster/autopilot/state");
+export async function state(args: ParsedArgs): Promise<number> {
+  const body = await getFromLeader(args, "/cluster/autopilot/state");
   const servers: readonly unknown[] = Array.isArray(body["servers"]) ? body["servers"] : [];
   const rows = servers.map((server) => {
     const {
@@ -44,7 +43,7 @@ export async function state(call: Call): Promise<number> {
   ];
   if (typeof body["last_action"] === "string") lines.push(`last: ${body["last_action"]}`);
   const note = body["partial"] === true ? ["No node that leads could be asked, so little is known"] : [];
-  return answer(call, body, { text: lines.join("\n"), note });
+  return printResult(args, body, { text: lines.join("\n"), note });
 }
 
 function valueOf(written: string): unknown {

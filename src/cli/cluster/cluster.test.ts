@@ -1,5 +1,5 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
-import { Call } from "../command.ts";
+import { ParsedArgs } from "../command.ts";
 import { clusterHealth, status } from "./cluster.ts";
 import { demote } from "./membership.ts";
 
@@ -21,7 +21,7 @@ async function healthOf(
     },
   });
   const flags = new Map([["http-addr", [server.url.href]]]);
-  const code = await clusterHealth(new Call([], flags));
+  const code = await clusterHealth(new ParsedArgs([], flags));
   await server.stop(true);
   return [code, printed.mock.calls.join("")];
 }
@@ -54,7 +54,7 @@ test("cluster status guesses no lag of a node that does not answer", async () =>
   };
   const body = { state: "degraded", nodes: [{ ...node, last_contact_ms: null, lag_entries: 1_049_901 }] };
   const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json(body) });
-  await status(new Call([], new Map([["http-addr", [server.url.href]]])));
+  await status(new ParsedArgs([], new Map([["http-addr", [server.url.href]]])));
   await server.stop(true);
   expect(printed.mock.calls.join("")).toMatch(/a .*unreachable.* -\n$/);
 });
@@ -69,7 +69,7 @@ test("a demoted voter is told with the tolerance that is left", async () => {
         url.endsWith("/status") ? { voters: 2, failure_tolerance: 0 } : { message: "Demoted", node_id: "c" },
       ),
   });
-  expect(await demote(new Call(["c"], new Map([["http-addr", [server.url.href]]])))).toBe(0);
+  expect(await demote(new ParsedArgs(["c"], new Map([["http-addr", [server.url.href]]])))).toBe(0);
   await server.stop(true);
   expect(told.mock.calls.map(([line]) => line)).toEqual(["Demoted c\n", "2 voters left: none may fail\n"]);
   told.mockRestore();

@@ -1,11 +1,10 @@
 import { parseDuration } from "../../config/index.ts";
-import { askLeader } from "../agent-api/at-leader.ts";
-import { Client } from "../agent-api/client.ts";
+import { Client, getFromLeader } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { paint, paintState } from "../terminal/colours.ts";
-import { answer, counted, fieldTable, rowsOf, table, text } from "../terminal/output.ts";
+import { fieldTable, plural, printResult, rowsOf, table, text } from "../terminal/output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
 import { headline, problems } from "./problems.ts";
 
@@ -13,20 +12,20 @@ const WATCH_EVERY = "2s";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-export async function status(call: Call): Promise<number> {
-  const client = new Client(call);
-  if (!call.has("watch")) {
-    if (call.has("interval")) throw new UsageError("--interval goes with --watch");
+export async function status(args: ParsedArgs): Promise<number> {
+  const client = new Client(args);
+  if (!args.has("watch")) {
+    if (args.has("interval")) throw new UsageError("--interval goes with --watch");
     const body = await client.json("GET", "/cluster/status");
     const known = await attention(client);
     const { verdict = null, items = [], incidents = [] } = known;
-    return answer(call, { ...body, verdict, attention: items, incidents }, { text: overview(body, known) });
+    return printResult(args, { ...body, verdict, attention: items, incidents }, { text: overview(body, known) });
   }
-  const interval = parseDuration(call.one("interval") ?? WATCH_EVERY);
+  const interval = parseDuration(args.one("interval") ?? WATCH_EVERY);
   if (!interval.ok) throw new UsageError(`--interval ${interval.error}`);
   return watchScreen(Math.max(100, interval.value), async () => {
     const body = await client.json("GET", "/cluster/status");
-    return call.has("json") ? JSON.stringify(body) : `${overview(body, await attention(client))}\n`;
+    return args.has("json") ? JSON.stringify(body) : `${overview(body, await attention(client))}\n`;
   });
 }
 
@@ -44,7 +43,7 @@ function overview(body: Fields, known: Fields): string {
     healthy === null ? "" : `, ${text(healthy)} ${does(body["nodes"])}, ${text(tolerance)} more may fail`;
   const lines = [
     ...headline(known["verdict"]),
-    `${paintState(text(state))}: ${counted(voters, "voter")}, quorum ${text(quorum)}${answering}`,
+    `${paintState(text(state))}: ${plural(voters, "voter")}, quorum ${text(quorum)}${answering}`,
     `leader ${led === null ? paint("red", "none") : text(toFields(led)["id"])}, term ${text(term)}, commit index ${text(committed)}`,
   ];
   if (body["partial"] === true) {
@@ -71,36 +70,38 @@ function overview(body: Fields, known: Fields): string {
   return [...lines, "", table(head, rows)].join("\n");
 }
 
-export async function leader(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/cluster/leader");
+export async function leader(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/cluster/leader");
   const { id, http_address: address, term } = body;
-  return answer(call, body, { text: `${text(id)} at ${text(address)}, term ${text(term)}` });
+  return printResult(args, body, { text: `${text(id)} at ${text(address)}, term ${text(term)}` });
 }
 
-export async function peers(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/cluster/peers");
+export async function peers(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/cluster/peers");
   const columns = ["id", "name", "state", "voter", "address", "http_address", "zone", "version"];
   const head = ["ID", "NAME", "STATE", "VOTER", "ADDRESS", "HTTP", "ZONE", "VERSION"];
-  return answer(call, body, { text: table(head, rowsOf(body["peers"], columns)) });
+  return printResult(args, body, { text: table(head, rowsOf(body["peers"], columns)) });
 }
 
-export async function config(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/cluster/config");
+export async function config(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/cluster/config");
   // An epoch is a number and a random text. The number is enough for people.
   const { epoch, ...fields } = body;
   const rows = Object.entries({ ...fields, epoch: toFields(epoch)["counter"] }).map(
     ([name, value]) => [name, Array.isArray(value) ? value.map(String).join(", ") || "-" : value] as const,
   );
-  return answer(call, body, { text: fieldTable(Object.fromEntries(rows)) });
+  return printResult(args, body, { text: fieldTable(Object.fromEntries(rows)) });
 }
 
-export async function snapshot(call: Call): Promise<number> {
-  const body = await new Client(call).json("POST", `/cluster/snapshot${call.has("local") ? "?local" : ""}`);
-  return answer(call, body, { text: `Snapshot at index ${text(body["index"])}, ${text(body["size_bytes"])} bytes` });
+export async function snapshot(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("POST", `/cluster/snapshot${args.has("local") ? "?local" : ""}`);
+  return printResult(args, body, {
+    text: `Snapshot at index ${text(body["index"])}, ${text(body["size_bytes"])} bytes`,
+  });
 }
 
-export async function clusterHealth(call: Call): Promise<number> {
-  const body = await askLeader(call, "/cluster/status");
+export async function clusterHealth(args: ParsedArgs): Promise<number> {
+  const body = await getFromLeader(args, "/cluster/status");
   const { voters, healthy_voters: healthy, failure_tolerance: tolerance } = body;
   const state = body["partial"] === true && body["state"] !== "unavailable" ? "unknown" : text(body["state"]);
   const lines = [
@@ -112,7 +113,7 @@ export async function clusterHealth(call: Call): Promise<number> {
     ...troubles(body["nodes"]),
     ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
-  answer(call, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
+  printResult(args, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
   return state === "healthy" ? 0 : 1;
 }
 

@@ -1,22 +1,22 @@
 import { Client, failure } from "../agent-api/client.ts";
 import { toFields, toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { paintState } from "../terminal/colours.ts";
-import { answer, text } from "../terminal/output.ts";
+import { printResult, text } from "../terminal/output.ts";
 
-export async function health(call: Call): Promise<number> {
-  const [isLive, isReady] = [call.has("live"), call.has("ready")];
+export async function health(args: ParsedArgs): Promise<number> {
+  const [isLive, isReady] = [args.has("live"), args.has("ready")];
   if (isLive && isReady) throw new UsageError("--live and --ready are two questions: ask one");
   const path = isLive ? "/health/live" : isReady ? "/health/ready" : "/health";
-  const found = await new Client(call).attempt("GET", path);
+  const found = await new Client(args).attempt("GET", path);
   const body = toRecord(found.bytes);
   // An unhealthy node answers with an error status and this field. Any answer without the field is a failure of the
   // command.
   if (body["status"] === undefined) throw failure(found);
   const reason = body["reason"] === undefined ? "" : `: ${text(body["reason"])}`;
   const lines = [`${paintState(text(body["status"]))}${reason}`, ...complaints(body["checks"])];
-  answer(call, found.bytes, { text: lines.join("\n") });
+  printResult(args, found.bytes, { text: lines.join("\n") });
   return found.status === 200 ? 0 : 1;
 }
 

@@ -1,10 +1,10 @@
 import { Client } from "../agent-api/client.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { answer, table, text } from "../terminal/output.ts";
+import type { ParsedArgs } from "../command.ts";
+import { printResult, table, text } from "../terminal/output.ts";
 
-export async function upgrade(call: Call): Promise<number> {
-  const body = await new Client(call).json("GET", "/cluster/upgrade");
+export async function upgrade(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("GET", "/cluster/upgrade");
   const { cluster_version: current, next_version: next, members, behind } = body;
   const rows = (Array.isArray(members) ? members : []).map((one: unknown) => {
     const { id, version, voter, cluster_versions: range } = toFields(one);
@@ -14,10 +14,15 @@ export async function upgrade(call: Call): Promise<number> {
   const first = `cluster version ${text(current)}${next === null ? "" : `, can be raised to ${text(next)}`}`;
   const note = (Array.isArray(behind) ? behind : []).map(String);
   if (next !== null) note.push("Once all is well: konsul cluster upgrade finalize. There is no way back");
-  return answer(call, body, { text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS"], rows)}`, note });
+  return printResult(args, body, {
+    text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS"], rows)}`,
+    note,
+  });
 }
 
-export async function finalize(call: Call): Promise<number> {
-  const body = await new Client(call).json("POST", "/cluster/upgrade/finalize");
-  return answer(call, body, { note: `${text(body["message"])}: cluster version ${text(body["cluster_version"])}` });
+export async function finalize(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("POST", "/cluster/upgrade/finalize");
+  return printResult(args, body, {
+    note: `${text(body["message"])}: cluster version ${text(body["cluster_version"])}`,
+  });
 }

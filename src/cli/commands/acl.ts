@@ -1,7 +1,7 @@
-import { agentCommand, type Command, type Flag, type Position } from "../command.ts";
+import { agentCommand, type Command, type Flag, type Positional } from "../command.ts";
 
-const ACCESSOR: Position = { name: "ACCESSOR", help: "accessor ID of the token, not its secret" };
-const POLICY: Position = { name: "NAME", help: "name of the policy" };
+const ACCESSOR: Positional = { name: "ACCESSOR", help: "accessor ID of the token, not its secret" };
+const POLICY: Positional = { name: "NAME", help: "name of the policy" };
 const TOKEN_FLAGS: readonly Flag[] = [
   {
     name: "policy",
@@ -27,20 +27,20 @@ export const ACL_COMMANDS: readonly Command[] = [
     load: async () => (await import("../acl.ts")).tokenList,
   }),
   agentCommand("acl token get", "Show a token; by default, your own", {
-    positions: [{ ...ACCESSOR, isOptional: true }],
+    positionals: [{ ...ACCESSOR, isOptional: true }],
     load: async () => (await import("../acl.ts")).tokenGet,
   }),
   agentCommand("acl token update", "Replace the policies or the description of a token", {
-    positions: [{ ...ACCESSOR, help: "accessor ID of the token; anonymous applies to requests without a token" }],
+    positionals: [{ ...ACCESSOR, help: "accessor ID of the token; anonymous applies to requests without a token" }],
     flags: TOKEN_FLAGS,
     load: async () => (await import("../acl.ts")).tokenUpdate,
   }),
   agentCommand("acl token delete", "Delete a token, which revokes it at once", {
-    positions: [ACCESSOR],
+    positionals: [ACCESSOR],
     load: async () => (await import("../acl.ts")).tokenDelete,
   }),
   agentCommand("acl policy set", "Create or replace a policy", {
-    positions: [POLICY],
+    positionals: [POLICY],
     flags: [
       {
         name: "rule",
@@ -56,11 +56,11 @@ export const ACL_COMMANDS: readonly Command[] = [
     load: async () => (await import("../acl.ts")).policyList,
   }),
   agentCommand("acl policy get", "Show a policy and its rules", {
-    positions: [POLICY],
+    positionals: [POLICY],
     load: async () => (await import("../acl.ts")).policyGet,
   }),
   agentCommand("acl policy delete", "Delete a policy that no token uses", {
-    positions: [POLICY],
+    positionals: [POLICY],
     load: async () => (await import("../acl.ts")).policyDelete,
   }),
 ];

@@ -1,13 +1,13 @@
-import { agentCommand, type Command, type Position } from "../command.ts";
+import { agentCommand, type Command, type Positional } from "../command.ts";
 
-const NODE: Position = { name: "ID", help: "ID of the server" };
+const NODE: Positional = { name: "ID", help: "ID of the server" };
 
 export const CLUSTER_COMMANDS: readonly Command[] = [
   agentCommand("cluster autopilot get", "Show the autopilot configuration", {
     load: async () => (await import("../cluster/autopilot.ts")).get,
   }),
   agentCommand("cluster autopilot set", "Change the autopilot configuration of the cluster", {
-    positions: [{ name: "NAME=VALUE", help: "such as min_quorum=3 or dead_server_after=1h", isRepeatable: true }],
+    positionals: [{ name: "NAME=VALUE", help: "such as min_quorum=3 or dead_server_after=1h", isRepeatable: true }],
     load: async () => (await import("../cluster/autopilot.ts")).set,
   }),
   agentCommand("cluster autopilot state", "Show the health of each server according to autopilot", {
@@ -65,10 +65,10 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     load: async () => (await import("../cluster/membership.ts")).join,
   }),
   agentCommand("leave", "Gracefully leave the cluster and shut down", {
-    load: async () => (await import("../cluster/membership.ts")).leaveHere,
+    load: async () => (await import("../cluster/membership.ts")).leaveSelf,
   }),
   agentCommand("cluster leave", "Remove a server from the cluster", {
-    positions: [{ ...NODE, isOptional: true }],
+    positionals: [{ ...NODE, isOptional: true }],
     flags: [{ name: "node", value: "ID", help: "the same as ID" }],
     load: async () => (await import("../cluster/membership.ts")).leave,
   }),
@@ -77,11 +77,11 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     load: async () => (await import("../cluster/membership.ts")).transfer,
   }),
   agentCommand("cluster promote", "Promote a learner to a voter", {
-    positions: [NODE],
+    positionals: [NODE],
     load: async () => (await import("../cluster/membership.ts")).promote,
   }),
   agentCommand("cluster demote", "Demote a voter to a learner, until you promote it again", {
-    positions: [NODE],
+    positionals: [NODE],
     load: async () => (await import("../cluster/membership.ts")).demote,
   }),
 ];

@@ -1,7 +1,7 @@
 import { POINT_IN_TIME_FORMS } from "../../base/index.ts";
-import { CONSISTENT_FLAG, agentCommand, type Command, type Flag, type Position } from "../command.ts";
+import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Positional } from "../command.ts";
 
-const KEY: Position = { name: "KEY", help: "1 to 1024 bytes of UTF-8" };
+const KEY: Positional = { name: "KEY", help: "1 to 1024 bytes of UTF-8" };
 const CAS: Flag = {
   name: "cas",
   value: "INDEX",
@@ -14,7 +14,7 @@ const DRY_RUN: Flag = { name: "dry-run", help: "count what would be created, cha
 const YES: Flag = { name: "yes", help: "on a terminal, do not ask for confirmation" };
 const TTL_NOTE =
   "A key keeps its TTL, which starts again. Locks and keys attached to an etcd lease are skipped and named.";
-const COPIED: readonly Position[] = [
+const COPIED: readonly Positional[] = [
   { name: "FROM", help: "a key, or a prefix that ends with /" },
   { name: "TO", help: "the new key or prefix" },
 ];
@@ -22,12 +22,12 @@ const OVERWRITE: Flag = { name: "overwrite", help: "also replace existing keys" 
 
 export const KV_COMMANDS: readonly Command[] = [
   agentCommand("kv get", "Print the value of a key", {
-    positions: [KEY],
+    positionals: [KEY],
     flags: [CONSISTENT_FLAG, AT],
     load: async () => (await import("../kv/keys.ts")).get,
   }),
   agentCommand("kv put", "Write a key", {
-    positions: [KEY, { name: "VALUE", help: "the value; - reads standard input, @FILE a file" }],
+    positionals: [KEY, { name: "VALUE", help: "the value; - reads standard input, @FILE a file" }],
     flags: [
       { name: "flags", value: "NUMBER", help: "an opaque number to store with the key, 0 to 2^64-1" },
       CAS,
@@ -46,7 +46,7 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/keys.ts")).put,
   }),
   agentCommand("kv delete", "Delete a key, or with --recurse all keys that start with it", {
-    positions: [KEY],
+    positionals: [KEY],
     flags: [
       CAS,
       { name: "recurse", help: "all keys that start with KEY" },
@@ -57,7 +57,7 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/delete.ts")).remove,
   }),
   agentCommand("kv list", "List keys in byte order", {
-    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
+    positionals: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [
       { name: "keys", help: "with --json: without values" },
       { name: "limit", value: "NUMBER", help: "maximum number of keys (default: all)" },
@@ -67,7 +67,7 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/keys.ts")).list,
   }),
   agentCommand("kv txn", "Apply up to 128 operations atomically", {
-    positions: [
+    positionals: [
       {
         name: "FILE",
         help: "a JSON list of operations, or the body of POST /kv/txn (default: standard input)",
@@ -79,12 +79,12 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/txn.ts")).txn,
   }),
   agentCommand("kv history", "Show the versions of a key, or the recent changes under a prefix", {
-    positions: [{ ...KEY, isOptional: true }],
+    positionals: [{ ...KEY, isOptional: true }],
     flags: [PREFIX, { name: "limit", value: "NUMBER", help: "maximum number of changes, newest first (default: 20)" }],
-    load: async () => (await import("../kv/past.ts")).history,
+    load: async () => (await import("../kv/history.ts")).history,
   }),
   agentCommand("kv revert", "Revert a key to its previous version, or keys to a point in time", {
-    positions: [{ ...KEY, isOptional: true }],
+    positionals: [{ ...KEY, isOptional: true }],
     flags: [
       { name: "to", value: "TIME", help: POINT_IN_TIME_FORMS },
       { ...PREFIX, help: `${PREFIX.help}; needs --to` },
@@ -97,44 +97,44 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/revert.ts")).revert,
   }),
   agentCommand("kv erase", "Erase the past values of a key from the history of all servers", {
-    positions: [{ ...KEY, isOptional: true }],
+    positionals: [{ ...KEY, isOptional: true }],
     flags: [PREFIX, YES],
     note: "For a secret that was written by mistake. The current value stays, so overwrite or delete it first. This cannot be undone.",
     load: async () => (await import("../kv/erase.ts")).erase,
   }),
   agentCommand("kv diff", "Show the keys that differ between two points in time", {
-    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
+    positionals: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [
       { name: "from", value: "TIME", help: POINT_IN_TIME_FORMS },
       { name: "to", value: "TIME", help: "a point in time, like --from (default: now)" },
     ],
-    load: async () => (await import("../kv/past.ts")).diff,
+    load: async () => (await import("../kv/history.ts")).diff,
   }),
   agentCommand("kv copy", "Copy a key, or all keys under a prefix", {
-    positions: COPIED,
+    positionals: COPIED,
     flags: [OVERWRITE, DRY_RUN],
     note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).copy,
   }),
   agentCommand("kv move", "Rename a key, or all keys under a prefix", {
-    positions: COPIED,
+    positionals: COPIED,
     flags: [OVERWRITE, DRY_RUN, YES],
     note: TTL_NOTE,
     load: async () => (await import("../kv/copy.ts")).move,
   }),
   agentCommand("kv watch", "Print every change of a key, or under a prefix", {
-    positions: [{ ...KEY, isOptional: true }],
+    positionals: [{ ...KEY, isOptional: true }],
     flags: [{ name: "prefix", value: "PREFIX", help: "all keys under this prefix" }],
     load: async () => (await import("../watch/kv-watch.ts")).watch,
   }),
   agentCommand("kv export", "Print all keys under a prefix as JSON lines", {
-    positions: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
+    positionals: [{ name: "PREFIX", help: "only keys under this prefix", isOptional: true }],
     flags: [{ name: "consul", help: "in Consul's format, which cannot hold keys with a TTL" }, CONSISTENT_FLAG],
     note: TTL_NOTE,
     load: async () => (await import("../kv/export.ts")).exportKeys,
   }),
   agentCommand("kv import", "Write keys from JSON lines, or from a Consul export", {
-    positions: [{ name: "FILE", help: "file to read; - is standard input", isOptional: true }],
+    positionals: [{ name: "FILE", help: "file to read; - is standard input", isOptional: true }],
     flags: [
       {
         name: "consul",
@@ -146,7 +146,7 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../kv/import.ts")).importKeys,
   }),
   agentCommand("watch", "Run a command or render templates whenever keys or services change", {
-    positions: [
+    positionals: [
       {
         name: "-- COMMAND",
         help: "receives the data on standard input; without a command, the data is printed",
@@ -177,7 +177,7 @@ export const KV_COMMANDS: readonly Command[] = [
     load: async () => (await import("../watch/watch.ts")).watch,
   }),
   agentCommand("lock", "Run a command while holding a distributed lock, and stop it if the lock is lost", {
-    positions: [
+    positionals: [
       KEY,
       {
         name: "-- COMMAND",

@@ -57,7 +57,7 @@ export const LOCAL_COMMANDS: readonly Command[] = [
     load: async () => (await import("../tls.ts")).certCreate,
   }),
   command("config validate", "Report all errors in a configuration file", {
-    positions: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
+    positionals: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
     flags: [JSON_FLAG],
     load: async () => (await import("../config.ts")).validate,
   }),

@@ -1,15 +1,15 @@
-import { agentCommand, command, JSON_FLAG, type Command, type Flag, type Position } from "../command.ts";
+import { agentCommand, command, JSON_FLAG, type Command, type Flag, type Positional } from "../command.ts";
 
 const ACCEPT_LOSS: Flag = {
   name: "accept-loss",
   help: "read a data directory that fails its integrity checks; its newest writes may be missing",
 };
-const BACKUP: Position = { name: "FILE", help: "the backup; - is standard input" };
+const BACKUP: Positional = { name: "FILE", help: "the backup; - is standard input" };
 
 /** Backups, recovery and support bundles. */
 export const OPERATIONS_COMMANDS: readonly Command[] = [
   agentCommand("snapshot save", "Save a backup of the whole state, and verify it", {
-    positions: [{ name: "FILE", help: "a new file; - is standard output" }],
+    positionals: [{ name: "FILE", help: "a new file; - is standard output" }],
     flags: [
       { name: "quiet", help: "print errors only, for example in a cron job" },
       { name: "stale", help: "save the local state of the server that you call, which works without a leader" },
@@ -17,12 +17,12 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
     load: async () => (await import("../operations/snapshot.ts")).save,
   }),
   command("snapshot inspect", "Verify a backup and summarise its content, without an agent", {
-    positions: [BACKUP],
+    positionals: [BACKUP],
     flags: [JSON_FLAG],
     load: async () => (await import("../operations/snapshot.ts")).inspect,
   }),
   agentCommand("snapshot restore", "Replace all data of the cluster with a backup", {
-    positions: [BACKUP],
+    positionals: [BACKUP],
     flags: [
       { name: "yes", help: "confirm that all data is replaced (required)" },
       { name: "dry-run", help: "show what the restore would change, and change nothing" },
@@ -30,7 +30,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
     load: async () => (await import("../operations/snapshot.ts")).restore,
   }),
   command("debug log", "Print the Raft log of a stopped server as JSON lines", {
-    positions: [{ name: "DIR", help: "the data directory of a stopped server, or a copy of it" }],
+    positionals: [{ name: "DIR", help: "the data directory of a stopped server, or a copy of it" }],
     flags: [
       { name: "from", value: "INDEX", help: "first entry to print" },
       { name: "to", value: "INDEX", help: "last entry to print" },
@@ -71,7 +71,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
     },
   ),
   command("recover inspect", "After a lost quorum, compare the data directories of the surviving servers offline", {
-    positions: [{ name: "DIR", help: "data directories of stopped servers", isRepeatable: true }],
+    positionals: [{ name: "DIR", help: "data directories of stopped servers", isRepeatable: true }],
     flags: [ACCEPT_LOSS, JSON_FLAG],
     load: async () => (await import("../operations/recover.ts")).inspect,
   }),

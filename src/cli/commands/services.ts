@@ -1,6 +1,6 @@
-import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Position } from "../command.ts";
+import { agentCommand, CONSISTENT_FLAG, type Command, type Flag, type Positional } from "../command.ts";
 
-const SERVICE: Position = { name: "NAME", help: "name of the service" };
+const SERVICE: Positional = { name: "NAME", help: "name of the service" };
 const SERVICE_FILTERS: readonly Flag[] = [
   { name: "tag", value: "TAG", help: "only instances with this tag" },
   { name: "meta", value: "NAME:VALUE", help: "only instances with this metadata" },
@@ -20,12 +20,12 @@ export const SERVICE_COMMANDS: readonly Command[] = [
     load: async () => (await import("../services.ts")).list,
   }),
   agentCommand("service get", "List the instances of a service", {
-    positions: [SERVICE],
+    positionals: [SERVICE],
     flags: [{ name: "passing", help: "only passing instances" }, ...SERVICE_FILTERS, CONSISTENT_FLAG],
     load: async () => (await import("../services.ts")).get,
   }),
   agentCommand("service register", "Register or update a service instance", {
-    positions: [SERVICE],
+    positionals: [SERVICE],
     flags: [
       { name: "address", value: "HOST", help: "address of the instance (default: the agent's advertised address)" },
       { name: "port", value: "PORT", help: "port of the instance; 0 if it has none (required)" },
@@ -55,12 +55,12 @@ export const SERVICE_COMMANDS: readonly Command[] = [
     load: async () => (await import("../services.ts")).register,
   }),
   agentCommand("service deregister", "Deregister one instance of a service, or all", {
-    positions: [SERVICE],
+    positionals: [SERVICE],
     flags: [{ name: "id", value: "ID", help: "only this instance" }],
     load: async () => (await import("../services.ts")).deregister,
   }),
   agentCommand("service heartbeat", "Renew the TTL of a service instance", {
-    positions: [SERVICE],
+    positionals: [SERVICE],
     flags: [{ name: "id", value: "ID", help: "ID of the instance (default: the service name)" }],
     load: async () => (await import("../services.ts")).heartbeat,
   }),
@@ -68,7 +68,7 @@ export const SERVICE_COMMANDS: readonly Command[] = [
     "service maintenance",
     "Start or end the maintenance of a service instance, which removes it from discovery",
     {
-      positions: [SERVICE],
+      positionals: [SERVICE],
       flags: [
         { name: "id", value: "ID", help: "ID of the instance (default: the service name)" },
         ...MAINTENANCE_FLAGS,
@@ -86,14 +86,16 @@ export const MACHINE_COMMANDS: readonly Command[] = [
     "machine maintenance",
     "Start or end the maintenance of a node, which drains all its service instances",
     {
-      positions: [{ name: "NAME", help: "name or address of the node: a client agent, a server or an external node" }],
+      positionals: [
+        { name: "NAME", help: "name or address of the node: a client agent, a server or an external node" },
+      ],
       flags: MAINTENANCE_FLAGS,
       note: "With ACLs, the token needs cluster:read and write access to the node. Only services that it can read are named.",
       load: async () => (await import("../maintenance.ts")).machineMaintenance,
     },
   ),
   agentCommand("machine remove", "Deregister a dead machine and its service instances now", {
-    positions: [{ name: "NAME", help: "name of the machine" }],
+    positionals: [{ name: "NAME", help: "name of the machine" }],
     load: async () => (await import("../machines.ts")).remove,
   }),
 ];

@@ -1,6 +1,6 @@
-import { agentCommand, CONSISTENT_FLAG, type Command, type Position } from "../command.ts";
+import { agentCommand, CONSISTENT_FLAG, type Command, type Positional } from "../command.ts";
 
-const SESSION: Position = { name: "ID", help: "ID of the session" };
+const SESSION: Positional = { name: "ID", help: "ID of the session" };
 
 export const SESSION_COMMANDS: readonly Command[] = [
   agentCommand("session list", "List sessions and the keys that they have locked", {
@@ -30,16 +30,16 @@ export const SESSION_COMMANDS: readonly Command[] = [
     load: async () => (await import("../sessions.ts")).create,
   }),
   agentCommand("session get", "Show a session", {
-    positions: [SESSION],
+    positionals: [SESSION],
     flags: [CONSISTENT_FLAG],
     load: async () => (await import("../sessions.ts")).get,
   }),
   agentCommand("session renew", "Restart the TTL of a session; exit with 1 if it has ended", {
-    positions: [SESSION],
+    positionals: [SESSION],
     load: async () => (await import("../sessions.ts")).renew,
   }),
   agentCommand("session delete", "Destroy a session, which loses its locks", {
-    positions: [SESSION],
+    positionals: [SESSION],
     note: "Its locked keys are unlocked or deleted, according to its behavior, and its lock delay begins.",
     load: async () => (await import("../sessions.ts")).remove,
   }),

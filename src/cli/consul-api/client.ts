@@ -1,10 +1,10 @@
 import { parseExact } from "../../base/index.ts";
 import { isTransientStatus } from "../../client/index.ts";
-import { tellPending } from "../agent-api/pending.ts";
-import { keepLoopbackDirect } from "../agent-api/proxy.ts";
+import { warnIfPending } from "../agent-api/client.ts";
+import { bypassProxyForLoopback } from "../agent-api/proxy.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
-import { STANDARD, targetOf, type Target, type TargetFlags } from "./target.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
+import { DEFAULT_ADDRESS, targetOf, type Target, type TargetFlags } from "./target.ts";
 
 export interface RequestOptions {
   readonly method?: "GET" | "PUT" | "POST" | "DELETE";
@@ -18,7 +18,7 @@ export interface RequestOptions {
 }
 
 /** A whole answer of an agent. */
-export interface Answer {
+export interface ConsulResponse {
   readonly status: number;
   readonly headers: Headers;
   /** Undefined: the answer was empty. Flags beyond 2^53 are strings of digits. */
@@ -40,7 +40,7 @@ export class ConsulClient {
 
   /** @throws CommandFailed, UsageError */
   constructor(target: TargetFlags | Target) {
-    keepLoopbackDirect();
+    bypassProxyForLoopback();
     this.#target = "address" in target ? target : targetOf(target);
     const { address } = this.#target;
     this.#socket = address.startsWith("unix://") ? address.slice("unix://".length) : undefined;
@@ -49,7 +49,7 @@ export class ConsulClient {
   }
 
   /** @throws Unreachable if a later attempt may succeed, else CommandFailed */
-  async ask(path: string, options: RequestOptions = {}): Promise<Answer> {
+  async request(path: string, options: RequestOptions = {}): Promise<ConsulResponse> {
     const { status, headers, text } = await this.#whole(await this.#fetch(path, options));
     // Any program says 404; that of an agent has an index.
     const isOfAgent = status !== 404 || headers.has("x-consul-index");
@@ -60,13 +60,13 @@ export class ConsulClient {
 
   /** An answer with content. @throws Unreachable, CommandFailed */
   async json<T>(path: string, options?: RequestOptions): Promise<T> {
-    return shaped((await this.ask(path, options)).value);
+    return requireBody((await this.request(path, options)).value);
   }
 
   /** A change that is answered by nothing, or by `true`. @throws Unreachable, CommandFailed */
   async done(path: string, options: RequestOptions = {}): Promise<Headers> {
-    const { value, headers } = await this.ask(path, { method: "PUT", ...options });
-    tellPending(headers);
+    const { value, headers } = await this.request(path, { method: "PUT", ...options });
+    warnIfPending(headers);
     if (value === undefined || value === true) return headers;
     throw new CommandFailed(`It was not done: the agent answered ${JSON.stringify(value).slice(0, SHOWN)}`);
   }
@@ -104,7 +104,8 @@ export class ConsulClient {
   }
 
   async #fetch(path: string, { method = "GET", body, query = {}, timeoutMs }: RequestOptions): Promise<Response> {
-    if (!isExact(path)) throw new CommandFailed(`No request can name ${path}: "." and ".." are folders in a path`);
+    if (!hasNoDotSegments(path))
+      throw new CommandFailed(`No request can name ${path}: "." and ".." are folders in a path`);
     const pairs = Object.entries({ ...this.#target.query, ...query }).flatMap(([name, values]) =>
       [values].flat().map((value): [string, string] => [name, value]),
     );
@@ -122,7 +123,7 @@ export class ConsulClient {
         ...(timeoutMs === undefined ? {} : { signal: AbortSignal.timeout(timeoutMs) }),
       });
     } catch (cause) {
-      const hint = this.base.endsWith(STANDARD)
+      const hint = this.base.endsWith(DEFAULT_ADDRESS)
         ? ". If you started it with konsul agent: CONSUL_HTTP_ADDR=http://127.0.0.1:8888"
         : "";
       throw new Unreachable(`Cannot reach the agent at ${this.base}: ${shortReason(cause)}${hint}`);
@@ -139,7 +140,7 @@ function refusal(status: number, text: string): CommandFailed {
  * Whether a request names this path. With `.` or `..` as a part it would name another one, such as the folder of all
  * keys.
  */
-export function isExact(path: string): boolean {
+export function hasNoDotSegments(path: string): boolean {
   return !path.split("/").some((part) => part === "." || part === "..");
 }
 
@@ -149,7 +150,7 @@ export function keyPath(key: string): string {
 }
 
 /** Says what failed, where a command does several things. @throws CommandFailed */
-export async function naming<T>(deed: string, work: Promise<T>): Promise<T> {
+export async function withErrorContext<T>(deed: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
@@ -158,7 +159,7 @@ export async function naming<T>(deed: string, work: Promise<T>): Promise<T> {
 }
 
 /** The value of an answer in the shape that the route has. @throws CommandFailed if there is none */
-export function shaped<T>(value: unknown, isAnswer: (value: unknown) => value is T = isGiven): T {
+export function requireBody<T>(value: unknown, isAnswer: (value: unknown) => value is T = isGiven): T {
   if (!isAnswer(value)) throw new CommandFailed("The agent gave no answer");
   return value;
 }

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { truthOf } from "../../base/index.ts";
 import { readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
 import { checkToken } from "../agent-api/connection.ts";
-import { fromFile, fromSystem, UsageError } from "../failures.ts";
+import { readOrFail, UsageError, valueOrFail } from "../errors.ts";
 
-export const STANDARD = "127.0.0.1:8500";
+export const DEFAULT_ADDRESS = "127.0.0.1:8500";
 
 /** The variables of Consul's commands. */
 export const VARIABLES = [
@@ -65,7 +65,7 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
     return isTrue;
   };
   const isSecure = isOn("HTTP_SSL", false);
-  const address = given("http-addr", "HTTP_ADDR")?.value ?? STANDARD;
+  const address = given("http-addr", "HTTP_ADDR")?.value ?? DEFAULT_ADDRESS;
   const token = tokenOf(flags, given);
   const login = variable("HTTP_AUTH");
   const datacenter = flags.one("datacenter");
@@ -91,7 +91,7 @@ type Find = (flag: string, name: string) => Given | undefined;
 
 function tokenOf(flags: TargetFlags, given: Find): string | undefined {
   const file = flags.one("token") !== undefined ? undefined : given("token-file", "HTTP_TOKEN_FILE");
-  if (file !== undefined) return fromFile(readSingleToken(file.value, file.source));
+  if (file !== undefined) return valueOrFail(readSingleToken(file.value, file.source));
   const token = given("token", "HTTP_TOKEN");
   return token === undefined || token.value === "" ? undefined : checkToken(token.value, token.source);
 }
@@ -103,8 +103,8 @@ function tlsOf(given: Find): Bun.TLSOptions {
   const serverName = given("tls-server-name", "TLS_SERVER_NAME");
   return {
     ...(authorities.length === 0 ? {} : { ca: [...authorities] }),
-    ...(cert === undefined ? {} : { cert: fromFile(readCertificates(cert.value, cert.source)) }),
-    ...(key === undefined ? {} : { key: fromFile(readPrivateKey(key.value, key.source)) }),
+    ...(cert === undefined ? {} : { cert: valueOrFail(readCertificates(cert.value, cert.source)) }),
+    ...(key === undefined ? {} : { key: valueOrFail(readPrivateKey(key.value, key.source)) }),
     ...(serverName === undefined ? {} : { serverName: serverName.value }),
   };
 }
@@ -112,9 +112,9 @@ function tlsOf(given: Find): Bun.TLSOptions {
 /** The certificates of one file, or of all files in a folder. */
 function authoritiesOf(given: Find): readonly string[] {
   const file = given("ca-file", "CACERT");
-  if (file !== undefined) return [fromFile(readCertificates(file.value, file.source))];
+  if (file !== undefined) return [valueOrFail(readCertificates(file.value, file.source))];
   const folder = given("ca-path", "CAPATH");
   if (folder === undefined) return [];
-  const names = fromSystem(folder.value, () => readdirSync(folder.value));
-  return names.map((name) => fromFile(readCertificates(join(folder.value, name), folder.source)));
+  const names = readOrFail(folder.value, () => readdirSync(folder.value));
+  return names.map((name) => valueOrFail(readCertificates(join(folder.value, name), folder.source)));
 }

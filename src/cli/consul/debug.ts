@@ -1,11 +1,10 @@
 import { existsSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { parseDuration } from "../../base/index.ts";
-import type { ConsulClient } from "../index.ts";
-import { CommandFailed, timeInName, Unreachable, UsageError, writeBundle } from "../index.ts";
+import { CommandFailed, fileTimestamp, Unreachable, UsageError, writeBundle, type ConsulClient } from "../index.ts";
+import { asking } from "./asking.ts";
 import { duration, idle, text, texts, truth, type Command } from "./declaration.ts";
 import { out, problem } from "./output.ts";
-import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 export const DEBUG_COMMANDS: readonly Command[] = [
@@ -36,7 +35,7 @@ async function debug(client: ConsulClient, words: Words): Promise<void> {
   const targets = targetsOf(words);
   const [durationMs, intervalMs] = [timeOf(words, "duration", "5m"), timeOf(words, "interval", "30s")];
   const isArchive = words.one("archive") === undefined || words.has("archive");
-  const file = `${words.one("output") ?? `consul-debug-${timeInName()}`}${isArchive ? ".tar.gz" : ""}`;
+  const file = `${words.one("output") ?? `consul-debug-${fileTimestamp()}`}${isArchive ? ".tar.gz" : ""}`;
   if (existsSync(file)) throw new CommandFailed(`${file} already exists: name another one with -output`);
   const files = new Map<string, string>();
   for (const [target, path] of Object.entries(ONCE))

@@ -1,6 +1,6 @@
 import { accessSync, constants, readFileSync } from "node:fs";
 import { readTextFile } from "../../config/index.ts";
-import { fromFile, fromSystem, readBytes, readText } from "../index.ts";
+import { readBytes, readOrFail, readText, valueOrFail } from "../index.ts";
 
 // Consul's commands take `@FILE`, `-` for standard input, or the data itself.
 
@@ -18,17 +18,17 @@ export function givenText(given: string): string {
 
 /** The text of a file, however it was saved. @throws CommandFailed */
 export function textIn(file: string): string {
-  return fromFile(readTextFile(file));
+  return valueOrFail(readTextFile(file));
 }
 
 /** For data that may be large. @throws CommandFailed */
 export function fileIn(file: string): Blob {
-  return fromSystem(file, () => {
+  return readOrFail(file, () => {
     accessSync(file, constants.R_OK);
     return Bun.file(file);
   });
 }
 
 function bytesIn(file: string): Uint8Array {
-  return fromSystem(file, () => readFileSync(file));
+  return readOrFail(file, () => readFileSync(file));
 }

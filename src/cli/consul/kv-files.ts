@@ -1,11 +1,10 @@
-import type { ConsulClient } from "../index.ts";
-import { type Entry, jsonObjects, keyPath, naming, readEntry } from "../index.ts";
+import { jsonObjects, keyPath, readEntry, withErrorContext, type ConsulClient, type Entry } from "../index.ts";
+import { asking } from "./asking.ts";
 import { text, type Command } from "./declaration.ts";
 import { givenText } from "./given.ts";
 import { keyNamed, newKeyNamed } from "./key.ts";
 import { pairsAt } from "./kv.ts";
 import { out } from "./output.ts";
-import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 export const KV_FILE_COMMANDS: readonly Command[] = [
@@ -55,7 +54,7 @@ async function importKeys(client: ConsulClient, words: Words): Promise<void> {
   }));
   for (const { key, flags, value_base64: value = "" } of entries) {
     const asked = { body: new Blob([Buffer.from(value, "base64")]), query: { flags } };
-    await naming(`Error! Failed writing data for key ${key}`, client.done(keyPath(key), asked));
+    await withErrorContext(`Error! Failed writing data for key ${key}`, client.done(keyPath(key), asked));
     out(`Imported: ${key}`);
   }
 }

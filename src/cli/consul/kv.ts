@@ -1,11 +1,10 @@
 import { isBase64 } from "../../base/index.ts";
-import type { ConsulClient } from "../index.ts";
-import { CommandFailed, keyPath, shaped, UsageError } from "../index.ts";
+import { CommandFailed, keyPath, requireBody, UsageError, type ConsulClient } from "../index.ts";
+import { asking } from "./asking.ts";
 import { number, text, truth, type Command } from "./declaration.ts";
 import { givenBytes } from "./given.ts";
 import { keyNamed, newKeyNamed } from "./key.ts";
 import { out, problem } from "./output.ts";
-import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 export interface Pair {
@@ -65,8 +64,8 @@ export const KV_COMMANDS: readonly Command[] = [
 
 /** The pairs at a key, or below a prefix. */
 export async function pairsAt(client: ConsulClient, key: string, isPrefix: boolean): Promise<readonly Pair[]> {
-  const answer = await client.ask(keyPath(key), { query: isPrefix ? { recurse: "" } : {}, expected: [404] });
-  return answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+  const answer = await client.request(keyPath(key), { query: isPrefix ? { recurse: "" } : {}, expected: [404] });
+  return answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
 }
 
 async function get(client: ConsulClient, words: Words): Promise<number> {
@@ -75,8 +74,8 @@ async function get(client: ConsulClient, words: Words): Promise<number> {
   if (key === "" && !isList && !areKeys) throw new UsageError("Error! Missing KEY argument");
   if (areKeys && !isList) {
     const query = { keys: "", separator: words.one("separator") ?? "/" };
-    const names = await client.ask(keyPath(key), { query, expected: [404] });
-    if (names.status !== 404) for (const name of shaped<readonly string[]>(names.value)) out(name);
+    const names = await client.request(keyPath(key), { query, expected: [404] });
+    if (names.status !== 404) for (const name of requireBody<readonly string[]>(names.value)) out(name);
     return 0;
   }
   const pairs = await pairsAt(client, key, isList);

@@ -1,24 +1,24 @@
 import { parseDuration } from "../../base/index.ts";
-import type { ConsulClient } from "../index.ts";
 import {
   CommandFailed,
-  type HeldCommand,
   KeptSession,
-  patient,
   RETRY_MS,
-  runHeld,
-  type SessionCalls,
+  retryUntilLeader,
+  runUnderLock,
   stopTimes,
-  untilLed,
+  unlessUnreachable,
   UsageError,
+  type ConsulClient,
+  type LockedCommand,
+  type SessionCalls,
 } from "../index.ts";
+import { asking } from "./asking.ts";
 import { duration, number, text, truth, type Command } from "./declaration.ts";
 import { keyNamed } from "./key.ts";
 import { ANSWER_MS, Mutex, type Holding } from "./mutex.ts";
 import { out, problem } from "./output.ts";
 import { Semaphore } from "./semaphore.ts";
 import { lineOf, SHELL } from "./shell.ts";
-import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 const [TTL_MS, LOCK_DELAY_MS] = [15_000, 15_000];
@@ -65,21 +65,21 @@ async function lock(client: ConsulClient, words: Words): Promise<number> {
   const retries = words.one("monitor-retry");
   const [areErrorsTold, hasInput] = [words.has("child-exit-code"), words.has("pass-stdin")];
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
-  await client.ask("status/leader", { timeoutMs: ANSWER_MS });
+  await client.request("status/leader", { timeoutMs: ANSWER_MS });
   for (;;) {
-    const session = await untilLed(async () => KeptSession.open(sessions, TIMES), deadline);
+    const session = await retryUntilLeader(async () => KeptSession.open(sessions, TIMES), deadline);
     try {
       say("Attempting lock acquisition");
-      const holding = await untilLed(async () => holdingOf(client, session, { prefix, limit }), deadline);
+      const holding = await retryUntilLeader(async () => holdingOf(client, session, { prefix, limit }), deadline);
       if (!(await acquire(holding, session, deadline))) continue;
       say("Starting handler");
-      const untilTaken = async (held: HeldCommand): Promise<string> =>
+      const untilTaken = async (held: LockedCommand): Promise<string> =>
         untilTakenAway(holding, held, retries === undefined ? Infinity : Number(retries));
       const held = { key: holding.key, session, times: TIMES, untilTakenAway: untilTaken, hasInput };
-      const code = await runHeld(line, { CONSUL_LOCK_HELD: "true" }, held);
+      const code = await runUnderLock(line, { CONSUL_LOCK_HELD: "true" }, held);
       if (code !== 0) problem(`Error running handler: exit status ${code}`);
       say("Child terminated, releasing lock");
-      await patient(async () => holding.release());
+      await unlessUnreachable(async () => holding.release());
       return areErrorsTold && code !== 0 ? CHILD_FAILED : 0;
     } finally {
       await session.end();
@@ -110,9 +110,10 @@ function sessionsOf(client: ConsulClient, wishes: Readonly<Record<string, string
   const body = JSON.stringify({ ...wishes, TTL: `${TTL_MS}ms`, LockDelay: `${LOCK_DELAY_MS}ms` });
   return {
     open: async () => (await client.json<{ readonly ID: string }>("session/create", { ...asked, body })).ID,
-    renew: async (id) => (await patient(async () => client.ask(`session/renew/${id}`, asked))) !== undefined,
+    renew: async (id) =>
+      (await unlessUnreachable(async () => client.request(`session/renew/${id}`, asked))) !== undefined,
     end: async (id) => {
-      await client.ask(`session/destroy/${id}`, asked);
+      await client.request(`session/destroy/${id}`, asked);
     },
   };
 }
@@ -123,8 +124,9 @@ function sessionsOf(client: ConsulClient, wishes: Readonly<Record<string, string
 async function acquire(holding: Holding, session: KeptSession, deadline: number): Promise<boolean> {
   for (let index = "0"; ;) {
     const waitMs = Math.max(1, Math.min(deadline - performance.now(), POLL_MS));
-    const seen = await patient(async () => holding.look(index, waitMs));
-    const isHeld = seen?.isOurs === true || (seen?.isFree === true && (await patient(async () => holding.take())));
+    const seen = await unlessUnreachable(async () => holding.look(index, waitMs));
+    const isHeld =
+      seen?.isOurs === true || (seen?.isFree === true && (await unlessUnreachable(async () => holding.take())));
     // This is checked first: a late answer may speak of a lock that has another holder by now.
     if (session.isLost) return false;
     if (isHeld === true) return true;
@@ -142,7 +144,7 @@ const MONITOR_MS = 1000;
  * Resolves when the lock is no longer this session's; while the agent is silent or refuses, the session's renewals
  * decide, or the number of such answers in a row.
  */
-async function untilTakenAway(holding: Holding, command: HeldCommand, retries: number): Promise<string> {
+async function untilTakenAway(holding: Holding, command: LockedCommand, retries: number): Promise<string> {
   let failures = 0;
   for (let index = "0"; ;) {
     const seen = await holding.look(index, POLL_MS).catch((cause: unknown) => {

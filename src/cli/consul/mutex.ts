@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { CommandFailed, type ConsulClient, type KeptSession, keyPath, shaped } from "../index.ts";
+import { CommandFailed, keyPath, requireBody, type ConsulClient, type KeptSession } from "../index.ts";
 import type { Pair } from "./kv.ts";
 
 /** What a look at a lock has shown. */
@@ -66,16 +66,16 @@ export class Mutex implements Holding {
     if (pair === undefined || (pair.Session ?? "") !== "") return;
     // Another holder may come just now: then the key has changed, and stays.
     const query = { cas: String(pair.ModifyIndex) };
-    await this.#client.ask(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
+    await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
   }
 
   async #read(query: Readonly<Record<string, string>>): Promise<{ readonly pair?: Pair; readonly index: string }> {
-    const answer = await this.#client.ask(keyPath(this.key), {
+    const answer = await this.#client.request(keyPath(this.key), {
       query: { ...query, consistent: "" },
       expected: [404],
       timeoutMs: ANSWER_MS,
     });
-    const [pair] = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    const [pair] = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
     return { index: answer.headers.get("x-consul-index") ?? "0", ...(pair === undefined ? {} : { pair }) };
   }
 

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { isObject } from "../../base/index.ts";
-import { CommandFailed, type ConsulClient, type KeptSession, keyPath, shaped, toRecord } from "../index.ts";
+import { CommandFailed, keyPath, requireBody, toRecord, type ConsulClient, type KeptSession } from "../index.ts";
 import type { Pair } from "./kv.ts";
 import { ANSWER_MS, lockKey, refuseOthers, type Holding, type Seen } from "./mutex.ts";
 
@@ -63,16 +63,16 @@ export class Semaphore implements Holding {
     if (holders.length > 0 || modifyIndex === 0) return;
     // Another holder may come just now: then the key has changed, and stays.
     const query = { cas: String(modifyIndex) };
-    await this.#client.ask(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
+    await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
   }
 
   async #read(query: Readonly<Record<string, string>>): Promise<State> {
-    const answer = await this.#client.ask(keyPath(this.#terms.prefix), {
+    const answer = await this.#client.request(keyPath(this.#terms.prefix), {
       query: { ...query, recurse: "", consistent: "" },
       expected: [404],
       timeoutMs: ANSWER_MS,
     });
-    const pairs = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    const pairs = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
     const list = pairs.find(({ Key }) => Key === this.key);
     const alive = new Set(pairs.map(({ Session }) => Session));
     return {

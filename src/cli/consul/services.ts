@@ -1,17 +1,16 @@
-import type { ConsulClient } from "../index.ts";
-import { CommandFailed, naming, UsageError } from "../index.ts";
-import { number, refused, text, texts, type Command } from "./declaration.ts";
-import { givenText } from "./given.ts";
-import { out, problem } from "./output.ts";
 import {
   parsed,
   readHclFile,
-  type Registration,
   registrationsOf,
   Settings,
   settingsFiles,
+  type Registration,
 } from "../../config/consul/index.ts";
+import { CommandFailed, UsageError, withErrorContext, type ConsulClient } from "../index.ts";
 import { asking } from "./asking.ts";
+import { number, refused, text, texts, type Command } from "./declaration.ts";
+import { givenText } from "./given.ts";
+import { out, problem } from "./output.ts";
 import type { Words } from "./words.ts";
 
 const FILES = "definition files, folders of them, or - for standard input";
@@ -52,7 +51,7 @@ async function register(client: ConsulClient, words: Words): Promise<void> {
   for (const { name, body } of services) refusePort(name, body);
   for (const { name, body } of services) {
     const done = client.done("agent/service/register", { body: JSON.stringify(body) });
-    await naming(`Error registering service ${JSON.stringify(name)}`, done);
+    await withErrorContext(`Error registering service ${JSON.stringify(name)}`, done);
     out(`Registered service: ${name}`);
   }
 }
@@ -89,7 +88,7 @@ async function deregister(client: ConsulClient, words: Words): Promise<void> {
   for (const id of ids) {
     if (id === undefined) throw new CommandFailed("-id is needed, or a file with services");
     const done = client.done(`agent/service/deregister/${encodeURIComponent(id)}`);
-    await naming(`Error deregistering service ${JSON.stringify(id)}`, done);
+    await withErrorContext(`Error deregistering service ${JSON.stringify(id)}`, done);
     out(`Deregistered service: ${id}`);
   }
 }

@@ -1,15 +1,21 @@
-import { messageOf } from "../../base/index.ts";
 import { extname } from "node:path";
 import type { ArchiveSummary } from "../../api/consul/index.ts";
-import type { ConsulClient } from "../index.ts";
-import { CommandFailed, isStandardOutput, replaceFile, UsageError, writeChecked } from "../index.ts";
+import { messageOf } from "../../base/index.ts";
+import {
+  CommandFailed,
+  isStandardOutput,
+  replaceFile,
+  UsageError,
+  writeVerified,
+  type ConsulClient,
+} from "../index.ts";
+import { asking } from "./asking.ts";
 import { number, text, truth, type Command } from "./declaration.ts";
 import { FORMAT, wantsJson } from "./format.ts";
 import { fileIn } from "./given.ts";
 import { keyNamed } from "./key.ts";
 import { out, problem } from "./output.ts";
 import { SnapshotContent, tableOf } from "./snapshot-content.ts";
-import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 export const SNAPSHOT_COMMANDS: readonly Command[] = [
@@ -51,7 +57,7 @@ async function save(client: ConsulClient, words: Words): Promise<void> {
   const [given = ""] = words.positions;
   const file = await fileNamed(client, given, words.one("append-filename") ?? "");
   const answer = await client.download("snapshot");
-  await writeChecked(file, partsOf(answer), { check, name: replaceFile });
+  await writeVerified(file, partsOf(answer), { check, name: replaceFile });
   const say = isStandardOutput(file) ? problem : out;
   say(`Saved and verified snapshot to index ${answer.headers.get("x-consul-index") ?? "0"}`);
 }

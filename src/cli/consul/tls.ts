@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { isIP } from "node:net";
-import { CommandFailed, makeAuthority, makeCertificate, type Name, UsageError, writeNew } from "../index.ts";
+import { CommandFailed, createCa, issueCertificate, UsageError, writeNewFiles, type Name } from "../index.ts";
 import { number, text, texts, truth, type Command } from "./declaration.ts";
 import { out } from "./output.ts";
 import type { Words } from "./words.ts";
@@ -50,7 +50,7 @@ async function createAuthority(words: Words): Promise<void> {
   const [certificate, key] = [`${domain}-agent-ca.pem`, `${domain}-agent-ca-key.pem`];
   for (const file of [certificate, key]) if (existsSync(file)) throw new CommandFailed(`${file} already exists.`);
   const cluster = words.one("cluster-id") ?? "";
-  const made = await makeAuthority({
+  const made = await createCa({
     name: words.one("common-name") ?? "Consul Agent CA",
     days: Number(words.one("days") ?? "1825"),
     ...(cluster === "" ? {} : { names: [{ type: "url", value: `spiffe://${cluster}.${domain}` }] }),
@@ -61,12 +61,12 @@ async function createAuthority(words: Words): Promise<void> {
   save(made, certificate, key);
 }
 
-function save(made: Awaited<ReturnType<typeof makeAuthority>>, certificate: string, key: string): void {
+function save(made: Awaited<ReturnType<typeof createCa>>, certificate: string, key: string): void {
   const files = [
     { path: key, text: made.key, mode: 0o600 },
     { path: certificate, text: made.certificate, mode: 0o644 },
   ];
-  writeNew(files, "Run the command in another folder");
+  writeNewFiles(files, "Run the command in another folder");
   out(`==> Saved ${certificate}\n==> Saved ${key}`);
 }
 
@@ -82,7 +82,7 @@ async function createCertificate(words: Words): Promise<void> {
   const [certificate, key] = freeNames(`${datacenter}-${kind}-${domain}`);
   out(`==> Using ${authority} and ${authorityKey}`);
   const days = Number(words.one("days") ?? "365");
-  save(await makeCertificate({ name, names, days, authority, authorityKey }), certificate, key);
+  save(await issueCertificate({ name, names, days, authority, authorityKey }), certificate, key);
   if (kind === "server") out("==> Keep this certificate on servers: its owner can join the cluster as a server");
 }
 

@@ -1,9 +1,8 @@
-import type { ConsulClient } from "../index.ts";
-import { patient, RETRY_MS } from "../index.ts";
+import { RETRY_MS, unlessUnreachable, type ConsulClient } from "../index.ts";
+import { asking } from "./asking.ts";
 import type { Command } from "./declaration.ts";
 import { out, problem } from "./output.ts";
 import { lineOf, SHELL } from "./shell.ts";
-import { asking } from "./asking.ts";
 import { newsOf, runHandler, WATCH_FLAGS, watchOf } from "./watched.ts";
 import type { Words } from "./words.ts";
 
@@ -21,7 +20,7 @@ async function watch(client: ConsulClient, words: Words): Promise<number> {
   const watched = watchOf(words);
   if (words.positions.length === 0) {
     const { path, query = {}, shape = (value: unknown) => value } = watched;
-    const { value } = await client.ask(path, { query, expected: [404] });
+    const { value } = await client.request(path, { query, expected: [404] });
     out(JSON.stringify(shape(value, undefined), undefined, 4));
     return 0;
   }
@@ -34,9 +33,9 @@ async function watch(client: ConsulClient, words: Words): Promise<number> {
     });
   let hasAnswered = false;
   const news = newsOf(watched, async (path, query) => {
-    const ask = async (): ReturnType<typeof client.ask> => client.ask(path, { query, expected: [404] });
+    const ask = async (): ReturnType<typeof client.request> => client.request(path, { query, expected: [404] });
     // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
-    const answer = await (hasAnswered ? patient(ask) : ask());
+    const answer = await (hasAnswered ? unlessUnreachable(ask) : ask());
     if (answer === undefined) await Bun.sleep(RETRY_MS);
     hasAnswered = true;
     return answer;

@@ -1,5 +1,5 @@
-import { isObject, truthOf, messageOf } from "../../base/index.ts";
-import { type Answer, CommandFailed, keyPath, UsageError } from "../index.ts";
+import { isObject, messageOf, truthOf } from "../../base/index.ts";
+import { CommandFailed, keyPath, UsageError, type ConsulResponse } from "../index.ts";
 import { text, texts, type Flags } from "./declaration.ts";
 import { keyNamed } from "./key.ts";
 import type { Words } from "./words.ts";
@@ -121,7 +121,7 @@ export interface News {
 /** The data now, and after each change. `ask` may wait, and is called again after it has given nothing. */
 export async function* newsOf(
   { path, query = {}, shape = (value: unknown) => value }: Watch,
-  ask: (path: string, query: Query) => Promise<Answer | undefined>,
+  ask: (path: string, query: Query) => Promise<ConsulResponse | undefined>,
 ): AsyncGenerator<News> {
   let [index, seen, before]: [string | undefined, string | undefined, unknown] = [undefined, undefined, undefined];
   for (;;) {

@@ -1,8 +1,8 @@
 import { printable } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
+import type { ParsedArgs } from "../command.ts";
 import { say } from "../terminal/messages.ts";
-import { answer, counted } from "../terminal/output.ts";
+import { plural, printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { Undo } from "./undo.ts";
 
@@ -31,7 +31,7 @@ const REASONS: Readonly<Record<string, string>> = {
   left: "it is locked or has changed since",
 };
 
-export function tellSkipped({ key, reason }: Skipped): void {
+export function warnSkipped({ key, reason }: Skipped): void {
   say.warn(`Skipped ${printable(key)}: ${REASONS[reason] ?? printable(reason)}`);
 }
 
@@ -47,11 +47,11 @@ export class BulkChange {
   hasCounts = true;
   #isInterrupted = false;
   #restoreInterrupt: (() => void) | undefined;
-  readonly #call: Call;
+  readonly #args: ParsedArgs;
   readonly #verb: keyof typeof VERBS;
 
-  constructor(call: Call, verb: keyof typeof VERBS, isDryRun = call.has("dry-run")) {
-    this.#call = call;
+  constructor(args: ParsedArgs, verb: keyof typeof VERBS, isDryRun = args.has("dry-run")) {
+    this.#args = args;
     this.#verb = verb;
     this.isDryRun = isDryRun;
   }
@@ -102,7 +102,7 @@ export class BulkChange {
 
   /** `Moved 3 keys: 2 created, 1 changed, 3 deleted` */
   summary(): string {
-    const head = `${this.isDryRun ? `Would ${this.#verb}` : VERBS[this.#verb][1]} ${counted(this.keyCount, "key")}`;
+    const head = `${this.isDryRun ? `Would ${this.#verb}` : VERBS[this.#verb][1]} ${plural(this.keyCount, "key")}`;
     if (this.#verb === "delete" || !this.hasCounts) return head;
     const { created, changed, unchanged, deleted } = this.counts;
     const [same, skipped] = [`, ${unchanged} unchanged`, `; ${this.skipped.length} skipped`];
@@ -112,7 +112,7 @@ export class BulkChange {
 
   /** Prints the result. `fields` are added to the JSON, and `notes` follow the summary. Returns the exit code. */
   async report(client: Client, fields: Fields, notes: readonly string[] = []): Promise<number> {
-    const command = this.undo.command(this.#call);
+    const command = this.undo.command(this.#args);
     const canUndo = command !== undefined && (await hasHistory(client));
     const json = {
       ...fields,
@@ -121,24 +121,24 @@ export class BulkChange {
       ...(this.isDryRun ? { dry_run: true } : {}),
       ...(canUndo ? { undo_command: command } : {}),
     };
-    if (!this.#call.has("json")) for (const one of this.skipped) tellSkipped(one);
+    if (!this.#args.has("json")) for (const one of this.skipped) warnSkipped(one);
     const noUndo = command === undefined ? [] : ["This cannot be undone: the server retains no history"];
     const end = this.isDryRun ? ["Dry run: nothing was changed"] : canUndo ? this.#undoLines() : noUndo;
-    const fails = this.#call.has("strict") && this.skipped.length > 0;
+    const fails = this.#args.has("strict") && this.skipped.length > 0;
     const failed = fails
       ? ["Failed because of --strict. Check the skipped keys before running any further revert"]
       : [];
-    const code = answer(this.#call, json, { note: [this.summary(), ...notes, ...end, ...failed] });
+    const code = printResult(this.#args, json, { note: [this.summary(), ...notes, ...end, ...failed] });
     return fails ? 1 : code;
   }
 
   #undoLines(): readonly string[] {
-    const command = this.undo.command(this.#call);
+    const command = this.undo.command(this.#args);
     if (command === undefined) return [];
     const warning = "The undo also reverts what other clients wrote to its prefix while this command ran";
     return [
       ...(this.undo.isInterleaved && command.includes("--prefix") ? [warning] : []),
-      ...(this.#call.has("token") ? ["The undo needs your --token, too"] : []),
+      ...(this.#args.has("token") ? ["The undo needs your --token, too"] : []),
       `Undo: ${command}`,
     ];
   }

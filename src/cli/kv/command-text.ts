@@ -1,16 +1,16 @@
 import { shellWord } from "../../base/index.ts";
-import { AGENT_FLAGS, type Call } from "../command.ts";
+import { AGENT_FLAGS, type ParsedArgs } from "../command.ts";
 
 /** The keys that a command applies to. */
 export type Scope = { readonly key: string } | { readonly prefix: string };
 
 /**
- * A `konsul kv` command for the user to copy. It goes to the same agent as `call`; `--token` is left out, as it is a
+ * A `konsul kv` command for the user to copy. It goes to the same agent as `args`; `--token` is left out, as it is a
  * secret.
  */
-export function commandText(call: Call, verb: string, scope: Scope, flags: readonly string[] = []): string {
+export function commandText(args: ParsedArgs, verb: string, scope: Scope, flags: readonly string[] = []): string {
   const connection = AGENT_FLAGS.flatMap(({ name }) => {
-    const value = name === "token" ? undefined : call.one(name);
+    const value = name === "token" ? undefined : args.one(name);
     return value === undefined ? [] : [`--${name}`, shellWord(value)];
   });
   const name = "key" in scope ? scope.key : scope.prefix;

@@ -1,10 +1,10 @@
 import { batches, printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { counted } from "../terminal/output.ts";
-import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
-import { BulkChange, tellSkipped, type Skipped } from "./bulk-change.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { plural } from "../terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
+import { BulkChange, warnSkipped, type Skipped } from "./bulk-change.ts";
 import { sizeOf } from "./entry.ts";
 import { KeyWriter, type KeyWrite } from "./key-writer.ts";
 import { portableKeys } from "./portable-keys.ts";
@@ -14,46 +14,48 @@ const BATCH = { countMax: 32, sizeMax: 256 * 1024, sizeOf: ({ entry }: KeyWrite)
 
 type Verb = "copy" | "move";
 
-export async function copy(call: Call): Promise<number> {
-  return transfer(call, "copy");
+export async function copy(args: ParsedArgs): Promise<number> {
+  return transfer(args, "copy");
 }
 
-export async function move(call: Call): Promise<number> {
-  return transfer(call, "move");
+export async function move(args: ParsedArgs): Promise<number> {
+  return transfer(args, "move");
 }
 
 /** A dry run comes first, so that a key in the way stops the command before its first write. */
-async function transfer(call: Call, verb: Verb): Promise<number> {
-  const [from = "", to = ""] = call.positions;
+async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
+  const [from = "", to = ""] = args.positionals;
   const isPrefix = from.endsWith("/");
   if (isPrefix !== to.endsWith("/"))
     throw new UsageError("FROM and TO are both keys, or both prefixes that end with /");
   if (from === to) throw new UsageError("FROM and TO are the same");
   if (isPrefix && to.startsWith(from)) throw new UsageError(`${to} lies within ${from}`);
-  const client = new Client(call);
+  const client = new Client(args);
   const pass = async (change: BulkChange, total?: number): Promise<BulkChange> => {
     const writer = new KeyWriter(async (...request) => client.write(...request), change);
     for (const name of verb === "move" ? [from, to] : [to])
       change.undo.covers(isPrefix ? { prefix: name } : { key: name }, name);
     change.undo.stopsAtSkipped = verb === "move";
     await change.run(async () => {
-      for await (const batch of batches(writesOf(client, call, verb, change), BATCH)) await writer.write(batch);
+      for await (const batch of batches(writesOf(client, args, verb, change), BATCH)) await writer.write(batch);
     }, total);
     return change;
   };
-  const plan = await pass(new BulkChange(call, verb, true));
+  const plan = await pass(new BulkChange(args, verb, true));
   if (plan.keyCount === 0) {
-    plan.skipped.forEach(tellSkipped);
+    plan.skipped.forEach(warnSkipped);
     throw new CommandFailed(printable(`There is nothing ${plan.skipped.length > 0 ? `to ${verb} ` : ""}at ${from}`));
   }
-  if (verb === "move" && isPrefix && mustAsk(call))
-    await askToGoOn(printable(`${plan.summary()}. Delete ${counted(plan.keyCount, "key")} under ${from} for that?`));
-  const done = call.has("dry-run") ? plan : await pass(new BulkChange(call, verb), plan.keyCount);
+  if (verb === "move" && isPrefix && shouldPrompt(args))
+    await confirmOrCancel(
+      printable(`${plan.summary()}. Delete ${plural(plan.keyCount, "key")} under ${from} for that?`),
+    );
+  const done = args.has("dry-run") ? plan : await pass(new BulkChange(args, verb), plan.keyCount);
   return done.report(client, { [verb === "move" ? "moved" : "copied"]: done.keyCount });
 }
 
-async function* writesOf(client: Client, call: Call, verb: Verb, change: BulkChange): AsyncGenerator<KeyWrite> {
-  const [from = "", to = ""] = call.positions;
+async function* writesOf(client: Client, args: ParsedArgs, verb: Verb, change: BulkChange): AsyncGenerator<KeyWrite> {
+  const [from = "", to = ""] = args.positionals;
   const isPrefix = from.endsWith("/");
   // As a prefix, a key also finds its neighbours.
   const isMeant = (key: string): boolean => isPrefix || key === from;
@@ -72,7 +74,7 @@ async function* writesOf(client: Client, call: Call, verb: Verb, change: BulkCha
       const mayBeFreed = isOverlap && Buffer.compare(Buffer.from(key), Buffer.from(entry.key)) < 0;
       if (isOverlap && !mayBeFreed) early.add(key);
       const source = verb === "move" ? { key: entry.key, index } : undefined;
-      yield { entry: { ...entry, key }, mustBeNew: !call.has("overwrite") && !(mayBeFreed && change.isDryRun), source };
+      yield { entry: { ...entry, key }, mustBeNew: !args.has("overwrite") && !(mayBeFreed && change.isDryRun), source };
     }
   }
 }

@@ -1,10 +1,10 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure, type Answer } from "../agent-api/client.ts";
+import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
-import { answer, counted } from "../terminal/output.ts";
-import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { plural, printResult } from "../terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { keyFailure, limitOf, pathOf } from "./keys.ts";
 import { survey, surveyIfAllowed } from "./prefix-survey.ts";
@@ -12,29 +12,29 @@ import { survey, surveyIfAllowed } from "./prefix-survey.ts";
 /** Keys that one write deletes, if there are too many for a single write. It holds up no node. */
 const SLICE = 2500;
 
-export async function remove(call: Call): Promise<number> {
-  const [key = ""] = call.positions;
-  if (call.has("recurse")) return removeTree(call, key);
-  if (call.has("dry-run")) throw new UsageError("--dry-run goes with --recurse");
-  const parameters = { cas: call.one("cas"), limit: call.one("limit") };
-  const deleted = await new Client(call).write("DELETE", pathOf(key, parameters));
+export async function remove(args: ParsedArgs): Promise<number> {
+  const [key = ""] = args.positionals;
+  if (args.has("recurse")) return removeTree(args, key);
+  if (args.has("dry-run")) throw new UsageError("--dry-run goes with --recurse");
+  const parameters = { cas: args.one("cas"), limit: args.one("limit") };
+  const deleted = await new Client(args).write("DELETE", pathOf(key, parameters));
   if (deleted.status >= 300) throw keyFailure(deleted, key);
-  return answer(call, deleted.bytes, { note: `Deleted ${key}` });
+  return printResult(args, deleted.bytes, { note: `Deleted ${key}` });
 }
 
 /** Deletes all keys under a prefix: in one write if the agent allows so many, else in slices. */
-async function removeTree(call: Call, prefix: string): Promise<number> {
-  const [client, change, wanted] = [new Client(call), new BulkChange(call, "delete"), limitOf(call)];
+async function removeTree(args: ParsedArgs, prefix: string): Promise<number> {
+  const [client, change, wanted] = [new Client(args), new BulkChange(args, "delete"), limitOf(args)];
   const path = (limit?: number): string =>
-    pathOf(prefix === "" ? undefined : prefix, { recurse: "true", cas: call.one("cas"), limit: limit?.toString() });
+    pathOf(prefix === "" ? undefined : prefix, { recurse: "true", cas: args.one("cas"), limit: limit?.toString() });
   if (change.isDryRun) {
     const { count, notes } = await survey(client, prefix, wanted);
     change.keyCount = change.counts.deleted = count;
     return change.report(client, {}, notes);
   }
-  const total = mustAsk(call) ? await askToDelete(client, prefix, wanted) : undefined;
+  const total = shouldPrompt(args) ? await askToDelete(client, prefix, wanted) : undefined;
   let last: Readonly<Record<string, unknown>> = {};
-  const take = (response: Answer): void => {
+  const take = (response: ApiResponse): void => {
     if (response.status >= 300) throw failure(response);
     last = toRecord(response.bytes);
     change.keyCount = change.counts.deleted += Number(last["deleted"]);
@@ -55,7 +55,8 @@ async function removeTree(call: Call, prefix: string): Promise<number> {
 /** Returns the number of keys, if it is known. @throws CommandFailed if the user declines */
 async function askToDelete(client: Client, prefix: string, limit: number): Promise<number | undefined> {
   const { count, notes = [] } = (await surveyIfAllowed(client, prefix, limit)) ?? {};
-  const keys = count === undefined ? "all keys" : counted(count, "key");
-  if (count !== 0) await askToGoOn([...notes, `Delete ${keys} with the prefix "${printable(prefix)}"?`].join("\n"));
+  const keys = count === undefined ? "all keys" : plural(count, "key");
+  if (count !== 0)
+    await confirmOrCancel([...notes, `Delete ${keys} with the prefix "${printable(prefix)}"?`].join("\n"));
   return count;
 }

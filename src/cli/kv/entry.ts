@@ -1,7 +1,7 @@
 import { isBase64, parseDuration, parseExact, messageOf } from "../../base/index.ts";
 import { suggestion } from "../../config/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 import type { JsonObject } from "./json-values.ts";
 
 /** A key in the format of export and import. Its value is text if it is UTF-8, else base64. */

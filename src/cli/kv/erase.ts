@@ -1,24 +1,26 @@
 import { printable } from "../../base/index.ts";
 import { Client, failure, isUnknownParameter } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { answer } from "../terminal/output.ts";
-import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { printResult } from "../terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { commandText, type Scope } from "./command-text.ts";
 import { pathOf, scopeOf } from "./keys.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 
 /** Erases the past values of a key, or of all keys under a prefix, on all servers. */
-export async function erase(call: Call): Promise<number> {
-  const [client, scope] = [new Client(call), scopeOf(call)];
+export async function erase(args: ParsedArgs): Promise<number> {
+  const [client, scope] = [new Client(args), scopeOf(args)];
   const isPrefix = "prefix" in scope;
   const name = isPrefix ? scope.prefix : scope.key;
   if (name === "" && !isPrefix) throw new UsageError("KEY is empty");
   const what = printable(isPrefix ? `all keys with the prefix "${name}"` : name);
-  if (mustAsk(call)) {
+  if (shouldPrompt(args)) {
     const notes = isPrefix ? ((await surveyIfAllowed(client, name))?.notes ?? []) : [];
-    await askToGoOn([...notes, `Erase the past values of ${what} on all servers? This cannot be undone.`].join("\n"));
+    await confirmOrCancel(
+      [...notes, `Erase the past values of ${what} on all servers? This cannot be undone.`].join("\n"),
+    );
   }
   const parameters = { history: "true", recurse: isPrefix ? "true" : undefined };
   const response = await client.request("DELETE", pathOf(name === "" ? undefined : name, parameters));
@@ -29,8 +31,8 @@ export async function erase(call: Call): Promise<number> {
     notes.push("A current value remains. If it is the secret, overwrite or delete it, then erase again");
   else if (await hasNoChanges(client, scope)) notes.push("No such key exists or is in the history: check the name");
   if (!isPrefix && name.endsWith("/"))
-    notes.push(printable(`The keys under it keep their history: ${commandText(call, "history", { prefix: name })}`));
-  return answer(call, response.bytes, { note: notes });
+    notes.push(printable(`The keys under it keep their history: ${commandText(args, "history", { prefix: name })}`));
+  return printResult(args, response.bytes, { note: notes });
 }
 
 /** An erasure with a misspelt name succeeds, too. False also if the token may not read the history. */

@@ -1,23 +1,23 @@
 import { Client } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
+import type { ParsedArgs } from "../command.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { write } from "../terminal/standard-output.ts";
-import { tellSkipped } from "./bulk-change.ts";
+import { warnSkipped } from "./bulk-change.ts";
 import { consulTextOf, lineOf } from "./entry.ts";
 import { portableKeys } from "./portable-keys.ts";
 
 /** All keys under a prefix as of one point in time, page by page. */
-export async function exportKeys(call: Call): Promise<number> {
-  const [prefix = ""] = call.positions;
-  const isConsul = call.has("consul");
-  const reading = { prefix, isConsistent: call.has("consistent"), onSkip: tellSkipped };
+export async function exportKeys(args: ParsedArgs): Promise<number> {
+  const [prefix = ""] = args.positionals;
+  const isConsul = args.has("consul");
+  const reading = { prefix, isConsistent: args.has("consistent"), onSkip: warnSkipped };
   let count = 0;
   const print = async (): Promise<void> => {
     if (isConsul) await write("[\n");
-    for await (const page of portableKeys(new Client(call), reading)) {
+    for await (const page of portableKeys(new Client(args), reading)) {
       const entries = page.flatMap(({ entry }) => {
         if (!isConsul || entry.ttl === undefined) return [entry];
-        tellSkipped({ key: entry.key, reason: "consul_ttl" });
+        warnSkipped({ key: entry.key, reason: "consul_ttl" });
         return [];
       });
       const text = isConsul ? entries.map(consulTextOf).join(",\n") : entries.map((one) => `${lineOf(one)}\n`).join("");

@@ -1,10 +1,10 @@
 import { statSync } from "node:fs";
 import { batches } from "../../base/index.ts";
-import { Client, failure, type Answer } from "../agent-api/client.ts";
+import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
-import { fileNamed, keptInput, streamOf } from "../given.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
+import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { readEntry, sizeOf, type Entry } from "./entry.ts";
@@ -34,14 +34,14 @@ interface Placed {
  * Reads objects of JSON, one a line or in a list. All of them are checked before the first is written, so the input is
  * read twice.
  */
-export async function importKeys(call: Call): Promise<number> {
-  const [given = "-"] = call.positions;
-  const isFile = given !== "-" && (statSync(fileNamed(given), { throwIfNoEntry: false })?.isFile() ?? true);
-  const input = isFile ? { file: given, remove: () => undefined } : await keptInput(given);
-  const name = given === "-" ? "standard input" : fileNamed(given);
-  const read = (): AsyncGenerator<Placed> => entriesOf(call, { file: input.file, name });
-  const client = new Client(call);
-  const change = new BulkChange(call, "import");
+export async function importKeys(args: ParsedArgs): Promise<number> {
+  const [given = "-"] = args.positionals;
+  const isFile = given !== "-" && (statSync(inputFileName(given), { throwIfNoEntry: false })?.isFile() ?? true);
+  const input = isFile ? { file: given, remove: () => undefined } : await spoolToTempFile(given);
+  const name = given === "-" ? "standard input" : inputFileName(given);
+  const read = (): AsyncGenerator<Placed> => entriesOf(args, { file: input.file, name });
+  const client = new Client(args);
+  const change = new BulkChange(args, "import");
   const writer = new KeyWriter(async (...request) => patiently(async () => client.request(...request)), change);
   let total = 0;
   try {
@@ -76,11 +76,11 @@ async function* unheld(all: AsyncIterable<Placed>, change: BulkChange): AsyncGen
 }
 
 async function* entriesOf(
-  call: Call,
+  args: ParsedArgs,
   { file, name }: { readonly file: string; readonly name: string },
 ): AsyncGenerator<Placed> {
-  for await (const object of jsonObjects(streamOf(file), name)) {
-    const { holder, ...entry } = readEntry(object, { file: name, isConsul: call.has("consul") });
+  for await (const object of jsonObjects(streamInput(file), name)) {
+    const { holder, ...entry } = readEntry(object, { file: name, isConsul: args.has("consul") });
     yield { entry, holder, line: object.line };
   }
 }
@@ -125,7 +125,7 @@ async function store(writer: KeyWriter, change: BulkChange, batch: readonly Plac
 }
 
 /** The same keys may be set once more, so that an unknown outcome does no harm. */
-async function patiently(send: () => Promise<Answer>): Promise<Answer> {
+async function patiently(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
   for (const deadline = performance.now() + PATIENCE_MS; ;) {
     const isLate = performance.now() >= deadline;
     try {

@@ -1,5 +1,5 @@
 import { copyBytes, fromUtf8, utf8 } from "../../base/index.ts";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 
 /** One object of a file that holds many. */
 export interface JsonObject {

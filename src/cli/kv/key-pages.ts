@@ -1,5 +1,5 @@
 import { keyPages } from "../../client/index.ts";
-import { explaining, type Client } from "../agent-api/client.ts";
+import { withCommandErrors, type Client } from "../agent-api/client.ts";
 
 /** Reads lists of keys page by page. All pages of a list show one point in time. */
 export class KeyPages {
@@ -17,7 +17,7 @@ export class KeyPages {
     let policy = this.#client.retryPolicy();
     const query = { parameters, at: this.#at, limit };
     const pages = keyPages(this.#client.transport, { ...query, shouldRetry: (error) => policy(error) });
-    for await (const { entries, keys } of explaining(pages)) {
+    for await (const { entries, keys } of withCommandErrors(pages)) {
       yield entries ?? keys ?? [];
       policy = this.#client.retryPolicy();
     }

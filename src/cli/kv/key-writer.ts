@@ -1,7 +1,7 @@
 import { printable } from "../../base/index.ts";
-import { failure, isUnknownParameter, type Answer } from "../agent-api/client.ts";
+import { failure, isUnknownParameter, type ApiResponse } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 import type { BulkChange } from "./bulk-change.ts";
 import type { Entry } from "./entry.ts";
 import { pathOf } from "./keys.ts";
@@ -13,7 +13,7 @@ export interface KeyWrite {
   readonly source?: { readonly key: string; readonly index: number } | undefined;
 }
 
-export type Send = (method: string, path: string, body?: unknown) => Promise<Answer>;
+export type Send = (method: string, path: string, body?: unknown) => Promise<ApiResponse>;
 
 interface Previewed extends KeyWrite {
   readonly effect: unknown;
@@ -92,7 +92,7 @@ export class KeyWriter {
     this.#change.counts.deleted += 1;
   }
 
-  #wrote(response: Answer): void {
+  #wrote(response: ApiResponse): void {
     const body = toRecord(response.bytes);
     const [conflict] = listIn(body, "errors");
     if (conflict !== undefined)

@@ -1,10 +1,10 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure, type Answer } from "../agent-api/client.ts";
+import { Client, failure, type ApiResponse } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { readBytes } from "../given.ts";
-import { answer, print } from "../terminal/output.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { readBytes } from "../input.ts";
+import { print, printResult } from "../terminal/output.ts";
 import { write } from "../terminal/standard-output.ts";
 import type { Scope } from "./command-text.ts";
 import { KeyPages } from "./key-pages.ts";
@@ -18,68 +18,68 @@ export function pathOf(key: string | undefined, parameters: Readonly<Record<stri
 }
 
 /** KEY or --prefix. @throws UsageError */
-export function scopeOf(call: Call): Scope {
-  const [[key], prefix] = [call.positions, call.one("prefix")];
+export function scopeOf(args: ParsedArgs): Scope {
+  const [[key], prefix] = [args.positionals, args.one("prefix")];
   if (key !== undefined && prefix === undefined) return { key };
   if (key === undefined && prefix !== undefined) return { prefix };
   throw new UsageError("Name a KEY or a --prefix, and not both");
 }
 
 /** The agent's message for a missing key does not name it. */
-export function keyFailure(response: Answer, key: string): CommandFailed {
+export function keyFailure(response: ApiResponse, key: string): CommandFailed {
   const { error, message } = toRecord(response.bytes);
   const isMissing = error === "not_found" && message === "There is no such key";
   return isMissing ? new CommandFailed(`There is no such key: ${printable(key)} (not_found)`) : failure(response);
 }
 
-export async function get(call: Call): Promise<number> {
-  const [key = ""] = call.positions;
-  const raw = call.has("json") ? undefined : "true";
-  const found = await new Client(call).request(
+export async function get(args: ParsedArgs): Promise<number> {
+  const [key = ""] = args.positionals;
+  const raw = args.has("json") ? undefined : "true";
+  const found = await new Client(args).request(
     "GET",
-    pathOf(key, { raw, consistent: call.one("consistent"), at: timeFlag(call, "at")?.parameter() }),
+    pathOf(key, { raw, consistent: args.one("consistent"), at: timeFlag(args, "at")?.parameter() }),
   );
   if (found.status >= 300) throw keyFailure(found, key);
-  if (raw === undefined) return answer(call, found.bytes, {});
+  if (raw === undefined) return printResult(args, found.bytes, {});
   await write(found.bytes);
   // On a terminal a value without line end would glue itself to the prompt.
   if (process.stdout.isTTY) print("");
   return 0;
 }
 
-export async function put(call: Call): Promise<number> {
-  const [key = "", given = ""] = call.positions;
-  const parameters = ["flags", "cas", "ttl", "acquire", "release"].map((name) => [name, call.one(name)] as const);
+export async function put(args: ParsedArgs): Promise<number> {
+  const [key = "", given = ""] = args.positionals;
+  const parameters = ["flags", "cas", "ttl", "acquire", "release"].map((name) => [name, args.one(name)] as const);
   const path = pathOf(key, Object.fromEntries(parameters));
-  const stored = await new Client(call).write("PUT", path, valueOf(given));
+  const stored = await new Client(args).write("PUT", path, valueOf(given));
   if (stored.status >= 300) throw failure(stored);
-  const verb = call.has("acquire") ? "Acquired" : call.has("release") ? "Released" : "Stored";
-  return answer(call, stored.bytes, { note: `${verb} ${key}` });
+  const verb = args.has("acquire") ? "Acquired" : args.has("release") ? "Released" : "Stored";
+  return printResult(args, stored.bytes, { note: `${verb} ${key}` });
 }
 
 /** @throws UsageError */
-export function limitOf(call: Call): number {
-  const limit = Number(call.one("limit") ?? Infinity);
+export function limitOf(args: ParsedArgs): number {
+  const limit = Number(args.one("limit") ?? Infinity);
   if (limit >= 1 && (limit === Infinity || Number.isSafeInteger(limit))) return limit;
-  throw new UsageError(`--limit must be a whole number from 1: it is "${call.one("limit") ?? ""}"`);
+  throw new UsageError(`--limit must be a whole number from 1: it is "${args.one("limit") ?? ""}"`);
 }
 
 /** Keys are printed as they come, so that memory does not grow with them. JSON is one list. */
-export async function list(call: Call): Promise<number> {
-  const limit = limitOf(call);
+export async function list(args: ParsedArgs): Promise<number> {
+  const limit = limitOf(args);
   const found: unknown[] = [];
-  for await (const items of pages(call, limit)) {
-    if (call.has("json")) for (const item of items) found.push(item);
+  for await (const items of pages(args, limit)) {
+    if (args.has("json")) for (const item of items) found.push(item);
     else if (items.length > 0) await write(`${items.map(String).join("\n")}\n`);
   }
-  return call.has("json") ? answer(call, found, {}) : 0;
+  return args.has("json") ? printResult(args, found, {}) : 0;
 }
 
-function pages(call: Call, limit: number): AsyncGenerator<readonly unknown[]> {
-  const [prefix = ""] = call.positions;
-  const withValues = call.has("json") && !call.has("keys");
-  const query = { prefix, ...(!withValues && { keys: "true" }), ...(call.has("consistent") && { consistent: "true" }) };
-  return new KeyPages(new Client(call), { at: timeFlag(call, "at")?.parameter() }).all(query, limit);
+function pages(args: ParsedArgs, limit: number): AsyncGenerator<readonly unknown[]> {
+  const [prefix = ""] = args.positionals;
+  const withValues = args.has("json") && !args.has("keys");
+  const query = { prefix, ...(!withValues && { keys: "true" }), ...(args.has("consistent") && { consistent: "true" }) };
+  return new KeyPages(new Client(args), { at: timeFlag(args, "at")?.parameter() }).all(query, limit);
 }
 
 function valueOf(given: string): Uint8Array {

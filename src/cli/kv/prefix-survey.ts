@@ -1,6 +1,6 @@
 import { printable } from "../../base/index.ts";
 import type { Client } from "../agent-api/client.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { KeyPages } from "./key-pages.ts";
 

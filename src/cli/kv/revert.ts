@@ -1,14 +1,14 @@
 import { printable } from "../../base/index.ts";
-import { Client, failure, isUnknownParameter, type Answer } from "../agent-api/client.ts";
+import { Client, failure, isUnknownParameter, type ApiResponse } from "../agent-api/client.ts";
 import { listIn, toFields, toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { counted } from "../terminal/output.ts";
-import { askToGoOn, mustAsk } from "../terminal/prompt.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { plural } from "../terminal/output.ts";
+import { confirmOrCancel, shouldPrompt } from "../terminal/prompt.ts";
 import { BulkChange } from "./bulk-change.ts";
 import { commandText } from "./command-text.ts";
+import { differencePages, prefixHint } from "./history.ts";
 import { pathOf, scopeOf } from "./keys.ts";
-import { differencePages, prefixHint } from "./past.ts";
 import { surveyIfAllowed } from "./prefix-survey.ts";
 import { timeFlag, type TimeFlag } from "./time-flag.ts";
 
@@ -28,32 +28,32 @@ interface Range extends Times {
 }
 
 /** Reverts a key, or with --prefix all keys under it. */
-export async function revert(call: Call): Promise<number> {
-  const scope = scopeOf(call);
-  const [to, until] = [timeFlag(call, "to"), timeFlag(call, "keep-since")];
-  if ("key" in scope) return revertKey(call, scope.key, { to, until });
-  if (to === undefined) throw new UsageError(`--prefix needs --to.${prefixHint(call, scope.prefix)}`);
-  return revertPrefix(call, { prefix: scope.prefix, to, until });
+export async function revert(args: ParsedArgs): Promise<number> {
+  const scope = scopeOf(args);
+  const [to, until] = [timeFlag(args, "to"), timeFlag(args, "keep-since")];
+  if ("key" in scope) return revertKey(args, scope.key, { to, until });
+  if (to === undefined) throw new UsageError(`--prefix needs --to.${prefixHint(args, scope.prefix)}`);
+  return revertPrefix(args, { prefix: scope.prefix, to, until });
 }
 
-async function revertKey(call: Call, key: string, times: Times): Promise<number> {
-  const [client, change] = [new Client(call), new BulkChange(call, "revert")];
-  let terms = await termsOf(call, client, key, times);
+async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<number> {
+  const [client, change] = [new Client(args), new BulkChange(args, "revert")];
+  let terms = await termsOf(args, client, key, times);
   if (terms === undefined) {
     change.skipped.push({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
-  const bodyOf = (response: Answer): Fields => {
+  const bodyOf = (response: ApiResponse): Fields => {
     if (response.status < 300) return toRecord(response.bytes);
     if (isUnknownParameter(response)) throw new CommandFailed("--dry-run of a key needs servers of 0.4.0 or later");
-    const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(call, key)}` : "";
+    const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
   };
-  const preview = async (): Promise<Answer> => client.request("PUT", pathOf(key, { ...terms, dry_run: "true" }));
-  if (mustAsk(call)) {
+  const preview = async (): Promise<ApiResponse> => client.request("PUT", pathOf(key, { ...terms, dry_run: "true" }));
+  if (shouldPrompt(args)) {
     const response = await preview();
     const plan = isUnknownParameter(response) ? {} : bodyOf(response);
-    if (plan["deleted"] === 1) await askToGoOn(`${printable(key)} did not exist then. Delete it?`);
+    if (plan["deleted"] === 1) await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
     if (typeof plan["to"] === "number") terms = { ...terms, revert: String(plan["to"]) };
   }
   const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, terms)));
@@ -72,7 +72,7 @@ async function revertKey(call: Call, key: string, times: Times): Promise<number>
 
 /** The parameters of a key's revert. Undefined: the key changed after `until`. @throws CommandFailed */
 async function termsOf(
-  call: Call,
+  args: ParsedArgs,
   client: Client,
   key: string,
   { to, until }: Times,
@@ -81,7 +81,7 @@ async function termsOf(
   const body = await client.json("GET", pathOf(key, { versions: "true", limit: "2", consistent: "true" }));
   const [newest, previous] = listIn(body, "versions");
   if (to === undefined && previous === undefined) {
-    const hint = key.endsWith("/") ? `.${prefixHint(call, key)}` : "";
+    const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`No earlier version of ${printable(key)} is known${hint}`);
   }
   const index = Number(newest?.["modify_index"]);
@@ -93,8 +93,8 @@ async function termsOf(
   return { revert: revertTo, cas: String(newest["kind"] === "delete" ? 0 : index) };
 }
 
-async function revertPrefix(call: Call, range: Range): Promise<number> {
-  const [client, { prefix }] = [new Client(call), range];
+async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
+  const [client, { prefix }] = [new Client(args), range];
   const pass = async (change: BulkChange, { to, total }: { to: string; total?: number }): Promise<Fields> => {
     let fields: Fields = {};
     change.undo.covers({ prefix });
@@ -102,17 +102,17 @@ async function revertPrefix(call: Call, range: Range): Promise<number> {
     return fields;
   };
   let start: { to: string; total?: number } = { to: range.to.parameter() };
-  if (call.has("dry-run") || mustAsk(call)) {
-    const plan = new BulkChange(call, "revert", true);
+  if (args.has("dry-run") || shouldPrompt(args)) {
+    const plan = new BulkChange(args, "revert", true);
     const fields = await pass(plan, start);
     start = { to: String(fields["to"]), total: plan.keyCount };
     const notes = prefix.endsWith("/") ? [] : ((await surveyIfAllowed(client, prefix))?.notes ?? []);
-    const diff = printable(`The differences: ${commandText(call, "diff", { key: prefix }, ["--from", start.to])}`);
-    if (call.has("dry-run")) return plan.report(client, fields, plan.keyCount === 0 ? notes : [...notes, diff]);
-    const question = `Delete ${counted(plan.counts.deleted, "key")} that did not exist then?`;
-    if (plan.counts.deleted > 0) await askToGoOn([...notes, plan.summary(), question].join("\n"));
+    const diff = printable(`The differences: ${commandText(args, "diff", { key: prefix }, ["--from", start.to])}`);
+    if (args.has("dry-run")) return plan.report(client, fields, plan.keyCount === 0 ? notes : [...notes, diff]);
+    const question = `Delete ${plural(plan.counts.deleted, "key")} that did not exist then?`;
+    if (plan.counts.deleted > 0) await confirmOrCancel([...notes, plan.summary(), question].join("\n"));
   }
-  const change = new BulkChange(call, "revert");
+  const change = new BulkChange(args, "revert");
   return change.report(client, await pass(change, start));
 }
 

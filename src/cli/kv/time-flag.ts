@@ -1,6 +1,6 @@
 import { formatPointInTime, parsePointInTime, printable, timeLookalike } from "../../base/index.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 
 /** A point in time that a flag names. */
@@ -13,8 +13,8 @@ export interface TimeFlag {
 }
 
 /** Reads the flag, and prints the time that it understood. @throws UsageError */
-export function timeFlag(call: Call, flag: string): TimeFlag | undefined {
-  const text = call.one(flag);
+export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
+  const text = args.one(flag);
   if (text === undefined) return undefined;
   const [now, begun] = [Date.now(), performance.now()];
   const parsed = parsePointInTime(text, { now, timeZone: localZone() });

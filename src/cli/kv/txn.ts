@@ -1,21 +1,21 @@
 import { printable } from "../../base/index.ts";
 import { Client, failure } from "../agent-api/client.ts";
 import { listIn, toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { parseJson, readText } from "../given.ts";
-import { answer, table, text } from "../terminal/output.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { parseJson, readText } from "../input.ts";
+import { printResult, table, text } from "../terminal/output.ts";
 
-export async function txn(call: Call): Promise<number> {
-  const isDryRun = call.has("dry-run");
-  const [client, body] = [new Client(call), readTransaction(call)];
+export async function txn(args: ParsedArgs): Promise<number> {
+  const isDryRun = args.has("dry-run");
+  const [client, body] = [new Client(args), readTransaction(args)];
   const response = await (isDryRun
     ? client.request("POST", "/kv/txn?dry_run", body)
     : client.write("POST", "/kv/txn", body));
   const result = toRecord(response.bytes);
   const errors = listIn(result, "errors");
   if (errors.length > 0) {
-    if (call.has("json")) answer(call, response.bytes, {});
+    if (args.has("json")) printResult(args, response.bytes, {});
     const reasons = errors.map(({ operation, message }) => `operation ${text(operation)}: ${text(message)}`);
     throw new CommandFailed(`The transaction failed, and nothing was changed: ${printable(reasons.join("; "))}`);
   }
@@ -26,14 +26,14 @@ export async function txn(call: Call): Promise<number> {
     ...(isDryRun ? [text(one["effect"])] : [text(one["modify_index"]), valueText(one)]),
   ]);
   const head = ["OP", "KEY", ...(isDryRun ? ["EFFECT"] : ["INDEX", "VALUE"])];
-  return answer(call, response.bytes, {
+  return printResult(args, response.bytes, {
     text: table(head, rows),
     note: isDryRun ? "Nothing was changed" : "Committed",
   });
 }
 
 /** The request body. The input is sent as written, because parsing it would round 64-bit flags. */
-function readTransaction({ positions: [file] }: Call): string {
+function readTransaction({ positionals: [file] }: ParsedArgs): string {
   if (file === undefined && process.stdin.isTTY)
     throw new UsageError("Name a FILE, or pipe the operations to standard input");
   const input = readText(file ?? "-");

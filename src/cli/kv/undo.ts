@@ -1,4 +1,4 @@
-import type { Call } from "../command.ts";
+import type { ParsedArgs } from "../command.ts";
 import { commandText, type Scope } from "./command-text.ts";
 
 /** With keys in more top-level prefixes than this, one command covers all of them. */
@@ -36,7 +36,7 @@ export class Undo {
   }
 
   /** Undefined: nothing was written. */
-  command(call: Call): string | undefined {
+  command(args: ParsedArgs): string | undefined {
     if (this.#writeCount === 0) return undefined;
     const scopes = [...this.#scopes.values()].map(printableScope);
     const isCovered = (scope: Scope): boolean =>
@@ -45,7 +45,7 @@ export class Undo {
     const distinct = new Map(scopes.filter((scope) => !isCovered(scope)).map((one) => [JSON.stringify(one), one]));
     const flagsAt = (at: number): string[] =>
       this.stopsAtSkipped && at < distinct.size - 1 ? [...flags, "--strict"] : flags;
-    return [...distinct.values()].map((scope, at) => commandText(call, "revert", scope, flagsAt(at))).join(" && ");
+    return [...distinct.values()].map((scope, at) => commandText(args, "revert", scope, flagsAt(at))).join(" && ");
   }
 }
 

@@ -2,12 +2,12 @@ import { LogLevels } from "consola/core";
 import { hostname } from "node:os";
 import { hasCode, Lock, type LockRequest } from "../../client/index.ts";
 import { parseDuration } from "../../config/index.ts";
-import { Client, explained } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
+import { Client, toCommandError } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
+import { runUnderLock } from "./locked-command.ts";
 import { LastRun } from "./once-per.ts";
-import { runHeld } from "./run-held.ts";
 import { stopTimes } from "./stop-times.ts";
 
 const LOCK_DELAY_MS = 15_000;
@@ -16,14 +16,14 @@ const LOCK_DELAY_MS = 15_000;
 class Conflict extends CommandFailed {}
 
 /** Runs a command while it holds the lock, and stops it as soon as the lock may be lost. */
-export async function lock(call: Call): Promise<number> {
-  const conflictCode = Number(call.one("conflict-exit-code") ?? 1);
+export async function lock(args: ParsedArgs): Promise<number> {
+  const conflictCode = Number(args.one("conflict-exit-code") ?? 1);
   if (!Number.isInteger(conflictCode) || conflictCode < 0 || conflictCode > 255)
     throw new UsageError("--conflict-exit-code must be a whole number from 0 to 255");
   // With 0 a conflict is no failure, and it prints no message either, as cron sends every line by mail.
   if (conflictCode === 0) say.level = LogLevels.warn;
   try {
-    return await runLocked(call);
+    return await runLocked(args);
   } catch (cause) {
     if (!(cause instanceof Conflict)) throw cause;
     if (conflictCode !== 0) say.error(cause.message);
@@ -31,14 +31,14 @@ export async function lock(call: Call): Promise<number> {
   }
 }
 
-async function runLocked(call: Call): Promise<number> {
-  const [key = "", ...command] = call.positions;
-  const ttlMs = durationOf(call, "ttl") ?? 15_000;
-  const lockDelayMs = durationOf(call, "lock-delay") ?? LOCK_DELAY_MS;
-  const periodMs = durationOf(call, "once-per");
-  const waitMs = durationOf(call, "wait") ?? Infinity;
-  const client = new Client(call);
-  const name = call.one("name") ?? `konsul lock on ${hostname()} (pid ${process.pid})`;
+async function runLocked(args: ParsedArgs): Promise<number> {
+  const [key = "", ...command] = args.positionals;
+  const ttlMs = durationOf(args, "ttl") ?? 15_000;
+  const lockDelayMs = durationOf(args, "lock-delay") ?? LOCK_DELAY_MS;
+  const periodMs = durationOf(args, "once-per");
+  const waitMs = durationOf(args, "wait") ?? Infinity;
+  const client = new Client(args);
+  const name = args.one("name") ?? `konsul lock on ${hostname()} (pid ${process.pid})`;
   const times = stopTimes({ ttlMs, lockDelayMs });
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
@@ -51,7 +51,7 @@ async function runLocked(call: Call): Promise<number> {
       KONSUL_LOCK_SESSION: session.id,
     };
     const work = async (): Promise<number> =>
-      runHeld(command, environment, { key, session, times, untilTakenAway: async () => takenAway });
+      runUnderLock(command, environment, { key, session, times, untilTakenAway: async () => takenAway });
     const outcome = periodMs === undefined ? await work() : await oncePer(periodMs, new LastRun(client, key), work);
     if (typeof outcome === "number") return outcome;
     throw new Conflict(`Nothing to do: the job of ${key} was done at ${outcome.doneAt}`);
@@ -71,7 +71,7 @@ async function acquire(client: Client, request: Omit<LockRequest, "value">): Pro
       onError: () => say.info("Waiting for the cluster"),
     });
   } catch (cause) {
-    if (!hasCode(cause, "lock_held")) throw explained(cause);
+    if (!hasCode(cause, "lock_held")) throw toCommandError(cause);
     throw new Conflict(`The lock ${key} was not free in time: try again, or with a longer --wait`);
   }
 }
@@ -90,8 +90,8 @@ async function oncePer(
   return code;
 }
 
-function durationOf(call: Call, flag: string): number | undefined {
-  const given = call.one(flag);
+function durationOf(args: ParsedArgs, flag: string): number | undefined {
+  const given = args.one(flag);
   if (given === undefined) return undefined;
   const parsed = parseDuration(given);
   if (!parsed.ok) throw new UsageError(`--${flag} ${parsed.error}`);

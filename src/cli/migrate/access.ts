@@ -1,4 +1,4 @@
-import { Unreachable } from "../failures.ts";
+import { Unreachable } from "../errors.ts";
 import type { Identity, OwnRow } from "./copy-record.ts";
 import { attempt, type Move } from "./move.ts";
 import { Skipped } from "./skipped.ts";
@@ -39,9 +39,9 @@ const OFF = 401;
 /** Copies policies and tokens, where both clusters have access control. */
 export async function copyAccess(move: Move): Promise<{ readonly policies: number; readonly tokens: number }> {
   const { from, to, differences } = move;
-  const theirs = await from.ask("acl/policies", { expected: [OFF] });
+  const theirs = await from.request("acl/policies", { expected: [OFF] });
   if (theirs.status === OFF) return { policies: 0, tokens: 0 };
-  const own = await to.ask("acl/policies", { expected: [OFF] });
+  const own = await to.request("acl/policies", { expected: [OFF] });
   if (own.status === OFF) {
     differences.push("Access control is off in Konsul, so policies and tokens were not copied: see acl.enabled");
     return { policies: 0, tokens: 0 };

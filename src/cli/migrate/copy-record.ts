@@ -1,6 +1,6 @@
 import { messageOf } from "../../base/index.ts";
 import type { ConsulClient } from "../consul-api/client.ts";
-import { Unreachable } from "../failures.ts";
+import { Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { RecordKeys, type StoredRecord } from "./record-keys.ts";
 
@@ -85,7 +85,7 @@ export class CopyRecord {
     }
     if (copiedAt !== undefined) return copiedAt === UNKNOWN ? "unknown" : "deleted";
     if (this.#unrecordedSince === 0) return undefined;
-    const { headers } = await this.#to.ask(path, { expected: [404] });
+    const { headers } = await this.#to.request(path, { expected: [404] });
     if (Number(headers.get("x-consul-index") ?? Infinity) <= this.#unrecordedSince) return undefined;
     entries.set(hash, UNKNOWN);
     return "unknown";

@@ -1,5 +1,5 @@
 import { keyPath } from "../consul-api/client.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import { noteAll, type Copying } from "./move.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 
@@ -53,7 +53,7 @@ export class Deletions {
     const { record, to, failures } = this.#move;
     if (!record.mayReplace(["key", name], index)) return false;
     try {
-      const { value } = await to.ask(keyPath(name), { method: "DELETE", query: { cas: String(index) } });
+      const { value } = await to.request(keyPath(name), { method: "DELETE", query: { cas: String(index) } });
       if (value !== true) return false;
     } catch (cause) {
       if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;

@@ -2,7 +2,7 @@ import type { GrpcClient } from "../../api/etcd/index.ts";
 import { isObject } from "../../base/index.ts";
 import { readCertificates, readPrivateKey } from "../../config/index.ts";
 import { shortReason } from "../agent-api/unreachable.ts";
-import { CommandFailed, fromFile, Unreachable, UsageError } from "../failures.ts";
+import { CommandFailed, Unreachable, UsageError, valueOrFail } from "../errors.ts";
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -116,8 +116,8 @@ function loginOf(user: string): { readonly name: string; readonly password: stri
 function tlsOfEtcd(): { readonly ca?: string; readonly cert?: string; readonly key?: string } {
   const { ETCDCTL_CACERT: ca = "", ETCDCTL_CERT: cert = "", ETCDCTL_KEY: key = "" } = process.env;
   return {
-    ...(ca === "" ? {} : { ca: fromFile(readCertificates(ca)) }),
-    ...(cert === "" ? {} : { cert: fromFile(readCertificates(cert)) }),
-    ...(key === "" ? {} : { key: fromFile(readPrivateKey(key)) }),
+    ...(ca === "" ? {} : { ca: valueOrFail(readCertificates(ca)) }),
+    ...(cert === "" ? {} : { cert: valueOrFail(readCertificates(cert)) }),
+    ...(key === "" ? {} : { key: valueOrFail(readPrivateKey(key)) }),
   };
 }

@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { isObject } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import type { EtcdConnection } from "./etcd-connection.ts";
 import { copyKeys, type CopiedKeys, type KeysToCopy } from "./keys.ts";
 import { noteAll, type Copying } from "./move.ts";
@@ -20,12 +20,12 @@ const ZERO = "AA==";
 const REVISION_MARGIN = 1_000_000;
 
 /** Copies the keys of a running etcd, at revisions above etcd's own. @throws CommandFailed */
-export async function copyFromEtcd(call: Call, copying: Copying, etcd: EtcdConnection): Promise<CopiedKeys> {
+export async function copyFromEtcd(args: ParsedArgs, copying: Copying, etcd: EtcdConnection): Promise<CopiedKeys> {
   try {
     await etcd.open();
     const { header } = await etcd.range({ key: ZERO, count_only: true });
     const { cluster_id: id, revision = 0 } = isObject(header) ? header : {};
-    const agent = new Client(call);
+    const agent = new Client(args);
     await advanceRevision(agent, copying, Number(revision));
     const source = { id: `etcd ${String(id)}`, revision: Number(revision) };
     const keys = new EtcdKeys(etcd, copying, source.revision);

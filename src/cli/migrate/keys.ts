@@ -1,7 +1,7 @@
 import { batches, messageOf } from "../../base/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import { isExact, keyPath, type ConsulClient } from "../consul-api/client.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/client.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { Deletions, type Source } from "./deletions.ts";
 import { attempt, noteAll, type Copying } from "./move.ts";
@@ -37,7 +37,7 @@ export function keysOfConsul(client: ConsulClient): KeysToCopy {
 /** A session that the token cannot read counts as one that releases its keys. */
 async function isDeletedWithSession(client: ConsulClient, { Session = "" }: Pair): Promise<boolean> {
   if (Session === "") return false;
-  const { value } = await client.ask(`session/info/${encodeURIComponent(Session)}`, { expected: [403] });
+  const { value } = await client.request(`session/info/${encodeURIComponent(Session)}`, { expected: [403] });
   return Array.isArray(value) && toFields(value[0])["Behavior"] === "delete";
 }
 
@@ -51,7 +51,7 @@ export interface CopiedKeys {
 export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedKeys> {
   // The source may be a Konsul with a record of its own.
   const all = (await from.names()).filter((name) => !isRecordKey(name));
-  const names = all.filter(isExact);
+  const names = all.filter(hasNoDotSegments);
   if (names.length < all.length)
     move.differences.push(
       `${all.length - names.length} keys were not copied: they have "." or ".." as a part, which no path can name`,
@@ -110,7 +110,7 @@ async function readAll(move: Copying, from: KeysToCopy, names: readonly string[]
 }
 
 async function namesAt(client: ConsulClient): Promise<readonly string[]> {
-  const answer = await client.ask("kv/", { query: { keys: "" }, expected: [404] });
+  const answer = await client.request("kv/", { query: { keys: "" }, expected: [404] });
   if (answer.status === 404) return [];
   const names = answer.value;
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
@@ -140,7 +140,7 @@ async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): P
   const body = new Uint8Array(Buffer.from(only.Value ?? "", "base64"));
   const query = { flags: String(only.Flags) };
   const put = async (): Promise<unknown> =>
-    move.to.ask(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
+    move.to.request(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
       if (from.writeLarge === undefined || !messageOf(cause).includes("code: 413")) throw cause;
       return from.writeLarge(only).catch((second: unknown) => {
         throw new CommandFailed(`its value needs an agent with etcd.port (${messageOf(second)})`);

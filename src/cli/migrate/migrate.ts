@@ -1,9 +1,9 @@
 import { connectionOf } from "../agent-api/connection.ts";
-import type { Call } from "../command.ts";
+import type { ParsedArgs } from "../command.ts";
 import { ConsulClient } from "../consul-api/client.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { answer } from "../terminal/output.ts";
+import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { copyAccess } from "./access.ts";
 import { CopyRecord } from "./copy-record.ts";
@@ -17,17 +17,17 @@ import { copyServices } from "./services.ts";
  * Copies keys, services, policies and tokens from a running Consul, or keys from a running etcd, through its API. It can
  * run several times before the clients switch over.
  */
-export async function migrate(call: Call): Promise<number> {
-  const [consul, etcd] = [call.one("from"), call.one("from-etcd")];
+export async function migrate(args: ParsedArgs): Promise<number> {
+  const [consul, etcd] = [args.one("from"), args.one("from-etcd")];
   if ((consul === undefined) === (etcd === undefined))
     throw new UsageError("--from or --from-etcd is needed: the address of the Consul, or of the etcd, that is left");
-  const source = consul === undefined ? new EtcdConnection(etcd ?? "", call.one("from-user")) : sourceOf(call, consul);
-  const to = await destinationOf(call);
+  const source = consul === undefined ? new EtcdConnection(etcd ?? "", args.one("from-user")) : sourceOf(args, consul);
+  const to = await destinationOf(args);
   const differences: string[] = [];
   const failures: string[] = [];
   try {
     if (source instanceof ConsulClient) differences.push(...(await compareDatacenters(source, to)));
-    const record = await CopyRecord.open(to, call.has("overwrite"));
+    const record = await CopyRecord.open(to, args.has("overwrite"));
     await record.save("running");
     const copying: Copying = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
@@ -35,7 +35,7 @@ export async function migrate(call: Call): Promise<number> {
       async () =>
         source instanceof ConsulClient
           ? copyFromConsul(Object.assign(copying, { from: source }))
-          : { ...NOTHING, ...(await copyFromEtcd(call, copying, source)) },
+          : { ...NOTHING, ...(await copyFromEtcd(args, copying, source)) },
     ).catch(async (cause: unknown) => {
       await record.save("failed");
       throw cause;
@@ -45,7 +45,7 @@ export async function migrate(call: Call): Promise<number> {
     for (const failure of failures) say.error(failure);
     const { written, same, deleted, services, policies, tokens } = copied;
     const note = `Copied ${written} keys, ${services} services, ${policies} policies and ${tokens} tokens; ${same} keys were the same already${deleted === 0 ? "" : `; deleted ${deleted} keys that the source no longer has`}`;
-    answer(call, { ...copied, differences, failures }, { note });
+    printResult(args, { ...copied, differences, failures }, { note });
     return failures.length === 0 ? 0 : 1;
   } catch (cause) {
     if (cause instanceof CommandFailed)
@@ -76,23 +76,23 @@ async function compareDatacenters(from: ConsulClient, to: ConsulClient): Promise
 }
 
 /** Consul's own variables, such as `CONSUL_CACERT`, hold for it. */
-function sourceOf(call: Call, address: string): ConsulClient {
+function sourceOf(args: ParsedArgs, address: string): ConsulClient {
   const flags = new Map([
     ["http-addr", address],
-    ["token", call.one("from-token")],
+    ["token", args.one("from-token")],
   ]);
   return new ConsulClient({ one: (flag) => flags.get(flag), has: () => false });
 }
 
 /** Of several agents, the first that answers. */
-async function destinationOf(call: Call): Promise<ConsulClient> {
-  const { addresses, token, tls, serverName, timeoutMs } = connectionOf(call);
+async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
+  const { addresses, token, tls, serverName, timeoutMs } = connectionOf(args);
   const headers = token === undefined ? {} : { "X-Consul-Token": token };
   const secure = { ...tls, ...(serverName === undefined ? {} : { serverName }) };
   const clientOf = (address: string) => new ConsulClient({ address, headers, tls: secure, query: {} });
   for (const address of addresses.slice(0, -1)) {
     const client = clientOf(address);
-    const answers = client.ask("status/leader", { timeoutMs });
+    const answers = client.request("status/leader", { timeoutMs });
     if (await answers.then(Boolean, () => false)) return client;
   }
   return clientOf(addresses.at(-1) ?? "");

@@ -1,5 +1,5 @@
 import type { ConsulClient } from "../consul-api/client.ts";
-import { CommandFailed, Unreachable } from "../failures.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import type { CopyRecord } from "./copy-record.ts";
 
 /** Konsul, and what is known of the copying. */

@@ -1,5 +1,5 @@
-import { keyPath, shaped, type ConsulClient } from "../consul-api/client.ts";
-import { CommandFailed } from "../failures.ts";
+import { keyPath, requireBody, type ConsulClient } from "../consul-api/client.ts";
+import { CommandFailed } from "../errors.ts";
 
 export interface Pair {
   readonly Key: string;
@@ -31,9 +31,11 @@ export class KeyReader {
 
   async #pair(name: string): Promise<readonly Pair[]> {
     try {
-      const answer = await this.#client.ask(keyPath(name), { expected: [404] });
+      const answer = await this.#client.request(keyPath(name), { expected: [404] });
       const expires = answer.headers.has("x-konsul-expires");
-      return answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value).map((pair) => ({ ...pair, expires }));
+      return answer.status === 404
+        ? []
+        : requireBody<readonly Pair[]>(answer.value).map((pair) => ({ ...pair, expires }));
     } catch (cause) {
       const [start = ""] = PLAIN.exec(name) ?? [];
       if (!(cause instanceof CommandFailed) || start === name) throw cause;
@@ -45,8 +47,8 @@ export class KeyReader {
   async #list(prefix: string): Promise<ReadonlyMap<string, Pair>> {
     const known = this.#listed.get(prefix);
     if (known !== undefined) return known;
-    const answer = await this.#client.ask(keyPath(prefix), { query: { recurse: "" }, expected: [404] });
-    const pairs = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    const answer = await this.#client.request(keyPath(prefix), { query: { recurse: "" }, expected: [404] });
+    const pairs = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
     const odd = new Map(pairs.filter(({ Key }) => PLAIN.exec(Key)?.[0] !== Key).map((pair) => [pair.Key, pair]));
     this.#listed.set(prefix, odd);
     return odd;

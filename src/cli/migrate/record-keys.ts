@@ -1,4 +1,4 @@
-import { keyPath, shaped, type ConsulClient } from "../consul-api/client.ts";
+import { keyPath, requireBody, type ConsulClient } from "../consul-api/client.ts";
 import type { Pair } from "./read-keys.ts";
 
 /** Holds the record of what was copied. A large record continues in `…/1`, `…/2` and so on. */
@@ -68,8 +68,8 @@ export class RecordKeys {
   }
 
   async #get(key: string): Promise<{ readonly text: string; readonly index: number } | undefined> {
-    const answer = await this.#to.ask(keyPath(key), { expected: [404] });
-    const [row] = answer.status === 404 ? [] : shaped<readonly Pair[]>(answer.value);
+    const answer = await this.#to.request(keyPath(key), { expected: [404] });
+    const [row] = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
     return row && { text: Buffer.from(row.Value ?? "", "base64").toString(), index: row.ModifyIndex ?? 0 };
   }
 }

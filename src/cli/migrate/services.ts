@@ -1,4 +1,4 @@
-import { shaped } from "../consul-api/client.ts";
+import { requireBody } from "../consul-api/client.ts";
 import type { Identity, OwnRow, Reason } from "./copy-record.ts";
 import { attempt, noteAll, type Move } from "./move.ts";
 import { Skipped } from "./skipped.ts";
@@ -185,7 +185,7 @@ class ServiceCopier {
 
   async #read<T>(path: string): Promise<T> {
     if (!this.#reads.has(path)) this.#reads.set(path, await this.#move.to.json(path));
-    return shaped(this.#reads.get(path));
+    return requireBody(this.#reads.get(path));
   }
 }
 
@@ -208,10 +208,13 @@ async function registerHere({ to }: Move, service: Service, checks: readonly Che
     ...(isRunnable(check) ? check.Definition : { TTL: PATIENCE }),
   }));
   const { Service: Name, ...fields } = service;
-  await to.ask("agent/service/register", { method: "PUT", body: JSON.stringify({ ...fields, Name, Checks: moved }) });
+  await to.request("agent/service/register", {
+    method: "PUT",
+    body: JSON.stringify({ ...fields, Name, Checks: moved }),
+  });
 }
 
 async function register({ to }: Move, { Node: name, Address, Meta }: Node, rows: object): Promise<void> {
   const body = JSON.stringify({ Node: name, Address, NodeMeta: Meta ?? {}, ...rows });
-  await to.ask("catalog/register", { method: "PUT", body });
+  await to.request("catalog/register", { method: "PUT", body });
 }

@@ -1,12 +1,12 @@
 import { resolve } from "node:path";
-import { VERSION, COMMIT } from "../../base/index.ts";
+import { COMMIT, VERSION } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { toRecord } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { answer, print, text } from "../terminal/output.ts";
-import { timeInName, writeBundle } from "./support-bundle.ts";
+import { print, printResult, text } from "../terminal/output.ts";
+import { fileTimestamp, writeBundle } from "./support-bundle.ts";
 
 const PROFILE_SECONDS_MAX = 60;
 
@@ -22,9 +22,9 @@ const ROUTES: Readonly<Record<string, string>> = {
 };
 
 /** Gathers the state of an agent for its support, without secrets and without values of keys. */
-export async function debug(call: Call): Promise<number> {
-  const seconds = integer(call, "profile", 5, PROFILE_SECONDS_MAX);
-  const client = new Client(call);
+export async function debug(args: ParsedArgs): Promise<number> {
+  const seconds = integer(args, "profile", 5, PROFILE_SECONDS_MAX);
+  const client = new Client(args);
   const files = new Map<string, string>();
   const problems: string[] = [];
   const own = await agentFiles(client, seconds, problems);
@@ -39,11 +39,11 @@ export async function debug(call: Call): Promise<number> {
   }
   if (files.size === 0) throw new CommandFailed(problems[0] ?? "The agent gave nothing");
   if (problems.length > 0) files.set("problems.txt", `${problems.join("\n")}\n`);
-  const out = resolve(call.one("out") ?? `konsul-debug-${timeInName()}.zip`);
+  const out = resolve(args.one("out") ?? `konsul-debug-${fileTimestamp()}.zip`);
   await writeBundle(out, files);
   const parts = [...files.keys()];
-  answer(call, { file: out, parts, problems }, { text: `Wrote ${out}: ${parts.join(", ")}` });
-  if (!call.has("json")) for (const problem of problems) say.error(problem);
+  printResult(args, { file: out, parts, problems }, { text: `Wrote ${out}: ${parts.join(", ")}` });
+  if (!args.has("json")) for (const problem of problems) say.error(problem);
   return problems.length === 0 ? 0 : 1;
 }
 
@@ -78,8 +78,8 @@ function pretty(value: unknown): string {
   return `${JSON.stringify(value, undefined, 2)}\n`;
 }
 
-function integer(call: Call, name: string, otherwise: number, max: number): number {
-  const written = call.one(name);
+function integer(args: ParsedArgs, name: string, otherwise: number, max: number): number {
+  const written = args.one(name);
   if (written === undefined) return otherwise;
   if (!/^\d{1,15}$/.test(written) || Number(written) > max) {
     throw new UsageError(`--${name} must be a whole number from 0 to ${max}: it is "${written}"`);
@@ -88,14 +88,14 @@ function integer(call: Call, name: string, otherwise: number, max: number): numb
 }
 
 /** Prints the log entries of a stopped agent's folder as JSON lines. */
-export async function debugLog(call: Call): Promise<number> {
+export async function debugLog(args: ParsedArgs): Promise<number> {
   const { dumpLog } = await import("../../agent/index.ts");
-  const [folder = ""] = call.positions;
+  const [folder = ""] = args.positionals;
   const dump = {
-    from: integer(call, "from", 0, Number.MAX_SAFE_INTEGER),
-    to: integer(call, "to", Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
-    hasValues: call.has("values"),
-    acceptLoss: call.has("accept-loss"),
+    from: integer(args, "from", 0, Number.MAX_SAFE_INTEGER),
+    to: integer(args, "to", Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
+    hasValues: args.has("values"),
+    acceptLoss: args.has("accept-loss"),
   };
   const dumped = await dumpLog(resolve(folder), dump, (entry) => print(JSON.stringify(entry)));
   if (!dumped.ok) throw new CommandFailed(dumped.error);

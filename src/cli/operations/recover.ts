@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import { inspectDirectory, recoverDirectory, type DirectorySummary } from "../../agent/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { parseJson, readText } from "../given.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { parseJson, readText } from "../input.ts";
 import { say } from "../terminal/messages.ts";
-import { answer, counted, table } from "../terminal/output.ts";
+import { plural, printResult, table } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 
 function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {
@@ -27,8 +27,8 @@ function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {
   };
 }
 
-function trustOf(call: Call): { readonly acceptLoss: boolean } {
-  return { acceptLoss: call.has("accept-loss") };
+function trustOf(args: ParsedArgs): { readonly acceptLoss: boolean } {
+  return { acceptLoss: args.has("accept-loss") };
 }
 
 /**
@@ -40,10 +40,10 @@ function byProgress(a: DirectorySummary, b: DirectorySummary): number {
 }
 
 /** Shows the content of each folder, and recommends the one with the longest log. */
-export async function inspect(call: Call): Promise<number> {
+export async function inspect(args: ParsedArgs): Promise<number> {
   const [good, bad]: [DirectorySummary[], string[]] = [[], []];
-  for (const folder of call.positions) {
-    const found = await inspectDirectory(resolve(folder), trustOf(call));
+  for (const folder of args.positionals) {
+    const found = await inspectDirectory(resolve(folder), trustOf(args));
     if (found.ok) good.push(found.value);
     else bad.push(found.error);
   }
@@ -56,9 +56,9 @@ export async function inspect(call: Call): Promise<number> {
     return `${table(["FIELD", "VALUE"], rows)}\n`;
   });
   const json = { folders: good.map(fieldsOf), problems: bad, best: best?.folder ?? null };
-  answer(call, json, tables.length === 0 ? {} : { text: tables.join("\n") });
-  if (!call.has("json")) {
-    if (best !== undefined && call.positions.length > 1)
+  printResult(args, json, tables.length === 0 ? {} : { text: tables.join("\n") });
+  if (!args.has("json")) {
+    if (best !== undefined && args.positionals.length > 1)
       say.info(`The log in ${best.folder} goes furthest: recover from that one`);
     for (const problem of bad) say.error(problem);
   }
@@ -68,29 +68,29 @@ export async function inspect(call: Call): Promise<number> {
   return bad.length === 0 ? 0 : 1;
 }
 
-export async function recover(call: Call): Promise<number> {
-  const from = call.one("from");
+export async function recover(args: ParsedArgs): Promise<number> {
+  const from = args.one("from");
   if (from === undefined)
     throw new UsageError("--from is missing: the data folder that has the most, as konsul recover inspect says");
-  const to = resolve(call.one("to") ?? `${resolve(from)}.recovered`);
-  const peersFile = call.one("peers");
+  const to = resolve(args.one("to") ?? `${resolve(from)}.recovered`);
+  const peersFile = args.one("peers");
   const peers = peersFile === undefined ? [] : readPeers(peersFile);
   const done = await withProgress(
     () => `Recovering ${from}`,
-    async () => recoverDirectory(resolve(from), to, trustOf(call)),
+    async () => recoverDirectory(resolve(from), to, trustOf(args)),
   );
   if (!done.ok) throw new CommandFailed(done.error);
   const { identity, epoch, lastIndex, commitHint, newIndex, keys, historyProblem } = done.value;
   const json = { ...fieldsOf(done.value), to, new_epoch: epoch.counter, new_index: newIndex };
   const note = [
-    `A cluster of one, node ${identity.nodeId}, in epoch ${epoch.counter}, with ${counted(keys, "key")}.`,
+    `A cluster of one, node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
     `Entries up to ${commitHint} were surely committed. Entries up to ${lastIndex} count as committed now.`,
     "Writes that only the lost nodes had are lost.",
     ...(historyProblem === undefined ? [] : [`Old values of keys are not taken over: ${historyProblem}`]),
     `Start this node with the settings it had and --data-dir ${to}; the others join it with EMPTY data folders.`,
     ...peers.map((peer) => `May join: ${peer}`),
   ];
-  return answer(call, json, { text: to, note });
+  return printResult(args, json, { text: to, note });
 }
 
 /** HashiCorp's file lists the next voters. Here it is a list of nodes that may join. */

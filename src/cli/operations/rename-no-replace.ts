@@ -1,5 +1,5 @@
 import { existsSync, linkSync, renameSync } from "node:fs";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 
 /**
  * Gives a finished file its name, without overwriting another file: making a link fails if the name exists. On file

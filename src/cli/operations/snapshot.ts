@@ -3,32 +3,32 @@ import { inspectBackup, type BackupSummary, type LeftOut } from "../../app/index
 import { messageOf } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { toFields } from "../agent-api/json-record.ts";
-import { writeChecked } from "../checked-file.ts";
-import type { Call } from "../command.ts";
-import { CommandFailed } from "../failures.ts";
-import { fileNamed, keptInput, streamOf } from "../given.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
+import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
 import { say } from "../terminal/messages.ts";
-import { answer, counted, fieldTable } from "../terminal/output.ts";
+import { fieldTable, plural, printResult } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
 import { write } from "../terminal/standard-output.ts";
+import { writeVerified } from "../verified-file.ts";
 import { renameNoReplace } from "./rename-no-replace.ts";
 
-export async function save(call: Call): Promise<number> {
-  const [file = ""] = call.positions;
-  const path = call.has("stale") ? "/snapshot?stale" : "/snapshot";
+export async function save(args: ParsedArgs): Promise<number> {
+  const [file = ""] = args.positionals;
+  const path = args.has("stale") ? "/snapshot?stale" : "/snapshot";
   let size = 0;
   const chunks = (async function* measured(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of new Client(call).download(path)) {
+    for await (const chunk of new Client(args).download(path)) {
       size += chunk.length;
       yield chunk;
     }
   })();
   const saved = async (): Promise<BackupSummary> => (file === "-" ? stream(chunks) : saveTo(file, chunks));
   const summary = await withProgress(() => `Saving the backup: ${sizeText(size)}`, saved);
-  if (call.has("quiet")) return 0;
-  if (file !== "-") return show(call, summary, `Saved ${file}`);
+  if (args.has("quiet")) return 0;
+  if (file !== "-") return show(args, summary, `Saved ${file}`);
   // Standard output carries the backup, so the summary goes to standard error.
-  say.info(call.has("json") ? JSON.stringify(fieldsOf(summary)) : fieldTable(fieldsOf(summary)));
+  say.info(args.has("json") ? JSON.stringify(fieldsOf(summary)) : fieldTable(fieldsOf(summary)));
   return 0;
 }
 
@@ -48,45 +48,46 @@ async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary>
 /** The file is there only once it was read back and found whole. */
 async function saveTo(file: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
   if (existsSync(file)) throw new CommandFailed(`${file} exists already, and is not overwritten: name another file`);
-  return writeChecked(file, chunks, { check: read, name: renameNoReplace });
+  return writeVerified(file, chunks, { check: read, name: renameNoReplace });
 }
 
-export async function inspect(call: Call): Promise<number> {
-  const [given = ""] = call.positions;
-  return show(call, await read(given), `${given === "-" ? "The backup" : given} is whole`);
+export async function inspect(args: ParsedArgs): Promise<number> {
+  const [given = ""] = args.positionals;
+  return show(args, await read(given), `${given === "-" ? "The backup" : given} is whole`);
 }
 
 /** Checks the whole backup before sending it. */
-export async function restore(call: Call): Promise<number> {
-  const [given = ""] = call.positions;
-  const { file, remove } = given === "-" ? await keptInput(given) : { file: fileNamed(given), remove: () => undefined };
+export async function restore(args: ParsedArgs): Promise<number> {
+  const [given = ""] = args.positionals;
+  const { file, remove } =
+    given === "-" ? await spoolToTempFile(given) : { file: inputFileName(given), remove: () => undefined };
   try {
     const summary = await withProgress(
       () => "Checking the backup",
       async () => read(file),
     );
-    if (call.has("dry-run")) {
-      const changes = await new Client(call).upload("PUT", "/snapshot?check", Bun.file(file));
-      const counts = `${counted(changes["returning"], "key")} would come back or change, ${counted(changes["vanishing"], "key")} would go`;
+    if (args.has("dry-run")) {
+      const changes = await new Client(args).upload("PUT", "/snapshot?check", Bun.file(file));
+      const counts = `${plural(changes["returning"], "key")} would come back or change, ${plural(changes["vanishing"], "key")} would go`;
       const rights = rightsOf(toFields(changes["after"]), "would take the place of the present ones");
-      return answer(call, changes, {
+      return printResult(args, changes, {
         text: `${counts}${rights}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
       });
     }
-    if (!call.has("yes")) {
+    if (!args.has("yes")) {
       throw new CommandFailed(
-        `This replaces ALL data of the cluster by the ${counted(summary.keys, "key")} and ${counted(summary.services, "service")} of ${summary.takenAt}, ` +
+        `This replaces ALL data of the cluster by the ${plural(summary.keys, "key")} and ${plural(summary.services, "service")} of ${summary.takenAt}, ` +
           "ends all sessions, and brings back the access tokens of that time. Say --yes if that is what you want",
       );
     }
     const backup = Bun.file(file);
     const body = await withProgress(
-      () => `Restoring ${sizeText(backup.size)}, ${counted(summary.keys, "key")}`,
-      async () => new Client(call).upload("PUT", "/snapshot", backup),
+      () => `Restoring ${sizeText(backup.size)}, ${plural(summary.keys, "key")}`,
+      async () => new Client(args).upload("PUT", "/snapshot", backup),
     );
-    const note = `Restored ${counted(body["keys"], "key")} and ${counted(body["services"], "service")}`;
+    const note = `Restored ${plural(body["keys"], "key")} and ${plural(body["services"], "service")}`;
     const rights = rightsOf(body, "took the place of the former ones");
-    return answer(call, body, { note: `${note}${rights}${lostToken(body)}${leftOutLines(body)}` });
+    return printResult(args, body, { note: `${note}${rights}${lostToken(body)}${leftOutLines(body)}` });
   } finally {
     remove();
   }
@@ -95,7 +96,7 @@ export async function restore(call: Call): Promise<number> {
 /** Empty without access control. */
 function rightsOf({ tokens, policies }: Readonly<Record<string, unknown>>, did: string): string {
   if (!Number(tokens) && !Number(policies)) return "";
-  return `; ${counted(tokens, "token")} and ${counted(policies, "policy", "policies")} ${did}`;
+  return `; ${plural(tokens, "token")} and ${plural(policies, "policy", "policies")} ${did}`;
 }
 
 /** Releases before 0.3.0 do not tell. */
@@ -105,7 +106,7 @@ function lostToken({ token_stays: stays }: Readonly<Record<string, unknown>>): s
 }
 
 async function read(given: string): Promise<BackupSummary> {
-  return check(streamOf(given), given);
+  return check(streamInput(given), given);
 }
 
 /** @throws CommandFailed */
@@ -118,9 +119,9 @@ async function check(chunks: AsyncIterable<Uint8Array>, name: string): Promise<B
   }
 }
 
-function show(call: Call, summary: BackupSummary, note: string): number {
+function show(args: ParsedArgs, summary: BackupSummary, note: string): number {
   const fields = fieldsOf(summary);
-  return answer(call, fields, { note, text: fieldTable(fields) });
+  return printResult(args, fields, { note, text: fieldTable(fields) });
 }
 
 function fieldsOf(summary: BackupSummary): Readonly<Record<string, unknown>> {
@@ -156,7 +157,7 @@ export function leftOutLines({ left_out: leftOut }: Readonly<Record<string, unkn
     if (!Array.isArray(names) || names.length === 0) return "";
     const shown = names.slice(0, NAMES_SHOWN).map((name) => JSON.stringify(name));
     const more = Number(count) > shown.length ? ", …" : "";
-    return `\nLeft out: ${counted(count, unit)} ${reason}: ${shown.join(", ")}${more}`;
+    return `\nLeft out: ${plural(count, unit)} ${reason}: ${shown.join(", ")}${more}`;
   });
   return lines.join("");
 }

@@ -1,8 +1,8 @@
-import { messageOf } from "../../base/index.ts";
 import { strToU8, zipSync } from "fflate";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { CommandFailed } from "../failures.ts";
+import { messageOf } from "../../base/index.ts";
+import { CommandFailed } from "../errors.ts";
 
 type Files = ReadonlyMap<string, string>;
 
@@ -40,6 +40,6 @@ function within<T>(folder: string, files: Files, body: (text: string) => T): Rec
 }
 
 /** The time of now as a part of a file's name. */
-export function timeInName(): string {
+export function fileTimestamp(): string {
   return new Date().toISOString().replaceAll(/[:-]|\.\d+/g, "");
 }

@@ -1,10 +1,10 @@
 import { printable } from "../../base/index.ts";
-import type { Call } from "../command.ts";
+import type { ParsedArgs } from "../command.ts";
 import { paint, paintState } from "./colours.ts";
 import { say } from "./messages.ts";
 
 /** How an answer reads for people. */
-export interface Plain {
+export interface TextOutput {
   /** The data that the command was asked for: standard output. */
   readonly text?: string;
   /** Messages about the work that the command did: standard error. */
@@ -15,8 +15,8 @@ export interface Plain {
  * Prints an answer as text for people, or with `--json` as JSON. Bytes are the agent's own JSON and stay unchanged, so
  * that numbers keep all digits.
  */
-export function answer(call: Call, json: unknown, { text: shown, note }: Plain): number {
-  if (call.has("json")) {
+export function printResult(args: ParsedArgs, json: unknown, { text: shown, note }: TextOutput): number {
+  if (args.has("json")) {
     print(json instanceof Uint8Array ? new TextDecoder().decode(json) : JSON.stringify(json, undefined, 2));
     return 0;
   }
@@ -26,9 +26,9 @@ export function answer(call: Call, json: unknown, { text: shown, note }: Plain):
 }
 
 /** Says what an agent answered to a change, and the name of what was changed. */
-export function confirm(call: Call, body: Readonly<Record<string, unknown>>): number {
+export function printConfirmation(args: ParsedArgs, body: Readonly<Record<string, unknown>>): number {
   const name = body["name"] ?? body["accessor_id"] ?? body["node_id"];
-  return answer(call, body, { note: `${text(body["message"])}${name === undefined ? "" : ` ${text(name)}`}` });
+  return printResult(args, body, { note: `${text(body["message"])}${name === undefined ? "" : ` ${text(name)}`}` });
 }
 
 /** Data goes to standard output, with one line end. */
@@ -67,7 +67,7 @@ export function text(value: unknown): string {
 }
 
 /** `1 voter`, `3 voters`. */
-export function counted(count: unknown, one: string, many = `${one}s`): string {
+export function plural(count: unknown, one: string, many = `${one}s`): string {
   return `${text(count)} ${count === 1 ? one : many}`;
 }
 

@@ -1,15 +1,15 @@
 import { createInterface } from "node:readline";
-import type { Call } from "../command.ts";
-import { CommandFailed } from "../failures.ts";
+import type { ParsedArgs } from "../command.ts";
+import { CommandFailed } from "../errors.ts";
 
 /** Whether to ask before destroying data. A redirected stream is the sign of a script, which must not be held up. */
-export function mustAsk(call: Call): boolean {
+export function shouldPrompt(args: ParsedArgs): boolean {
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
-  return isTerminal && !call.has("yes") && !call.has("dry-run");
+  return isTerminal && !args.has("yes") && !args.has("dry-run");
 }
 
 /** Returns if the user agrees. @throws CommandFailed */
-export async function askToGoOn(question: string): Promise<void> {
+export async function confirmOrCancel(question: string): Promise<void> {
   process.stderr.write(`${question} [y/N] `);
   const lines = createInterface({ input: process.stdin, terminal: false });
   const first = await lines[Symbol.asyncIterator]().next();

@@ -1,7 +1,7 @@
 import { say } from "./messages.ts";
 
 /** Ends the process when standard output takes no more: its reader has ended, or the disk is full. */
-export function endWhenOutputFails(): void {
+export function exitOnOutputError(): void {
   process.stdout.on("error", (cause: Error) => {
     // A reader such as `head` closes the pipe when it has enough. That is no failure.
     if (!("code" in cause) || cause.code !== "EPIPE") say.error(`Cannot write to standard output: ${cause.message}`);

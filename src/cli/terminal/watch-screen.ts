@@ -1,4 +1,4 @@
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 import { say } from "./messages.ts";
 
 const HOME = "\u001B[H";

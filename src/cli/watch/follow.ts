@@ -1,11 +1,11 @@
+import { readFileSync } from "node:fs";
 import { distinct, follow as followQuery, followPrefix, KonsulError, type Reply } from "../../client/index.ts";
-import { explained, type Client } from "../agent-api/client.ts";
-import { CommandFailed } from "../failures.ts";
+import { toCommandError, type Client } from "../agent-api/client.ts";
+import { CommandFailed, unreadable } from "../errors.ts";
 import { lineOf, toEntry } from "../kv/entry.ts";
 import { say } from "../terminal/messages.ts";
-import { followFile } from "./file-source.ts";
+import { checkAclFiltering } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";
-import { visible } from "./visible.ts";
 
 /**
  * The present state, then every later one. States in quick succession may be skipped. `isPolled`: reads do not block,
@@ -21,7 +21,7 @@ export async function* follow(client: Client, source: Source, isPolled = false):
   } catch (cause) {
     // Consul's API gives its reasons as plain text.
     const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details.text : undefined;
-    throw typeof text === "string" ? new CommandFailed(text) : explained(cause);
+    throw typeof text === "string" ? new CommandFailed(text) : toCommandError(cause);
   }
 }
 
@@ -30,7 +30,7 @@ async function* states(client: Client, source: RemoteSource, isPolled: boolean):
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     const read = async (reply: Reply): Promise<{ state: State }> => {
       if (reply.status === 404) return { state: { isThere: false, bytes: new Uint8Array() } };
-      const bytes = source.kind === "catalog" ? await visible(client, source.path, reply) : reply.bytes;
+      const bytes = source.kind === "catalog" ? await checkAclFiltering(client, source.path, reply) : reply.bytes;
       return { state: { isThere: true, bytes } };
     };
     yield* followQuery(client.transport, { ...settings, path: pathOf(source), read });
@@ -45,5 +45,29 @@ async function* states(client: Client, source: RemoteSource, isPolled: boolean):
 }
 
 function tellWaiting(error: KonsulError): void {
-  say.info(`${explained(error).message}. Waiting until it responds`);
+  say.info(`${toCommandError(error).message}. Waiting until it responds`);
+}
+
+const POLL_MS = 1000;
+
+/**
+ * The present content of a file, then every later one. A file that vanishes keeps its last content: many programs
+ * remove a file before they write it again. @throws CommandFailed if it cannot be read at first
+ */
+export async function* followFile(path: string): AsyncGenerator<State> {
+  let last: Buffer | undefined;
+  for (let hasSaid = false; ;) {
+    try {
+      const bytes = readFileSync(path);
+      const isNew = last?.equals(bytes) !== true;
+      [last, hasSaid] = [bytes, false];
+      if (isNew) yield { isThere: true, bytes };
+    } catch (cause) {
+      const failure = unreadable(path, cause);
+      if (last === undefined) throw failure;
+      if (!hasSaid) say.info(`${failure.message}. Its last content stays in use`);
+      hasSaid = true;
+    }
+    await Bun.sleep(POLL_MS);
+  }
 }

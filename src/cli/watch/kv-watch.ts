@@ -1,22 +1,22 @@
 import { followEvents, type ServerEvent } from "../../client/index.ts";
-import { Client, explaining } from "../agent-api/client.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import { Client, withCommandErrors } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { text } from "../terminal/output.ts";
 import { write } from "../terminal/standard-output.ts";
 
 /** Prints changes until it is interrupted. After a broken connection it continues where it stopped. */
-export async function watch(call: Call): Promise<number> {
-  const [key] = call.positions;
-  const prefix = call.one("prefix");
+export async function watch(args: ParsedArgs): Promise<number> {
+  const [key] = args.positionals;
+  const prefix = args.one("prefix");
   if ((key === undefined) === (prefix === undefined)) throw new UsageError("Give a KEY, or --prefix PREFIX");
   const scope = key === undefined ? { prefix: prefix ?? "" } : { key };
-  const client = new Client(call);
+  const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
-  for await (const event of explaining(followEvents(client.transport, { scope, onError: tellEnded })))
-    await show(call, event);
+  for await (const event of withCommandErrors(followEvents(client.transport, { scope, onError: tellEnded })))
+    await show(args, event);
   return 0;
 }
 
@@ -25,8 +25,8 @@ function tellEnded(): void {
 }
 
 /** Resolves when the line is taken. Until then changes wait in the agent's bounded window, not in this process. */
-async function show(call: Call, { name, id, data }: ServerEvent): Promise<void> {
-  if (call.has("json")) await write(`${JSON.stringify({ event: name, id, ...data })}\n`);
+async function show(args: ParsedArgs, { name, id, data }: ServerEvent): Promise<void> {
+  if (args.has("json")) await write(`${JSON.stringify({ event: name, id, ...data })}\n`);
   else if (name === "put") await write(`put ${text(data["key"])} ${text(data["value"] ?? data["value_base64"])}\n`);
   else if (name === "delete") await write(`delete ${text(data["key"])}\n`);
   else say.info(`${name}: ${text(data["message"] ?? "changes were missed, read the keys again")}`);

@@ -1,5 +1,8 @@
-import { isMarked, mark, unmark } from "./reload-mark.ts";
-import { pauseAfter, type RunCommand } from "./run-on-change.ts";
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { messageOf } from "../../base/index.ts";
+import { say } from "../terminal/messages.ts";
+import { backoffMs, type RunCommand } from "./run-on-change.ts";
 
 /** A command, and the new files for which it has not succeeded yet. */
 interface Owed {
@@ -43,7 +46,7 @@ export class Reloads {
         for (const output of owed.outputs) unmark(output);
       } else {
         owed.failures += 1;
-        owed.dueAt = performance.now() + pauseAfter(owed.failures);
+        owed.dueAt = performance.now() + backoffMs(owed.failures);
       }
     }
     return [...this.#owed.values()].at(-1)?.code ?? 0;
@@ -53,5 +56,37 @@ export class Reloads {
   get pauseMs(): number | undefined {
     const times = [...this.#owed.values()].map(({ dueAt }) => dueAt);
     return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - performance.now());
+  }
+}
+
+/**
+ * An empty file beside an output: its reload has not succeeded yet. So the next process makes up for it, however this
+ * one ends.
+ */
+function markOf(output: string): string {
+  return join(dirname(output), `.${basename(output)}.reload`);
+}
+
+export function isMarked(output: string): boolean {
+  return existsSync(markOf(output));
+}
+
+export function mark(output: string): void {
+  // Beside a device or pipe there is no place for files.
+  if (statSync(output, { throwIfNoEntry: false })?.isFile() === false) return;
+  try {
+    mkdirSync(dirname(output), { recursive: true });
+    writeFileSync(markOf(output), "");
+  } catch (cause) {
+    const reason = messageOf(cause);
+    say.info(`If the command for ${output} fails, the next start will not know it: ${reason}`);
+  }
+}
+
+export function unmark(output: string): void {
+  try {
+    rmSync(markOf(output), { force: true });
+  } catch {
+    // Where no file can be made, there is none.
   }
 }

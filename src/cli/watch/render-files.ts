@@ -1,6 +1,6 @@
 import type { Client } from "../agent-api/client.ts";
-import { CommandFailed, UsageError } from "../failures.ts";
-import { readText } from "../given.ts";
+import { CommandFailed, UsageError } from "../errors.ts";
+import { readText } from "../input.ts";
 import { isTooDeep } from "../template/calls.ts";
 import { evaluate } from "../template/evaluate.ts";
 import { refusalOf } from "../template/functions.ts";
@@ -8,14 +8,13 @@ import { parseTemplate } from "../template/parse.ts";
 import { TemplateError, type Template } from "../template/syntax.ts";
 import { toBytes } from "../template/text.ts";
 import { say } from "../terminal/messages.ts";
-import { KnownStates, type Calm } from "./known-states.ts";
-import { unmark } from "./reload-mark.ts";
-import { Reloads } from "./reloads.ts";
+import { Reloads, unmark } from "./reloads.ts";
 import { hasContent, replace } from "./replace-file.ts";
 import type { RunCommand } from "./run-on-change.ts";
+import { SourceCache, type Debounce } from "./source-cache.ts";
 
 /** Changes that belong together come one after the other: a file is made once for all of them. */
-const CALM: Calm = { leastMs: 100, mostMs: 100 };
+const CALM: Debounce = { leastMs: 100, mostMs: 100 };
 
 /** A file that is made from a template. */
 export interface Target {
@@ -36,7 +35,7 @@ export function targetOf(written: string): Target {
 interface How {
   /** Ends when all files are made. */
   readonly isOnce: boolean;
-  readonly calm: Calm | undefined;
+  readonly calm: Debounce | undefined;
   readonly run: RunCommand;
 }
 
@@ -44,7 +43,7 @@ interface How {
 export async function renderFiles(client: Client, targets: readonly Target[], how: How): Promise<number> {
   const { isOnce, calm = CALM, run } = how;
   const templates = targets.map((target) => ({ target, template: parsed(target.input) }));
-  const known = new KnownStates(client);
+  const known = new SourceCache(client);
   const reloads = new Reloads(run);
   let said: ReadonlySet<string> = new Set();
   for (;;) {
@@ -74,7 +73,7 @@ function deliver({ output, command }: Target, bytes: Uint8Array, reloads: Reload
 }
 
 /** The file, or the names of what it needs and is missing. Without names, something is not known yet. */
-function render(template: Template, input: string, known: KnownStates): Uint8Array | readonly string[] {
+function render(template: Template, input: string, known: SourceCache): Uint8Array | readonly string[] {
   const missing: string[] = [];
   let isKnown = true;
   let text = "";

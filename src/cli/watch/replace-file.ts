@@ -12,7 +12,7 @@ import {
   type Stats,
 } from "node:fs";
 import { dirname } from "node:path";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 
 export function hasContent(output: string, bytes: Uint8Array): boolean {
   const isFile = statSync(output, { throwIfNoEntry: false })?.isFile() === true;

@@ -1,11 +1,11 @@
-import { messageOf } from "../../base/index.ts";
 import { constants } from "node:os";
+import { messageOf } from "../../base/index.ts";
 import { say } from "../terminal/messages.ts";
 
 const NOT_FOUND_CODE = 127;
 
 /** The pause before a command that failed runs again: a second, then twice as long each time, up to a minute. */
-export function pauseAfter(failures: number): number {
+export function backoffMs(failures: number): number {
   return Math.min(1000 * 2 ** (failures - 1), 60_000);
 }
 

@@ -1,39 +1,39 @@
-import { Client } from "../agent-api/client.ts";
 import { parseDuration } from "../../config/index.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
+import { Client } from "../agent-api/client.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { write } from "../terminal/standard-output.ts";
-import { KnownStates, type Calm } from "./known-states.ts";
 import { renderFiles, targetOf } from "./render-files.ts";
-import { commandRunner, pauseAfter } from "./run-on-change.ts";
+import { backoffMs, commandRunner } from "./run-on-change.ts";
+import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
-const AT_ONCE: Calm = { leastMs: 0, mostMs: 0 };
+const AT_ONCE: Debounce = { leastMs: 0, mostMs: 0 };
 
 /**
  * Runs a command with the present state of a source, and again after each change. Or keeps files up to date that are
  * made from templates.
  */
-export async function watch(call: Call): Promise<number> {
-  const templates = call.all("template");
-  const sources = sourcesOf(call);
+export async function watch(args: ParsedArgs): Promise<number> {
+  const templates = args.all("template");
+  const sources = sourcesOf(args);
   const [source] = sources;
   if (sources.length + Math.min(1, templates.length) !== 1)
     throw new UsageError("Give one of --key KEY, --prefix PREFIX, --service NAME, --services, or --template");
-  const calm = calmOf(call.one("wait"));
+  const calm = calmOf(args.one("wait"));
   if (calm !== undefined && templates.length === 0) throw new UsageError("--wait goes with --template");
-  const client = new Client(call);
+  const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
-  if (source !== undefined) return watchSource(call, client, source);
-  if (call.positions.length > 0)
+  if (source !== undefined) return watchSource(args, client, source);
+  if (args.positionals.length > 0)
     throw new UsageError("A command stands in --template IN:OUT:COMMAND, as each file may have its own");
-  return renderFiles(client, templates.map(targetOf), { isOnce: call.has("once"), calm, run: commandRunner() });
+  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), calm, run: commandRunner() });
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
-function calmOf(written: string | undefined): Calm | undefined {
+function calmOf(written: string | undefined): Debounce | undefined {
   if (written === undefined) return undefined;
   const [least, most, ...more] = written.split(":").map(parseDuration);
   if (least?.ok !== true || most?.ok === false || more.length > 0)
@@ -43,13 +43,13 @@ function calmOf(written: string | undefined): Calm | undefined {
   return { leastMs: least.value, mostMs };
 }
 
-function sourcesOf(call: Call): readonly Source[] {
-  const [key, prefix, service] = [call.one("key"), call.one("prefix"), call.one("service")];
+function sourcesOf(args: ParsedArgs): readonly Source[] {
+  const [key, prefix, service] = [args.one("key"), args.one("prefix"), args.one("service")];
   return [
     ...(key === undefined ? [] : [{ kind: "key", key } as const]),
     ...(prefix === undefined ? [] : [{ kind: "prefix", prefix } as const]),
-    ...(service === undefined ? [] : [{ kind: "service", name: service, isPassing: call.has("passing") } as const]),
-    ...(call.has("services") ? [{ kind: "services" } as const] : []),
+    ...(service === undefined ? [] : [{ kind: "service", name: service, isPassing: args.has("passing") } as const]),
+    ...(args.has("services") ? [{ kind: "services" } as const] : []),
   ];
 }
 
@@ -57,8 +57,8 @@ function sourcesOf(call: Call): readonly Source[] {
  * While the command runs, changes gather: it is called next with the newest state. A command that fails is called again
  * with the same state.
  */
-async function watchSource(call: Call, client: Client, source: Source): Promise<number> {
-  const [run, known] = [commandRunner(), new KnownStates(client)];
+async function watchSource(args: ParsedArgs, client: Client, source: Source): Promise<number> {
+  const [run, known] = [commandRunner(), new SourceCache(client)];
   let seen: State | undefined;
   for (let failures = 0; ;) {
     const state = known.get(source);
@@ -67,12 +67,12 @@ async function watchSource(call: Call, client: Client, source: Source): Promise<
       say.info(`There is no ${nameOf(source)}: waiting for it`);
       failures = 0;
     } else if (state?.isThere === true && (state !== seen || failures > 0)) {
-      const code = call.positions.length === 0 ? await print(state.bytes) : await run(call.positions, state.bytes);
-      if (call.has("once")) return code;
+      const code = args.positionals.length === 0 ? await print(state.bytes) : await run(args.positionals, state.bytes);
+      if (args.has("once")) return code;
       failures = code === 0 ? 0 : failures + 1;
     }
     seen = state;
-    await known.changed(AT_ONCE, failures === 0 ? undefined : pauseAfter(failures));
+    await known.changed(AT_ONCE, failures === 0 ? undefined : backoffMs(failures));
   }
 }
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { parse } from "yaml";
 import { Client } from "../../../src/cli/agent-api/client.ts";
-import { Call } from "../../../src/cli/command.ts";
+import { ParsedArgs } from "../../../src/cli/command.ts";
 import { evaluate } from "../../../src/cli/template/evaluate.ts";
 import { refusalOf } from "../../../src/cli/template/functions.ts";
 import { parseTemplate } from "../../../src/cli/template/parse.ts";
@@ -30,7 +30,7 @@ function renderer(url: string, token = "") {
     ["http-addr", [url]],
     ["token", [token]],
   ]);
-  const client = new Client(new Call([], flags));
+  const client = new Client(new ParsedArgs([], flags));
   const states = new Map<string, State | undefined>();
   return async (template: string) => rendered(template, client, states);
 }

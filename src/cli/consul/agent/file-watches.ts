@@ -51,7 +51,7 @@ async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, h
   };
   const news = newsOf(watch, async (path, query) => {
     try {
-      return await client.ask(path, { query, expected: [404] });
+      return await client.request(path, { query, expected: [404] });
     } catch (cause) {
       // The agent has just started, or its cluster has no leader.
       if (cause instanceof Unreachable) await Bun.sleep(RETRY_MS);

@@ -1,9 +1,9 @@
-import { messageOf } from "../../../base/index.ts";
 import { appendFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
-import { fromSystem } from "../../index.ts";
-import { problem } from "../output.ts";
+import { messageOf } from "../../../base/index.ts";
 import type { Settings } from "../../../config/consul/index.ts";
+import { readOrFail } from "../../index.ts";
+import { problem } from "../output.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -46,7 +46,7 @@ export class LogFile {
     const isFolder = path.endsWith("/") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     this.#path = isFolder ? join(path, "consul.log") : path;
     this.#limits = limits;
-    fromSystem(this.#path, () => {
+    readOrFail(this.#path, () => {
       mkdirSync(dirname(this.#path), { recursive: true });
       this.#open();
     });

@@ -1,6 +1,6 @@
-import type { Config } from "../../../config/index.ts";
-import { keepLoopbackDirect, type Target } from "../../index.ts";
 import { bracketed } from "../../../config/consul/index.ts";
+import type { Config } from "../../../config/index.ts";
+import { bypassProxyForLoopback, type Target } from "../../index.ts";
 
 const EVERYWHERE: ReadonlyMap<string, string> = new Map([
   ["0.0.0.0", "127.0.0.1"],
@@ -17,7 +17,7 @@ export class OwnApi {
   constructor({ hosts, port, tls, acl }: Config) {
     const first = hosts.find((one) => one.startsWith("127.")) ?? hosts[0] ?? "127.0.0.1";
     const host = EVERYWHERE.get(first) ?? first;
-    keepLoopbackDirect([host]);
+    bypassProxyForLoopback([host]);
     this.url = `${tls.isEnabled ? "https" : "http"}://${bracketed(host)}:${port}`;
     this.firstToken = acl.initialManagementToken;
     const { certFile, keyFile } = tls;

@@ -19,7 +19,7 @@ export function unreadable(file: string, cause: unknown): CommandFailed {
 }
 
 /** What the system gives for a file or folder. @throws CommandFailed that names it and the cause */
-export function fromSystem<T>(file: string, read: () => T): T {
+export function readOrFail<T>(file: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
@@ -28,7 +28,7 @@ export function fromSystem<T>(file: string, read: () => T): T {
 }
 
 /** The content that a reader of `src/config` gives. @throws CommandFailed */
-export function fromFile<T>(read: Result<T, string>): T {
+export function valueOrFail<T>(read: Result<T, string>): T {
   if (read.ok) return read.value;
   throw new CommandFailed(read.error);
 }

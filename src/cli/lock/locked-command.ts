@@ -1,6 +1,9 @@
+import { readdirSync, readFileSync } from "node:fs";
 import { messageOf } from "../../base/index.ts";
+import type { KeptSession } from "../../client/index.ts";
+import { CommandFailed } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { processesWith } from "./marked-processes.ts";
+import type { StopTimes } from "./stop-times.ts";
 
 const NOT_FOUND_CODE = 127;
 const LOOK_MS = 50;
@@ -39,7 +42,7 @@ interface HeldTerms {
 type Guard = Bun.Subprocess<"pipe"> | undefined;
 
 /** A command that works under a lock, with all processes that it starts. */
-export class HeldCommand {
+export class LockedCommand {
   readonly #child: Bun.Subprocess;
   readonly #guard: Guard;
   /**
@@ -53,11 +56,14 @@ export class HeldCommand {
   }
 
   /** Gives the exit code of a command that cannot be run. */
-  static start(command: readonly string[], { session, environment, hasInput = true }: HeldTerms): HeldCommand | number {
+  static start(
+    command: readonly string[],
+    { session, environment, hasInput = true }: HeldTerms,
+  ): LockedCommand | number {
     const [name, value] = [`KONSUL_LOCK_${session.replaceAll("-", "_")}`, "held"];
     const mark = `${name}=${value}`;
     const guard = guardOf(mark);
-    const started: HeldCommand[] = [];
+    const started: LockedCommand[] = [];
     // Before the command is there: a signal that comes while it starts must not end this process alone.
     for (const signal of PASSED_ON) process.on(signal, () => started[0]?.passOn(signal));
     try {
@@ -67,7 +73,7 @@ export class HeldCommand {
         stdout: "inherit",
         stderr: "inherit",
       });
-      const held = new HeldCommand(child, guard, mark);
+      const held = new LockedCommand(child, guard, mark);
       started.push(held);
       return held;
     } catch (cause) {
@@ -136,4 +142,60 @@ function tell(pid: number, signal: NodeJS.Signals): void {
   } catch {
     // It has just ended.
   }
+}
+
+/**
+ * Finds the processes that have this variable, `NAME=VALUE`, in their environment. Child processes inherit it, and keep
+ * it when their parent ends. Without /proc the result is empty.
+ */
+export function processesWith(variable: string): readonly number[] {
+  let names: readonly string[];
+  try {
+    names = readdirSync("/proc");
+  } catch {
+    return [];
+  }
+  return names.filter((name) => /^\d+$/.test(name) && environmentOf(name).includes(variable)).map(Number);
+}
+
+/** The environment of a process; empty if it belongs to another user or has ended. */
+function environmentOf(pid: string): readonly string[] {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0");
+  } catch {
+    return [];
+  }
+}
+
+interface HeldLock {
+  readonly key: string;
+  readonly session: KeptSession;
+  readonly times: StopTimes;
+  /**
+   * Resolves with the reason when the key no longer names the session. It may also resolve once the command has ended.
+   */
+  readonly untilTakenAway: (command: LockedCommand) => Promise<string>;
+  readonly hasInput?: boolean;
+}
+
+/**
+ * Runs a command under a lock, and stops it as soon as the lock may be lost. Gives its exit code. @throws CommandFailed
+ * if it was stopped
+ */
+export async function runUnderLock(
+  command: readonly string[],
+  environment: Readonly<Record<string, string>>,
+  { key, session, times, untilTakenAway, hasInput = true }: HeldLock,
+): Promise<number> {
+  const held = LockedCommand.start(command, { session: session.id, environment, hasInput });
+  if (typeof held === "number") return held;
+  const lost = Promise.race([
+    session.lost.then((reason) => ({ reason, graceMs: times.silentGraceMs })),
+    untilTakenAway(held).then((reason) => ({ reason, graceMs: times.takenGraceMs })),
+  ]);
+  const end = await Promise.race([held.ended(times.silentGraceMs), lost]);
+  if (typeof end === "number") return end;
+  say.warn(`The lock ${key} is lost: ${end.reason}. Stopping the command`);
+  await held.stop(end.graceMs);
+  throw new CommandFailed(`The lock ${key} was lost while the command ran: it was stopped`);
 }

@@ -1,36 +1,36 @@
 import { closeSync, createReadStream, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isObject, parseHcl, plainObject, messageOf } from "../base/index.ts";
+import { isObject, messageOf, parseHcl, plainObject } from "../base/index.ts";
 import { decodeText, readTextFile } from "../config/index.ts";
-import { CommandFailed, fromFile, unreadable } from "./failures.ts";
+import { CommandFailed, unreadable, valueOrFail } from "./errors.ts";
 
 // Inputs that a command line names: `-` is standard input, and `@FILE` is FILE, in every command.
 
 const STANDARD_INPUT = 0;
 
 /** The name of the given file: `@FILE` means FILE, unless a file with the name `@FILE` exists. */
-export function fileNamed(given: string): string {
+export function inputFileName(given: string): string {
   return given.startsWith("@") && !existsSync(given) ? given.slice(1) : given;
 }
 
 /** @throws CommandFailed */
 export function readBytes(given: string): Uint8Array {
   try {
-    return readFileSync(given === "-" ? STANDARD_INPUT : fileNamed(given));
+    return readFileSync(given === "-" ? STANDARD_INPUT : inputFileName(given));
   } catch (cause) {
-    throw unreadable(given === "-" ? "standard input" : fileNamed(given), cause);
+    throw unreadable(given === "-" ? "standard input" : inputFileName(given), cause);
   }
 }
 
 /** For readers that take a path. */
-export function pathOf(given: string): string {
-  return given === "-" ? "/dev/stdin" : fileNamed(given);
+export function inputPath(given: string): string {
+  return given === "-" ? "/dev/stdin" : inputFileName(given);
 }
 
 /** The text of a file, however it was saved. @throws CommandFailed */
 export function readText(given: string): string {
-  return given === "-" ? textOfInput() : fromFile(readTextFile(fileNamed(given)));
+  return given === "-" ? textOfInput() : valueOrFail(readTextFile(inputFileName(given)));
 }
 
 function textOfInput(): string {
@@ -40,23 +40,23 @@ function textOfInput(): string {
 }
 
 /** The content of an input that may be too large for memory. @throws CommandFailed while it is read */
-export async function* streamOf(given: string): AsyncGenerator<Uint8Array> {
-  const chunks: AsyncIterable<Uint8Array> = given === "-" ? Bun.stdin.stream() : createReadStream(fileNamed(given));
+export async function* streamInput(given: string): AsyncGenerator<Uint8Array> {
+  const chunks: AsyncIterable<Uint8Array> = given === "-" ? Bun.stdin.stream() : createReadStream(inputFileName(given));
   try {
     yield* chunks;
   } catch (cause) {
-    throw unreadable(given === "-" ? "standard input" : fileNamed(given), cause);
+    throw unreadable(given === "-" ? "standard input" : inputFileName(given), cause);
   }
 }
 
 /** A copy of an input that can be read only once, such as a pipe. */
-export async function keptInput(given: string): Promise<{ readonly file: string; readonly remove: () => void }> {
+export async function spoolToTempFile(given: string): Promise<{ readonly file: string; readonly remove: () => void }> {
   const { unfinished } = await import("../agent/index.ts");
   const file = join(tmpdir(), `konsul-input-${crypto.randomUUID()}`);
   const copy = unfinished(file);
   const fd = openSync(file, "wx", 0o600);
   try {
-    for await (const chunk of streamOf(given)) writeFileSync(fd, chunk);
+    for await (const chunk of streamInput(given)) writeFileSync(fd, chunk);
   } catch (cause) {
     copy.remove();
     throw cause;

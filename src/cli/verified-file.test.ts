@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { replaceFile, writeChecked } from "./checked-file.ts";
+import { replaceFile, writeVerified } from "./verified-file.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "konsul-checked-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -27,11 +27,11 @@ test("a file is replaced behind its link, and stays as it was if the new one is 
   writeFileSync(file, "old");
   symlinkSync(file, link);
   const refuse = () => Promise.reject(new Error("damaged"));
-  expect(await writeChecked(link, parts("new"), { check: refuse, name: replaceFile }).catch(String)).toContain(
+  expect(await writeVerified(link, parts("new"), { check: refuse, name: replaceFile }).catch(String)).toContain(
     "damaged",
   );
   expect(readFileSync(file, "utf8")).toBe("old");
-  expect(await writeChecked(link, parts("n", "ew"), { check, name: replaceFile })).toBe("new");
+  expect(await writeVerified(link, parts("n", "ew"), { check, name: replaceFile })).toBe("new");
   expect([readFileSync(file, "utf8"), lstatSync(link).isSymbolicLink()]).toEqual(["new", true]);
   expect(readdirSync(folder).toSorted()).toEqual(["link", "old"]);
 });
@@ -41,9 +41,9 @@ test("a link whose file is missing gets it, and a circle of links is refused by 
   mkdirSync(join(folder, "sub"));
   symlinkSync("sub/later", link);
   symlinkSync("circle", circle);
-  expect(await writeChecked(link, parts("new"), { check, name: replaceFile })).toBe("new");
+  expect(await writeVerified(link, parts("new"), { check, name: replaceFile })).toBe("new");
   expect([readFileSync(file, "utf8"), lstatSync(link).isSymbolicLink()]).toEqual(["new", true]);
-  expect(await writeChecked(circle, parts("new"), { check, name: replaceFile }).catch(String)).toContain(
+  expect(await writeVerified(circle, parts("new"), { check, name: replaceFile }).catch(String)).toContain(
     `Cannot write ${circle}: `,
   );
 });
@@ -54,7 +54,7 @@ test("a pipe gets the bytes, also behind a link, and is not replaced by a file",
   symlinkSync(pipe, link);
   for (const name of [pipe, link]) {
     const reader = Bun.spawn(["cat", pipe], { stdout: "pipe" });
-    await writeChecked(name, parts("new"), { check, name: replaceFile });
+    await writeVerified(name, parts("new"), { check, name: replaceFile });
     expect(await new Response(reader.stdout).text()).toBe("new");
     expect([lstatSync(pipe).isFIFO(), lstatSync(link).isSymbolicLink()]).toEqual([true, true]);
   }
@@ -63,11 +63,11 @@ test("a pipe gets the bytes, also behind a link, and is not replaced by a file",
 test("a name of standard output gets the bytes behind those that are there", async () => {
   const file = join(folder, "output");
   const program = `
-    import { isStandardOutput, replaceFile, writeChecked } from ${JSON.stringify(join(import.meta.dir, "checked-file.ts"))};
+    import { isStandardOutput, replaceFile, writeVerified } from ${JSON.stringify(join(import.meta.dir, "verified-file.ts"))};
     process.stdout.write("head ");
     const chunks = (async function* () { yield Buffer.from("new "); })();
     const [, , file] = process.argv;
-    await writeChecked(file, chunks, { check: async () => undefined, name: replaceFile });
+    await writeVerified(file, chunks, { check: async () => undefined, name: replaceFile });
     process.stdout.write(String(isStandardOutput(file)));`;
   writeFileSync(join(folder, "program.ts"), program);
   const child = Bun.spawn([process.execPath, join(folder, "program.ts"), file], { stdout: Bun.file(file) });

@@ -1,5 +1,5 @@
 import type { Client } from "../agent-api/client.ts";
-import { CommandFailed } from "../failures.ts";
+import { CommandFailed } from "../errors.ts";
 import { follow } from "./follow.ts";
 import type { Source, State } from "./source.ts";
 
@@ -7,13 +7,13 @@ import type { Source, State } from "./source.ts";
 const WAITING_MAX = 200;
 
 /** How long changes gather: until there was none for `leastMs`, but at most `mostMs`. */
-export interface Calm {
+export interface Debounce {
   readonly leastMs: number;
   readonly mostMs: number;
 }
 
 /** The present state of each source that was asked for. A source is followed from its first use on. */
-export class KnownStates {
+export class SourceCache {
   readonly #client: Client;
   readonly #states = new Map<string, State | undefined>();
   #next = Promise.withResolvers<true>();
@@ -40,7 +40,7 @@ export class KnownStates {
    * Waits for the next change and for those that follow it closely, or until `pauseMs` are over. @throws CommandFailed
    * if the token may not read a source
    */
-  async changed({ leastMs, mostMs }: Calm, pauseMs?: number): Promise<void> {
+  async changed({ leastMs, mostMs }: Debounce, pauseMs?: number): Promise<void> {
     let isMoving = await this.#soon(pauseMs);
     const end = performance.now() + mostMs;
     while (isMoving && performance.now() < end) {

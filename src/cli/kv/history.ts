@@ -1,9 +1,9 @@
 import { printable } from "../../base/index.ts";
 import { Client } from "../agent-api/client.ts";
 import { listIn, toFields } from "../agent-api/json-record.ts";
-import type { Call } from "../command.ts";
-import { UsageError } from "../failures.ts";
-import { answer, table, text } from "../terminal/output.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { printResult, table, text } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { commandText } from "./command-text.ts";
 import { limitOf, pathOf, scopeOf } from "./keys.ts";
@@ -14,29 +14,29 @@ type Fields = Readonly<Record<string, unknown>>;
 const VALUE_MAX = 60;
 const CHANGES = { usual: 20, page: 1000 };
 
-export async function history(call: Call): Promise<number> {
-  const scope = scopeOf(call);
-  return "key" in scope ? versions(call, scope.key) : changes(call, scope.prefix);
+export async function history(args: ParsedArgs): Promise<number> {
+  const scope = scopeOf(args);
+  return "key" in scope ? versions(args, scope.key) : changes(args, scope.prefix);
 }
 
-async function versions(call: Call, key: string): Promise<number> {
-  const body = await new Client(call).json("GET", pathOf(key, { versions: "true", limit: call.one("limit") }));
+async function versions(args: ParsedArgs, key: string): Promise<number> {
+  const body = await new Client(args).json("GET", pathOf(key, { versions: "true", limit: args.one("limit") }));
   const rows = listIn(body, "versions").map((version) => [
     ...columnsOf(version),
     version["kind"] === "delete" ? "" : valueText(version),
   ]);
   if (rows.length === 0) {
-    const hint = key.endsWith("/") ? `.${prefixHint(call, key)}` : "";
-    return answer(call, body, { note: `No changes of ${printable(key)} are known${hint}` });
+    const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
+    return printResult(args, body, { note: `No changes of ${printable(key)} are known${hint}` });
   }
   const unknown = body["complete"] === false ? ["Older versions are not known"] : [];
   const note = body["more"] === true ? ["--limit shows older versions"] : unknown;
-  return answer(call, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
+  return printResult(args, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
 }
 
 /** The newest changes under a prefix. */
-async function changes(call: Call, prefix: string): Promise<number> {
-  const [client, limit] = [new Client(call), call.has("limit") ? limitOf(call) : CHANGES.usual];
+async function changes(args: ParsedArgs, prefix: string): Promise<number> {
+  const [client, limit] = [new Client(args), args.has("limit") ? limitOf(args) : CHANGES.usual];
   const found: Fields[] = [];
   let until: unknown;
   do {
@@ -48,36 +48,37 @@ async function changes(call: Call, prefix: string): Promise<number> {
   } while (typeof until === "number" && found.length <= limit);
   const [shown, more] = [found.slice(0, limit), found.length > limit];
   const json = { prefix, changes: shown, more };
-  if (found[0] === undefined) return answer(call, json, { note: `No changes under "${printable(prefix)}" are known` });
+  if (found[0] === undefined)
+    return printResult(args, json, { note: `No changes under "${printable(prefix)}" are known` });
   const rows = shown.map((change) => [...columnsOf(change), String(change["name"]), changeText(change)]);
   const flags = ["--to", String(Number(found[0]["modify_index"]) - 1), "--dry-run"];
   const note = [
     ...(more ? ["--limit shows older changes"] : []),
-    printable(`To preview a revert to before the newest change: ${commandText(call, "revert", { prefix }, flags)}`),
+    printable(`To preview a revert to before the newest change: ${commandText(args, "revert", { prefix }, flags)}`),
   ];
-  return answer(call, json, { text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows), note });
+  return printResult(args, json, { text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows), note });
 }
 
 /** A sentence for whoever means the keys under a prefix. Its command only reads. */
-export function prefixHint(call: Call, prefix: string): string {
-  return printable(` To list the changes under the prefix: ${commandText(call, "history", { prefix })}`);
+export function prefixHint(args: ParsedArgs, prefix: string): string {
+  return printable(` To list the changes under the prefix: ${commandText(args, "history", { prefix })}`);
 }
 
-export async function diff(call: Call): Promise<number> {
-  const [prefix = ""] = call.positions;
-  const [since, until] = [timeFlag(call, "from"), timeFlag(call, "to")];
+export async function diff(args: ParsedArgs): Promise<number> {
+  const [prefix = ""] = args.positionals;
+  const [since, until] = [timeFlag(args, "from"), timeFlag(args, "to")];
   if (since === undefined) throw new UsageError("Say with --from since when");
   const query = { prefix, since: since.parameter(), ...(until && { until: until.parameter() }) };
   const found: Fields[] = [];
   const read = async (): Promise<void> => {
-    for await (const page of differencePages(new Client(call), query)) found.push(...listIn(page, "differences"));
+    for await (const page of differencePages(new Client(args), query)) found.push(...listIn(page, "differences"));
   };
   await withProgress(() => `Comparing: ${found.length} keys differ`, read);
   const lines = found.flatMap(({ key, before, after }) => [
     ...(before === null ? [] : [`- ${printable(String(key))} ${valueText(toFields(before))}`]),
     ...(after === null ? [] : [`+ ${printable(String(key))} ${valueText(toFields(after))}`]),
   ]);
-  return answer(call, found, lines.length === 0 ? { note: "Nothing differs" } : { text: lines.join("\n") });
+  return printResult(args, found, lines.length === 0 ? { note: "Nothing differs" } : { text: lines.join("\n") });
 }
 
 /** All pages compare the two indexes of the first. @throws CommandFailed */

@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { CommandFailed } from "./failures.ts";
+import { CommandFailed } from "./errors.ts";
 import { write } from "./terminal/standard-output.ts";
 
 const STANDARD_OUTPUT = 1;
@@ -29,7 +29,7 @@ interface Terms<T> {
  * Writes a file beside its place, reads it back, and only then gives it its name: a failure at any step leaves the file
  * as it was. @throws CommandFailed
  */
-export async function writeChecked<T>(file: string, chunks: AsyncIterable<Uint8Array>, terms: Terms<T>): Promise<T> {
+export async function writeVerified<T>(file: string, chunks: AsyncIterable<Uint8Array>, terms: Terms<T>): Promise<T> {
   try {
     if (isStream(file)) return await writeBeside(file, tmpdir(), { chunks, ...terms });
     const place = ledTo(file);

@@ -1,11 +1,11 @@
-import { Unreachable } from "../failures.ts";
+import { Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 
 /** How often a cluster that does not answer is asked again. */
 export const RETRY_MS = 200;
 
 /** Asks again while the cluster has no leader, or refuses this address for asking too often. @throws CommandFailed */
-export async function untilLed<T>(ask: () => Promise<T>, deadline: number): Promise<T> {
+export async function retryUntilLeader<T>(ask: () => Promise<T>, deadline: number): Promise<T> {
   for (let hasSaid = false; ; hasSaid = true) {
     try {
       return await ask();
@@ -18,7 +18,7 @@ export async function untilLed<T>(ask: () => Promise<T>, deadline: number): Prom
 }
 
 /** Undefined: no answer, which passes. */
-export async function patient<T>(ask: () => Promise<T>): Promise<T | undefined> {
+export async function unlessUnreachable<T>(ask: () => Promise<T>): Promise<T | undefined> {
   try {
     return await ask();
   } catch (cause) {
