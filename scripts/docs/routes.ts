@@ -1,4 +1,4 @@
-import { BODY_FAILURES, COMMON_FAILURES } from "../../src/api/native/describe-route.ts";
+import { BODY_FAILURES, COMMON_FAILURES, TOKEN_FAILURES } from "../../src/api/native/describe-route.ts";
 import { READ } from "../../src/api/native/parameters.ts";
 import { WRITE_FAILURES, type Call } from "../../src/api/native/route.ts";
 import { ERROR } from "../../src/api/native/schemas/errors.ts";
@@ -14,7 +14,7 @@ interface AnySchema extends Schema {
 type Field = { readonly name: string; readonly schema: Schema; readonly isRequired: boolean };
 
 /** The page lists these once. */
-const COMMON = new Set<string>([COMMON_FAILURES, BODY_FAILURES, WRITE_FAILURES].flatMap((all) => Object.values(all)));
+const COMMON = new Set<string>([COMMON_FAILURES, TOKEN_FAILURES, BODY_FAILURES, WRITE_FAILURES].flatMap((all) => Object.values(all)));
 
 /** All documented routes of the native API. */
 export function routesReference(): string {

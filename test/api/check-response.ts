@@ -69,7 +69,7 @@ function eventsIn(text: string): readonly object[] {
   });
 }
 
-export function problemsOf(schema: Schema, value: unknown, at: string): readonly string[] {
+function problemsOf(schema: Schema, value: unknown, at: string): readonly string[] {
   const { type, anyOf, format, items, properties, required = [], additionalProperties } = schema;
   if (anyOf !== undefined) {
     // The variant that was meant has the fewest problems.

@@ -27,8 +27,8 @@ export async function changeAcl(context: Context, call: WriteCall, command: AclC
 /** The same for changes that are computed from the current state: see `editAcl`. @throws ApiError */
 export async function changeAclFromState(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
   // No `Idempotency-Key`: a retry computes different changes, and is harmless.
-  const terms = withoutIdempotency(context, call);
-  return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, terms)));
+  const options = withoutIdempotency(context, call);
+  return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, options)));
 }
 
 function indexOf(result: AclResult): LogIndex {

@@ -39,10 +39,10 @@ const named: Endpoint["handle"] = (_, { rawName, requestId, caller }) => {
 };
 
 async function put(app: ReturnType<typeof createApp>, path: string, origin = "http://localhost") {
-  const answer = await app.fetch(
+  const response = await app.fetch(
     new Request(`${origin}${path}`, { method: "PUT", headers: { "X-Request-Id": "mine" } }),
   );
-  return [answer.status, await answer.text()];
+  return [response.status, await response.text()];
 }
 
 describe("a request", () => {
@@ -96,13 +96,13 @@ describe("a request", () => {
     expect(lines.join("\n")).toMatch(/request_id=mine.*out of order/s);
   });
 
-  test("that takes long is logged, unless that is the nature of its route or the client asked to wait", async () => {
+  test("that takes long is logged, unless its route is slow by nature or it is a blocking query", async () => {
     let now = 0;
-    const answer: Endpoint["handle"] = (context, asked) => {
+    const handle: Endpoint["handle"] = (context, incoming) => {
       now += 2000;
-      return named(context, asked);
+      return named(context, incoming);
     };
-    const { app, lines } = open({ slow: answer, quick: answer }, { now: () => now });
+    const { app, lines } = open({ slow: handle, quick: handle }, { now: () => now });
     for (const path of ["slow", "quick", "quick?index=7"]) await put(app, `/v3/${path}`);
     expect(lines).toEqual([expect.stringMatching(/Slow request.*\/v3\/quick/)]);
   });

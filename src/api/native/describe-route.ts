@@ -5,13 +5,15 @@ import { ERROR } from "./schemas/errors.ts";
 /** The errors that any route can return, mostly before its handler runs. */
 export const COMMON_FAILURES = {
   400: "a parameter, header or field is invalid",
-  401: "the token is missing, unknown or expired",
   403: "the token lacks a permission, or the request's host or origin is not allowed",
   429: "the client exceeded a rate limit",
   500: "an internal error",
   503: "the agent cannot serve the request now; `Retry-After` says when a retry can help",
   504: "the request timed out",
 } as const;
+
+/** The error of any route that needs a permission. */
+export const TOKEN_FAILURES = { 401: "the token is missing, unknown or expired" } as const;
 
 /** The errors of any route that reads a body. */
 export const BODY_FAILURES = {
@@ -26,6 +28,7 @@ export function describeRoute(options: RouteOptions): Described {
     get responses() {
       const all = {
         ...COMMON_FAILURES,
+        ...(options.needs === "open" ? {} : TOKEN_FAILURES),
         ...(options.body === undefined ? {} : BODY_FAILURES),
         ...options.responses,
       };

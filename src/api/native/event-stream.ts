@@ -15,9 +15,10 @@ export function event(name: string, id: string | undefined, data: Readonly<Recor
   return `event: ${name}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
 }
 
-/** For a browser's watch that fails temporarily: a stream that ends at once. An `EventSource` reconnects after the end of
- * a stream, but never after a status other than 200. It is recognized by accepting only events. Undefined: respond with
- * the error itself.
+/**
+ * For a browser's watch that fails temporarily: a stream that ends at once. An `EventSource` reconnects after the end
+ * of a stream, but never after a status other than 200. It is recognized by accepting only events. Undefined: respond
+ * with the error itself.
  */
 export function errorAsEvent(
   { code, status, message }: Pick<ApiError, "code" | "status" | "message">,
@@ -36,7 +37,8 @@ export interface Position {
   readonly sub?: number;
 }
 
-/** The ID of an event, such as `12.0@LINEAGE`. It names its lineage, because indexes of different lineages cannot be
+/**
+ * The ID of an event, such as `12.0@LINEAGE`. It names its lineage, because indexes of different lineages cannot be
  * compared. An empty `lineage` is left out.
  */
 export function eventId({ index, sub }: Position, lineage: string): string {

@@ -33,8 +33,8 @@ test("permissions that a token gains while its list is built leak to no other to
     const list = keyList({ replica, clock, limits: { page: 9 } }, new Query(new URL(url)), { at: undefined, caller });
     return (await (await listResponse({ replica }, { request: new Request(url), respond, caller }, list)).json()).total;
   };
-  const answers = [countFor("one"), countFor("two")];
+  const responses = [countFor("one"), countFor("two")];
   apply({ kind: "acl-token-update", accessor: "one", ...token, policies: ["all"] });
-  expect(await Promise.all(answers)).toEqual([1000, 100]);
+  expect(await Promise.all(responses)).toEqual([1000, 100]);
   expect(await countFor("two")).toBe(100);
 });

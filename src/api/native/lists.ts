@@ -16,7 +16,8 @@ export type IncrementalFields = Rows<readonly [name: string, value: unknown]>;
 export interface List {
   /** The parts of the state that the response reflects. */
   readonly scopes: readonly StateScope[];
-  /** The first step takes a snapshot, and no step reads more than a few rows. All clients with the same path and query
+  /**
+   * The first step takes a snapshot, and no step reads more than a few rows. All clients with the same path and query
    * share the response, so it must depend on nothing else.
    */
   readonly fields: (gate: OutputGate, reach: Reach | undefined) => IncrementalFields;
@@ -24,7 +25,8 @@ export interface List {
   readonly isOfNow?: boolean;
   /** The maximum age of a cached response; undefined: it must reflect the current state. */
   readonly ageMsMax?: number | undefined;
-  /** The client's current permissions, if the response depends on them. `fields` receives them and must check no others,
+  /**
+   * The client's current permissions, if the response depends on them. `fields` receives them and must check no others,
    * because all clients with equal rules share the response.
    */
   readonly reach?: () => Reach;

@@ -6,7 +6,8 @@ import type { Query } from "./query.ts";
 
 const EVERYTHING: StateScope = { prefix: utf8("") };
 
-/** Waits as the read parameters require: for the leader, for an index, or for a change in `scope`. Every read except a
+/**
+ * Waits as the read parameters require: for the leader, for an index, or for a change in `scope`. Every read except a
  * watch calls this before it reads the state. Undefined: there is nothing to wait for.
  * @throws ApiError (or rejects with one)
  */

@@ -57,7 +57,7 @@ export class Query {
     if (value === undefined) return undefined;
     const number = /^\d{1,16}$/.test(value) ? Number(value) : NaN;
     if (!(number >= range.min && number <= range.max)) {
-      throw badRequest(name, `must be a whole number from ${range.min} to ${range.max}: it is "${value}"`);
+      throw badRequest(name, `must be an integer from ${range.min} to ${range.max}: it is "${value}"`);
     }
     return number;
   }

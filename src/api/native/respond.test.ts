@@ -12,13 +12,13 @@ test("Responder: later responses do not change the headers of an earlier one", (
     { stateIndex: 7, lineage: "c", hasLeader: false, lastContactMs: 12.4 },
     { stateIndex: 9, lineage: "c", hasLeader: true, lastContactMs: Infinity },
   ];
-  const answers = freshnesses.map((freshness, at) => responder(`id-${at}`, freshness).json({}));
-  const told = answers.map(({ headers }) =>
+  const responses = freshnesses.map((freshness, at) => responder(`id-${at}`, freshness).json({}));
+  const values = responses.map(({ headers }) =>
     ["x-request-id", "x-konsul-index", "x-konsul-known-leader", "x-konsul-last-contact"].map((name) =>
       headers.get(name),
     ),
   );
-  expect(told).toEqual([
+  expect(values).toEqual([
     ["id-0", "7", "true", "0"],
     ["id-1", "7", "false", "12"],
     ["id-2", "9", "true", "2147483648"],

@@ -10,8 +10,9 @@ export interface Call extends RequestContext {
   readonly respond: Responder;
 }
 
-/** The required permissions: a function of path and query, or `checkedByHandler` if they depend on the body. In that case
- * the caller needs some permission of this kind before the body is read, and the handler checks the exact ones. No
+/**
+ * The required permissions: a function of path and query, or `checkedByHandler` if they depend on the body. In that
+ * case the caller needs some permission of this kind before the body is read, and the handler checks the exact ones. No
  * response is sent without a check.
  */
 export type Needs =
@@ -34,13 +35,11 @@ export interface RouteOptions extends RouteTraits {
   /** Any other parameter is rejected, unless the route takes `any`. */
   readonly query?: readonly QueryParameter[] | "any";
   readonly body?: RequestBody;
-  /**
-   * By status. A string describes an error. `describeRoute` adds the errors that any route can return.
-   */
+  /** By status. A string describes an error. `describeRoute` adds the errors that any route can return. */
   readonly responses: { readonly 200: ResponseBody } & Readonly<Record<number, ResponseBody | string>>;
   /**
-   * `accepted`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it could
-   * not keep that promise.
+   * `accepted`: a retry gets the first response again. Missing: a write with an idempotency key is rejected, as it
+   * could not keep that promise.
    */
   readonly idempotencyKey?: "accepted" | "ignored";
   /** Not in the OpenAPI document. */

@@ -69,8 +69,10 @@ function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly s
   return [...new Set(policies.map((name: unknown) => checkAclName("policies", name)))];
 }
 
-/** The secret that a client chose for the bootstrap token, so that a lost response does not lose it. Undefined: the
- * server generates one. @throws ApiError that names the field
+/**
+ * The secret that a client chose for the bootstrap token, so that a lost response does not lose it. Undefined: the
+ * server generates one.
+ * @throws ApiError that names the field
  */
 export async function readBootstrapSecret(request: ApiRequest): Promise<string | undefined> {
   // The body is optional, and may come without a `Content-Length`.

@@ -83,7 +83,7 @@ export function checkSize(value: Uint8Array, sizeMax: number): Uint8Array {
 function parseCas(value: unknown): LogIndex | undefined {
   if (value === undefined || value === null) return undefined;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw badRequest("cas", `must be a whole number from 0: it is ${JSON.stringify(value)}`);
+  throw badRequest("cas", `must be an integer from 0: it is ${JSON.stringify(value)}`);
 }
 
 const MAX = 2n ** 64n - 1n;
@@ -95,6 +95,6 @@ export function parseFlags(value: unknown): bigint {
   const text = isExact ? String(value) : "";
   const flags = /^\d{1,20}$/.test(text) ? BigInt(text) : MAX + 1n;
   if (flags > MAX)
-    throw badRequest("flags", `must be a whole number from 0 to 18446744073709551615: it is ${JSON.stringify(value)}`);
+    throw badRequest("flags", `must be an integer from 0 to 18446744073709551615: it is ${JSON.stringify(value)}`);
   return flags;
 }

@@ -95,5 +95,5 @@ function nameOf(value: unknown): string {
 function thresholdOf(field: string, value: unknown): number {
   if (value === undefined) return 1;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 1 && value <= THRESHOLD_MAX) return value;
-  throw badRequest(field, `must be a whole number from 1 to ${THRESHOLD_MAX}: it is ${JSON.stringify(value)}`);
+  throw badRequest(field, `must be an integer from 1 to ${THRESHOLD_MAX}: it is ${JSON.stringify(value)}`);
 }

@@ -2,7 +2,8 @@ import { duration, integer, list, object, text, type ObjectSchema } from "../../
 import { ACL_CAPABILITIES, ACL_LIMITS, MANAGEMENT_POLICY } from "../../../fsm/index.ts";
 import type { RequestBody } from "../../http/index.ts";
 
-/* The JSON request bodies, for the OpenAPI document and for their parsers, which reject any undeclared field. A test
+/*
+ * The JSON request bodies, for the OpenAPI document and for their parsers, which reject any undeclared field. A test
  * sends each field's example, a value of another type, and an undeclared field.
  */
 

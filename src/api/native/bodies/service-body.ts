@@ -89,7 +89,7 @@ function textOf(field: string, value: unknown): string {
 
 function integerOf(field: string, value: unknown, max: number): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0 && value <= max) return value;
-  throw badRequest(field, `must be a whole number from 0 to ${max}: it is ${JSON.stringify(value)}`);
+  throw badRequest(field, `must be an integer from 0 to ${max}: it is ${JSON.stringify(value)}`);
 }
 
 function tagsOf(value: unknown): readonly string[] {

@@ -18,8 +18,9 @@ export function keyFields(key: string, row: KvRow, gate: OutputGate): KeyFields 
   return lock === undefined ? fields : { ...fields, ...lockFields(lock) };
 }
 
-/** The earliest expiry of a key with a lease, unless the lease is renewed. `ttl`: the lease is the
- * key's own. `leased`: an etcd client holds it.
+/**
+ * The earliest expiry of a key with a lease, unless the lease is renewed. `ttl`: the lease is the key's own. `leased`:
+ * an etcd client holds it.
  */
 export function expiryFields(fsm: Pick<KonsulFsm, "leases" | "dateOf">, { lease }: KvRow): KeyFields {
   const row = lease === undefined ? undefined : fsm.leases.get(lease);

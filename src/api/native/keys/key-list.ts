@@ -81,7 +81,10 @@ export function keyList(
 
 interface Page extends KvRange {
   readonly hasValues: boolean;
-  /** Undefined: the current state. 0: the same, and its snapshot is kept for the next pages. Otherwise that snapshot's index. */
+  /**
+   * Undefined: the current state. 0: the same, and its snapshot is kept for the next pages. Otherwise that snapshot's
+   * index.
+   */
   readonly at: LogIndex | undefined;
 }
 

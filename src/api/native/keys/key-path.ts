@@ -3,8 +3,7 @@ import { fromUtf8, utf8 } from "../../../base/index.ts";
 
 const KEYS = "/kv/";
 
-/** Whether the path is that of a single key: anything below `/kv/` except `/kv/txn`, which also takes transactions.
- */
+/** Whether the path is that of a single key: anything below `/kv/` except `/kv/txn`, which also takes transactions. */
 export function isKeyPath(path: string): boolean {
   return path.startsWith(KEYS) && path.length > KEYS.length && path !== "/kv/txn";
 }

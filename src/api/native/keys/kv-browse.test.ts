@@ -10,7 +10,7 @@ function apply(fsm, command) {
   return fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data });
 }
 
-function momentWith(names, valueOf = (name) => name) {
+function snapshotWith(names, valueOf = (name) => name) {
   const fsm = createKonsulFsm();
   for (const name of names) apply(fsm, { kind: "kv-set", key: utf8(name), value: utf8(valueOf(name)) });
   return fsm.kv.moment();
@@ -31,7 +31,7 @@ test("tree levels and previews match a scan of all keys (seed 12)", () => {
   const part = () => prng.pick(["a", "b", "é", "a-b", "", "0"]);
   const names = new Set(Array.from({ length: 400 }, () => Array.from({ length: prng.between(1, 4) }, part).join("/")));
   names.delete("");
-  const moment = momentWith(names);
+  const snapshot = snapshotWith(names);
   const sorted = [...names].toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   for (const prefix of ["", "a", "a/", "a/b/", "/", "é/", "none/"]) {
     const below = sorted.filter((name) => name.startsWith(prefix));
@@ -40,32 +40,32 @@ test("tree levels and previews match a scan of all keys (seed 12)", () => {
       const slash = name.indexOf("/", prefix.length);
       if (slash !== -1) counts[name.slice(0, slash + 1)] = (counts[name.slice(0, slash + 1)] ?? 0) + 1;
     }
-    expect(read(treeLevel(moment, utf8(prefix), gate))).toMatchObject({
+    expect(read(treeLevel(snapshot, utf8(prefix), gate))).toMatchObject({
       keys: below.length,
       folders: Object.entries(counts).map(([at, keys]) => ({ prefix: at, keys })),
       names: below.filter((name) => !name.includes("/", prefix.length)).slice(0, 200),
     });
     for (const offset of [0, 1, below.length - 1, below.length, below.length + 9].filter((one) => one >= 0)) {
-      const found = read(previews(moment, utf8(prefix), { offset, limit: 3, gate }));
+      const found = read(previews(snapshot, utf8(prefix), { offset, limit: 3, gate }));
       expect([found.total, found.rows.map(({ key }) => key)]).toEqual([below.length, below.slice(offset, offset + 3)]);
     }
   }
 });
 
 test("the web UI's requests take as many steps with many keys as with few", () => {
-  const moment = momentWith(Array.from({ length: 9000 }, (_, at) => `f${at % 3}/${at}`));
-  expect(read(treeLevel(moment, utf8(""), gate))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
-  expect(read(previews(moment, utf8(""), { offset: 8000, limit: 5, gate }))).toMatchObject({ total: 9000, steps: 3 });
+  const snapshot = snapshotWith(Array.from({ length: 9000 }, (_, at) => `f${at % 3}/${at}`));
+  expect(read(treeLevel(snapshot, utf8(""), gate))).toMatchObject({ keys: 9000, folders: { length: 3 }, steps: 3 });
+  expect(read(previews(snapshot, utf8(""), { offset: 8000, limit: 5, gate }))).toMatchObject({ total: 9000, steps: 3 });
 });
 
 test("a search that runs out of time continues after the last key, and finds each key once", () => {
   const names = Array.from({ length: 50 }, (_, at) => `s/${String(at).padStart(2, "0")}`);
-  const moment = momentWith(names, (name) => (name.endsWith("7") ? "Seven" : "x"));
+  const snapshot = snapshotWith(names, (name) => (name.endsWith("7") ? "Seven" : "x"));
   let [now, after, next, found, seen] = [0, undefined, undefined, [], []];
   // Each read of the clock takes 100 ms.
   const clock = { now: () => (now += 100) };
   do {
-    const slice = read(search(moment, utf8("s/"), { wanted: "seven", limit: 9, after, clock, gate }));
+    const slice = read(search(snapshot, utf8("s/"), { wanted: "seven", limit: 9, after, clock, gate }));
     found = [...found, ...slice.rows.map(({ key }) => key)];
     seen = [...seen, slice.searched];
     next = slice.next;

@@ -11,7 +11,10 @@ const SLASH = 0x2f;
 const NAMES_MAX = 200;
 const SEARCH_MS = 1000;
 
-/** The next level below a prefix: longer prefixes with their key counts at any depth, and the keys without a further slash. */
+/**
+ * The next level below a prefix: longer prefixes with their key counts at any depth, and the keys without a further
+ * slash.
+ */
 export function* treeLevel(visible: VisibleKeys, prefix: Uint8Array, gate: OutputGate): IncrementalFields {
   const [first, end] = visible.placesUnder(prefix);
   const found: { readonly prefix: string; readonly keys: number }[] = [];

@@ -5,7 +5,8 @@ import type { Call } from "../route.ts";
 /** The response is too large to forward between servers. */
 const TOO_LARGE = 504;
 
-/** A page of a snapshot that another server holds, as JSON. Behind a load balancer, each page may be requested from a
+/**
+ * A page of a snapshot that another server holds, as JSON. Behind a load balancer, each page may be requested from a
  * different server. Undefined: no server has the snapshot.
  */
 export async function remotePage(context: Context, call: Call): Promise<Uint8Array | undefined> {

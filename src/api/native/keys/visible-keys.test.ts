@@ -7,7 +7,7 @@ import { visibleKeys } from "./visible-keys.ts";
 
 const gate = OutputGate.OPEN;
 
-function momentWith(names) {
+function snapshotWith(names) {
   const fsm = createKonsulFsm();
   for (const name of names) {
     const data = encodeCommand({ kind: "kv-set", key: utf8(name), value: utf8(name), flags: 0n });
@@ -28,7 +28,7 @@ function seenBy(names, rules) {
   const granting = rules.filter(({ capabilities }) => !capabilities.includes("deny"));
   const beginnings = granting.map(({ match: { pattern } }) => pattern.split("*")[0]);
   const reach = { beginnings, may: (need) => isAllowed(rules, need) };
-  const steps = visibleKeys(momentWith(names), new ReadableNames(reach, "kv"));
+  const steps = visibleKeys(snapshotWith(names), new ReadableNames(reach, "kv"));
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   return step.value;
@@ -50,7 +50,7 @@ test("the keys that a token can read are listed as if no others existed (seed 31
     const names = [...new Set(Array.from({ length: 40 }, () => nameOf(prng.between(1, 6))))];
     const rules = Array.from({ length: prng.between(1, 5) }, ruleOf);
     const isOpen = (exact) => isAllowed(rules, { resource: "kv", capability: "read", scope: { exact } });
-    const views = [seenBy(names, rules), momentWith(names.filter(isOpen))];
+    const views = [seenBy(names, rules), snapshotWith(names.filter(isOpen))];
     for (const prefix of ["", "a/", nameOf(2)].map(utf8)) {
       const [offset, limit, after] = [prng.between(0, 5), prng.between(1, 6), utf8(nameOf(2))];
       const scan = { gate, wanted: "a", limit, after, clock: { now: () => 0 } };

@@ -19,7 +19,8 @@ import { Responder } from "../respond.ts";
 import { storedResponse } from "../routes/kv.ts";
 import { rawKeyOf } from "./key-path.ts";
 
-/** The fast path for the most frequent write: a raw value for a key without parameters, on the leader. Every other write
+/**
+ * The fast path for the most frequent write: a raw value for a key without parameters, on the leader. Every other write
  * takes the regular route, which gives the same responses.
  */
 export class WriteFastPath {

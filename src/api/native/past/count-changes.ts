@@ -12,7 +12,8 @@ const KIND_OF: ReadonlyMap<number, string> = new Map([
   [RECORDED_TABLES.settings, "cluster"],
 ]);
 
-/** The number of changes by kind and ten-minute period, since a time in ms. A client that cannot read all keys and
+/**
+ * The number of changes by kind and ten-minute period, since a time in ms. A client that cannot read all keys and
  * services gets no counts.
  */
 export async function countFields(context: ServerContext, caller: Caller, since: number): Promise<KeyFields> {

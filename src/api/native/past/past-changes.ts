@@ -69,7 +69,10 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   return { ...found, is_complete: found.next === undefined && isKnown };
 }
 
-/** The index from which a list has no gaps. A time before that gives an incomplete list, an index an error. @throws ApiError */
+/**
+ * The index from which a list has no gaps. A time before that gives an incomplete list, an index an error.
+ * @throws ApiError
+ */
 async function listStart(context: ServerContext, query: Query, since: LogIndex): Promise<LogIndex> {
   if (timeParameter(context, query, "since")?.kind === "index") await checkKnown(context, since);
   return Math.max(since, knownSince(await historyOf(context).state()));

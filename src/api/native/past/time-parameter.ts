@@ -15,8 +15,9 @@ export const POINT_IN_TIME = "an index, a time such as 2026-05-01T22:00:00Z, or 
 const AHEAD_MS_MAX = 60_000;
 
 /**
- * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's zone. Only the
- * end of a range, `until`, may be in the future. @throws ApiError
+ * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's zone.
+ * Only the end of a range, `until`, may be in the future.
+ * @throws ApiError
  */
 export function timeParameter({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
   const text = query.raw(name);

@@ -6,8 +6,8 @@ const NOW = 10_000;
 const MEMBER = { name: "", address: "", httpAddress: "", zone: "", version: "" };
 
 /**
- * The answer of a leader of `voters`, while the voters of `outgoing` still decide too. `dead` was not heard, `full` has
- * a full disk.
+ * The response of a leader of `voters`, in joint consensus with `outgoing`. `dead` is unreachable, and `full` has a
+ * full disk.
  */
 async function statusOf(
   voters: readonly string[],
@@ -33,9 +33,9 @@ async function statusOf(
 }
 
 test("the leader reports a failure tolerance of 0 while one voter grows to three", async () => {
-  const whole = { state: "healthy", voters: 3, quorum: 2, healthy_voters: 3 };
-  expect(await statusOf([A, B, C], [])).toMatchObject({ ...whole, failure_tolerance: 1 });
-  expect(await statusOf([A, B, C], [A])).toMatchObject({ ...whole, failure_tolerance: 0 });
+  const healthy = { state: "healthy", voters: 3, quorum: 2, healthy_voters: 3 };
+  expect(await statusOf([A, B, C], [])).toMatchObject({ ...healthy, failure_tolerance: 1 });
+  expect(await statusOf([A, B, C], [A])).toMatchObject({ ...healthy, failure_tolerance: 0 });
   const less = { state: "degraded", voters: 3, quorum: 2, healthy_voters: 2, failure_tolerance: 0 };
   expect(await statusOf([A, B, C], [], { dead: C })).toMatchObject(less);
 });

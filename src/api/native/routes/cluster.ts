@@ -190,7 +190,8 @@ export async function takeSnapshot(context: Context, { respond }: Call, query: Q
   const { clock, limits, replica } = context;
   const deadline = clock.now() + limits.requestTimeoutMs;
   let outcome = await replica.takeSnapshot();
-  // The node also takes snapshots automatically, for example after a restore. One in progress may miss the latest writes.
+  // The node also takes snapshots automatically, for example after a restore. One in progress may miss the latest
+  // writes.
   while (outcome.kind === "busy" && clock.now() < deadline) {
     await pause(clock, BUSY_MS);
     outcome = await replica.takeSnapshot();

@@ -26,7 +26,9 @@ const PROFILE_SECONDS_MAX = 60;
 /** The number of object types that are reported. */
 const HEAP_TYPES = 40;
 
-/** The part of a support bundle that only the node itself has. Secrets are redacted from configuration and log lines. */
+/**
+ * The part of a support bundle that only the node itself has. Secrets are redacted from configuration and log lines.
+ */
 async function debug(context: Context, { respond }: Call, query: Query): Promise<Response> {
   const seconds = query.integer("profile", { min: 0, max: PROFILE_SECONDS_MAX }) ?? 0;
   const profile = seconds === 0 ? null : await takeProfile(seconds);

@@ -35,8 +35,8 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
       hasCaughtUp: () => hasCaughtUp,
     },
   };
-  const answer = ready(context, { respond });
-  return [answer.status, Object(await answer.json()).reason];
+  const response = ready(context, { respond });
+  return [response.status, Object(await response.json()).reason];
 }
 
 describe("/health/ready", () => {

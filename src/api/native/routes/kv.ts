@@ -227,8 +227,7 @@ const LOCK = [
   parameter("release", "string", "the ID of the session that releases the lock"),
 ];
 
-/** A request to the key-value routes. The key is validated, and is empty only in a recursive delete.
- */
+/** A request to the key-value routes. The key is validated, and is empty only in a recursive delete. */
 export interface KvCall extends WriteCall, NamedKey {
   readonly respond: Responder;
 }
@@ -354,7 +353,8 @@ async function deleteTree(context: ServerContext, call: KvCall, query: Query): P
   return call.respond.json({ message: "Deleted", deleted, more, modify_index: modifyIndex });
 }
 
-/** Deletes the first keys in steps that are too small to stall a server. If a step after the first is rejected, it stops
+/**
+ * Deletes the first keys in steps that are too small to stall a server. If a step after the first is rejected, it stops
  * early and reports `more`.
  */
 async function deleteBatch(

@@ -34,14 +34,14 @@ export function machineRoutes(router: Router): void {
     .get("/machines/:name", withLeaderView(oneMachine), {
       needs: CLUSTER_READ,
       summary: "Reads a machine with its service instances, even if it has no client agent",
-      name: "name of the machine, or its address",
+      name: "the name of the machine, or its address",
       query: "any",
       responses: { 200: MACHINE, 404: "the machine does not exist" },
     })
     .delete("/machines/:name", remove, {
       needs: CLUSTER_ADMIN,
       summary: "Removes a machine with its services, and disconnects its agent. With a valid join token it can rejoin",
-      name: "name of the machine",
+      name: "the name of the machine",
       responses: { 200: MACHINE_REMOVED, 404: "the machine does not exist", ...WRITE_FAILURES },
     });
 }
@@ -59,20 +59,20 @@ function* rows(
   gate: OutputGate,
 ): Generator<undefined, readonly object[]> {
   const { registry } = context.replica.fsm;
-  const moment = registry.moment();
-  const [impact, failing] = [new MaintenanceImpact(moment), new Set(moment.failingServices())];
+  const snapshot = registry.moment();
+  const [impact, failing] = [new MaintenanceImpact(snapshot), new Set(snapshot.failingServices())];
   const fieldsOf = machineFields(context);
   const found: object[] = [];
-  for (const node of moment.nodes()) {
+  for (const node of snapshot.nodes()) {
     yield undefined;
     if (node.kind !== "machine") continue;
-    const own = [...moment.instancesOn(node.name)];
+    const own = [...snapshot.instancesOn(node.name)];
     const services = [...new Set(own.map(({ instance }) => instance.service))]
       .filter((name) => names.allows(name))
       .map((name) => gate.service(name));
     const conditions = own
       .filter(({ instance }) => failing.has(instance.service))
-      .map((one) => conditionOf(moment.place(one)));
+      .map((one) => conditionOf(snapshot.place(one)));
     const count = (wanted: string): number => conditions.filter((condition) => condition === wanted).length;
     found.push({
       ...fieldsOf(node),
@@ -86,8 +86,8 @@ function* rows(
   return found;
 }
 
-function machineFields({ replica, clock, machines: held }: ServerContext): (node: NodeRow) => Fields {
-  const stateOf = held.states();
+function machineFields({ replica, clock, machines: keeper }: ServerContext): (node: NodeRow) => Fields {
+  const stateOf = keeper.states();
   const { members } = replica.status().core.membership;
   return ({ name, id, address, meta }) => {
     const isCritical = replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status === "critical";
@@ -109,14 +109,14 @@ function machineFields({ replica, clock, machines: held }: ServerContext): (node
 /** @throws ApiError */
 async function oneMachine(context: ServerContext, { rawName, caller }: Call): Promise<Fields> {
   const { registry } = context.replica.fsm;
-  const asked = decodeName(rawName);
-  const node = registry.node(asked) ?? registry.nodesAt(asked)[0];
-  if (node === undefined) throw new ApiError("not_found", `There is no machine ${asked}`);
+  const nameOrAddress = decodeName(rawName);
+  const node = registry.node(nameOrAddress) ?? registry.nodesAt(nameOrAddress)[0];
+  if (node === undefined) throw new ApiError("not_found", `There is no machine ${nameOrAddress}`);
   const { name, kind } = node;
   const own = registry.checksOn(name).filter(({ service }) => service === "");
   const day = await context.insight.day.get();
   const [reach, gate] = [caller.reach("service"), caller.gateOfRules];
-  const runs = await sharedScan(context, {
+  const details = await sharedScan(context, {
     key: `machine ${name} ${reach.rules}`,
     isOfNow: true,
     scan: () => machineInstances(context, { machine: name, day, gate, names: new ReadableNames(reach, "service") }),
@@ -127,7 +127,7 @@ async function oneMachine(context: ServerContext, { rawName, caller }: Call): Pr
     checks: own
       .filter((check) => !isMaintenance(check))
       .map(({ id, name: title, status, output }) => ({ id, name: title, status, output })),
-    ...(isObject(runs) ? runs : {}),
+    ...(isObject(details) ? details : {}),
   };
 }
 

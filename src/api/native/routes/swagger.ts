@@ -16,8 +16,7 @@ const START = `SwaggerUIBundle({ url: "/swagger/json", dom_id: "#ui", validatorU
 /** The page may load files from this server only. */
 const POLICY = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
 
-/** The OpenAPI document of all APIs, and Swagger UI. All files are embedded in the executable.
- */
+/** The OpenAPI document of all APIs, and Swagger UI. All files are embedded in the executable. */
 export function swaggerRoutes(router: Router, routes: Routes): void {
   let document: string | undefined;
   const files = new Map<string, (version: string) => Response>([

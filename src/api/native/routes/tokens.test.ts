@@ -26,7 +26,7 @@ test("a consistent read of tokens waits for the leader's state, so that an updat
   const list = async (query: string): Promise<unknown> =>
     (await listTokens(context, callOf(""), new Query(new URL(`http://localhost/${query}`)))).json();
   expect(await list("")).toEqual({ tokens: [] });
-  const answer = await getToken(context, callOf("a"), new Query(new URL("http://localhost/?consistent")));
-  expect(await answer.json()).toMatchObject({ accessor_id: "a" });
+  const response = await getToken(context, callOf("a"), new Query(new URL("http://localhost/?consistent")));
+  expect(await response.json()).toMatchObject({ accessor_id: "a" });
   expect(await list("?consistent")).toMatchObject({ tokens: [{ accessor_id: "a" }] });
 });

@@ -76,8 +76,9 @@ export function tokenRoutes(router: Router): void {
     });
 }
 
-/** Any client may create the bootstrap token, once. To repeat that, it must be able to write the index from the error into
- * a file on the leader's host.
+/**
+ * Any client may create the bootstrap token, once. To repeat that, it must be able to write the index from the error
+ * into a file on the leader's host.
  */
 async function bootstrapAcl(context: ServerContext, call: Call): Promise<Response> {
   const { request, respond } = call;
@@ -105,10 +106,7 @@ function alreadyBootstrapped({ aclReset }: ServerContext, index: number): ApiErr
   );
 }
 
-/**
- * Reads the bootstrap reset file. Root often creates it, and then the agent may not be allowed to read
- * it.
- */
+/** Reads the bootstrap reset file. Root often creates it, and then the agent may not be allowed to read it. */
 function readReset({ aclReset }: ServerContext): number {
   try {
     return aclReset.read();
@@ -120,7 +118,9 @@ function readReset({ aclReset }: ServerContext): number {
   }
 }
 
-/** Must not fail the request: only this response has the new token's secret, and the index in the file is now obsolete. */
+/**
+ * Must not fail the request: only this response has the new token's secret, and the index in the file is now obsolete.
+ */
 function clearReset({ aclReset, logger }: ServerContext): void {
   try {
     aclReset.clear();

@@ -129,7 +129,7 @@ function operation(context: Context, one: unknown, at: number): KvOperation {
   }
   const { index } = one;
   if (typeof index === "number" && Number.isSafeInteger(index) && index >= 0) return { op, key, index };
-  throw badRequest(`${field}.index`, "must be a whole number from 0");
+  throw badRequest(`${field}.index`, "must be an integer from 0");
 }
 
 /** Everything that a transaction reads goes into one response. @throws ApiError too_large */

@@ -34,7 +34,8 @@ interface VersionStatus {
 }
 
 /**
- * The members with the release that each runs now, as far as this node knows. After an upgrade, their member records show the old release for up to a second.
+ * The members with the release that each runs now, as far as this node knows. After an upgrade, their member records
+ * show the old release for up to a second.
  */
 export function runningMembers({ replica }: Context) {
   const { core, self } = replica.status();

@@ -14,11 +14,11 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   readonly put: (key: string) => void;
   readonly deny: () => void;
   /** A token or policy changes, whoever it belongs to. */
-  readonly changeRights: () => void;
+  readonly changeAcl: () => void;
   /** The waits that ended without a change. */
   readonly woken: () => number;
   /** The number of permission checks. */
-  readonly asked: () => number;
+  readonly checkCount: () => number;
   /** From now on this node has no contact with a leader. */
   readonly cutOff: () => void;
   /** Starts to install a snapshot; the returned function completes that. */
@@ -32,7 +32,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   };
   put("first");
   let denial: ApiError | undefined;
-  let [woken, asked] = [0, 0];
+  let [woken, checkCount] = [0, 0];
   let freshness = { hasLeader: true, lastContactMs: 0, lineage: "c1.1" };
   let endWait = (): void => undefined;
   const prepareRead = async ({ blocking, signal }: ReadOptions): Promise<undefined> => {
@@ -55,22 +55,22 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   const caller = {
     gate: OutputGate.OPEN,
     denial: () => {
-      asked += 1;
+      checkCount += 1;
       return denial;
     },
   };
-  const answer = await watch(context, { request, respond, caller }, new Query(new URL(HREF)));
-  const reader = answer.body?.getReader();
+  const response = await watch(context, { request, respond, caller }, new Query(new URL(HREF)));
+  const reader = response.body?.getReader();
   return {
     put,
     deny: () => (denial = new ApiError("permission_denied", "This needs kv:read")),
-    changeRights: () => {
+    changeAcl: () => {
       const index = fsm.appliedIndex + 1;
       const data = encodeCommand({ kind: "acl-policy-set", name: `p${index}`, description: "", rules: [] });
       fsm.apply({ kind: "command", index, time: 0, data });
     },
     woken: () => woken,
-    asked: () => asked,
+    checkCount: () => checkCount,
     cutOff: () => {
       freshness = { ...freshness, hasLeader: false, lastContactMs: 20_000 };
       endWait();
@@ -115,27 +115,27 @@ test("a watch that ends on revocation reports the position of the last event sen
 });
 
 test("an ACL change wakes a waiting watch only if it lost its permission", async () => {
-  const { deny, changeRights, woken, asked, read } = await watching();
+  const { deny, changeAcl, woken, checkCount, read } = await watching();
   await read();
   const next = read();
   await Bun.sleep(0);
-  const before = asked();
-  for (let change = 0; change < 100; change += 1) changeRights();
+  const before = checkCount();
+  for (let change = 0; change < 100; change += 1) changeAcl();
   await Bun.sleep(0);
-  expect([woken(), asked() - before]).toEqual([0, 1]);
+  expect([woken(), checkCount() - before]).toEqual([0, 1]);
   deny();
-  changeRights();
+  changeAcl();
   await Bun.sleep(0);
   expect(woken()).toBe(1);
   expect(await next).toStartWith("event: end\n");
 });
 
 test("a watch whose permission was revoked right before it began to wait ends at once, too", async () => {
-  const { deny, changeRights, read } = await watching();
+  const { deny, changeAcl, read } = await watching();
   await read();
   const next = read();
   deny();
-  changeRights();
+  changeAcl();
   expect(await next).toStartWith("event: end\n");
 });
 
@@ -155,10 +155,10 @@ test("a watch that is behind when a snapshot is installed gets one reset, and no
   expect(await read()).toStartWith("event: put\nid: 2.0\n");
   put("a/2");
   const restored = restore();
-  const answers = [read(), read()];
+  const responses = [read(), read()];
   await Bun.sleep(10);
   restored();
-  expect(await answers[0]).toStartWith("event: reset\nid: 3\n");
+  expect(await responses[0]).toStartWith("event: reset\nid: 3\n");
   put("a/3");
-  expect(await answers[1]).toStartWith("event: put\nid: 4.0\n");
+  expect(await responses[1]).toStartWith("event: put\nid: 4.0\n");
 });

@@ -46,15 +46,17 @@ const OTHER_CLUSTER: Position = { index: Infinity };
 
 type RowChange = Extract<ChangesSince, { kind: "changes" }>["changes"][number];
 
-/** A comment after this time keeps proxies from closing an idle stream. A node without leader contact for as long ends its
- * streams, so that their clients switch to another node.
+/**
+ * A comment after this time keeps proxies from closing an idle stream. A node without leader contact for as long ends
+ * its streams, so that their clients switch to another node.
  */
 const KEEPALIVE_MS = 15_000;
 const CHANGES_AT_ONCE = 500;
 
 /**
- * Every change under a prefix (or of one key), in order, as server-sent events. The client pulls them: a slow one uses no
- * memory here, and gets one `reset` if the changes that it missed are no longer retained. There is never a silent gap.
+ * Every change under a prefix (or of one key), in order, as server-sent events. The client pulls them: a slow one uses
+ * no memory here, and gets one `reset` if the changes that it missed are no longer retained. There is never a silent
+ * gap.
  */
 export async function watch(context: Context, call: WatchCall, query: Query): Promise<Response> {
   const { request, respond, caller } = call;

@@ -58,11 +58,18 @@ export function map(values: Schema, description: string): Schema {
   return { type: "object", additionalProperties: values, description };
 }
 
+/** Every agent calls this some hundred times when it starts, so it uses one plain loop. */
 export function object(description: string, fields: Fields): Schema {
-  const names = Object.keys(fields);
-  const required = names.filter((name) => !name.endsWith("?"));
-  const properties = Object.fromEntries(Object.entries(fields).map(([name, field]) => [name.replace("?", ""), field]));
-  return { type: "object", description, properties, ...(required.length === 0 ? {} : { required }) };
+  const properties: Record<string, Schema> = {};
+  const required: string[] = [];
+  for (const name in fields) {
+    const isOptional = name.endsWith("?");
+    properties[isOptional ? name.slice(0, -1) : name] = fields[name] ?? {};
+    if (!isOptional) required.push(name);
+  }
+  return required.length === 0
+    ? { type: "object", description, properties }
+    : { type: "object", description, properties, required };
 }
 
 /** An object with a name. */
