@@ -16,19 +16,20 @@ export const under = (prefix: string) => ({
 
 export function connect(url: string, token = "", tls = {}) {
   const session = http2.connect(url, tls);
-  const open = (name: string) =>
+  const open = (name: string, metadata = {}) =>
     session.request({
       ":method": "POST",
       ":path": `/etcdserverpb.${name}`,
       "content-type": "application/grpc",
       te: "trailers",
       ...(token === "" ? {} : { token }),
+      ...metadata,
     });
   return {
     close: () => session.destroy(),
     /** The answer, or `{ code, message }`. */
-    ask: async (name: string, [request, response], value) => {
-      const stream = open(name);
+    ask: async (name: string, [request, response], value, metadata = {}) => {
+      const stream = open(name, metadata);
       let outcome;
       const note = (headers) => {
         if (headers["grpc-status"] !== undefined)

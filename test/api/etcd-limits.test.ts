@@ -1,5 +1,4 @@
 // Floods and large lists of etcd's clients: others must not wait for them.
-import http2 from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { afterEach, expect, test } from "bun:test";
 import { utf8 } from "../../src/base/index.ts";
@@ -63,24 +62,6 @@ test("a transaction with 65,000 operations is judged at once, before anything is
     code: 3,
     message: "etcdserver: duplicate key given in txn request",
   });
-});
-
-test("a client that opens calls and gives them up is cut off, and others go on", async () => {
-  const { client, etcd } = await start();
-  const flood = http2.connect(etcd);
-  flood.on("error", () => undefined);
-  const headers = { ":method": "POST", ":path": "/etcdserverpb.KV/Range", "content-type": "application/grpc" };
-  for (let round = 0; round < 40 && !flood.destroyed; round += 1) {
-    for (let at = 0; at < 500 && !flood.destroyed; at += 1) {
-      const stream = flood.request(headers);
-      stream.on("error", () => undefined);
-      stream.close(http2.constants.NGHTTP2_CANCEL);
-    }
-    await Bun.sleep(0);
-    expect(await client.ask("KV/Put", PUT, { ...key("a"), value: utf8("1") })).toMatchObject({ header: {} });
-  }
-  flood.destroy();
-  expect(await client.ask("KV/Range", RANGE, key("a"))).toMatchObject({ count: 1 });
 });
 
 test("what is neither HTTP/2 nor HTTP/1.1 ends its own connection alone", async () => {

@@ -16,8 +16,10 @@ const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
 
+type Status = Pick<EtcdError, "code" | "message">;
+
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
-const DEADLINE_EXCEEDED = new EtcdError(CODE.deadlineExceeded, "grpc: the deadline was exceeded");
+const DEADLINE_EXCEEDED: Status = { code: CODE.deadlineExceeded, message: "context deadline exceeded" };
 const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 
 /** Serves one gRPC call as a request to the application. A cancellation or the deadline aborts that request. */
@@ -36,7 +38,7 @@ export async function serveGrpc(stream: Http2Stream, client: Client): Promise<vo
   try {
     await (route.isStream ? call.serveStream(route) : call.serveUnary(route));
   } catch (cause) {
-    call.fail(cause);
+    call.fail(statusOf(cause));
   }
   timer?.cancel();
   forget?.();
@@ -75,7 +77,7 @@ class GrpcCall {
     const headers = new Headers();
     for (const [name, value] of Object.entries(this.#requestHeaders(undefined)))
       if (value !== undefined) headers.set(name, value);
-    const body = streamMessages(this.#stream, (cause) => this.fail(cause));
+    const body = streamMessages(this.#stream, (cause) => this.fail(statusOf(cause)));
     const response = await this.#client.fetch(new Request(url, { method: "POST", headers, body, signal }));
     if (response.body !== null) {
       if (response.ok) this.#respond();
@@ -85,8 +87,7 @@ class GrpcCall {
   }
 
   /** Ends the call now, whatever the application still does. */
-  fail(cause: unknown): void {
-    const { code, message } = cause instanceof EtcdError ? cause : { code: CODE.internal, message: String(cause) };
+  fail({ code, message }: Status): void {
     this.#end(String(code), encodeURI(message.toWellFormed()));
     this.#request?.abort();
   }
@@ -142,6 +143,10 @@ class GrpcCall {
       ["grpc-message", shortened],
     ]);
   }
+}
+
+function statusOf(cause: unknown): Status {
+  return cause instanceof EtcdError ? cause : { code: CODE.internal, message: String(cause) };
 }
 
 /** Undefined: there is no valid `grpc-timeout`. */
