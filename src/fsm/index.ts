@@ -7,7 +7,7 @@ export { OutputDenied, OutputGate } from "./acl/output-gate.ts";
 export * from "./command-versions.ts";
 export * from "./commands.ts";
 export type * from "./etcd/etcd-txn-command.ts";
-export { findKeys, versionOf, type FoundKeys, type KeyRead } from "./etcd/find-keys.ts";
+export { findKeys, rangeOf, versionOf, type FoundKeys, type KeyRead } from "./etcd/find-keys.ts";
 export { leaseNumber } from "./etcd/lease-number.ts";
 export type { UserEvent } from "./events/event-command.ts";
 export * from "./feed/change.ts";

@@ -21,6 +21,7 @@ export class BlockingQueries {
   readonly #limits: Pick<ReplicaLimits, "watchersMax">;
   readonly #queue: TurnQueue;
   readonly #ends = new Set<(failure?: ReadFailure) => void>();
+  #watchCount = 0;
 
   constructor(limits: Pick<ReplicaLimits, "watchersMax">, clock: Pick<Clock, "defer">) {
     this.#limits = limits;
@@ -28,12 +29,23 @@ export class BlockingQueries {
   }
 
   get count(): number {
-    return this.#ends.size;
+    return this.#ends.size + this.#watchCount;
+  }
+
+  /** Counts a watch that follows the change feed itself. False: the limit is reached. */
+  reserveWatch(): boolean {
+    if (this.count >= this.#limits.watchersMax) return false;
+    this.#watchCount += 1;
+    return true;
+  }
+
+  releaseWatch(): void {
+    this.#watchCount -= 1;
   }
 
   /** Waits until `end` is called, the client disconnects, or this node stops. Undefined: no failure. */
   async wait({ signal, arm }: WaitOptions): Promise<ReadFailure | undefined> {
-    if (this.#ends.size >= this.#limits.watchersMax) return { kind: "too-many-watchers" };
+    if (this.count >= this.#limits.watchersMax) return { kind: "too-many-watchers" };
     if (signal?.aborted === true) return undefined;
     return new Promise((resolve) => {
       const end = (failure?: ReadFailure): void => {

@@ -6,11 +6,11 @@ import { Leases } from "./leases.ts";
 import type { ReadFailure, WriteOutcome } from "./outcome.ts";
 
 interface Timed {
-  /** 0: it never ends by itself. */
+  /** 0: it never expires. */
   readonly ttlMs: number;
 }
 
-/** The rows of what ends by silence: sessions, or leases. */
+/** The rows that expire unless they are renewed: sessions, or leases. */
 export interface TimedRows {
   readonly count: number;
   get(id: string): Timed | undefined;
@@ -20,11 +20,11 @@ export interface TimedRows {
 
 export interface LeaseKeeperOptions {
   readonly rows: TimedRows;
-  /** The command that ends these. */
+  /** The command that expires these. */
   readonly toEnd: (ids: readonly string[]) => Command;
-  /** What one command may end, with its keys. More only if a single one has more. */
+  /** Rows and keys that one command may delete, unless a single row has more. */
   readonly endedMax: number;
-  /** The keys that go with it; missing: they do not count. */
+  /** The keys that are deleted with it; missing: they do not count. */
   readonly keyCountOf?: (id: string) => number;
   readonly clock: Clock;
   /** The term in which this node leads; undefined: it does not lead. */
@@ -40,11 +40,18 @@ export type RenewOutcome =
   | { readonly kind: "not-leading" }
   | { readonly kind: "failed"; readonly failure: ReadFailure };
 
+/** A quorum round that confirms the renewals that arrived before `at`. */
+interface Round {
+  readonly term: Term;
+  readonly at: number;
+  readonly confirmed: Promise<ReadFailure | undefined>;
+}
+
 const SWEEP_MS = 200;
-/** Commands that one sweep writes, so that thousands that end together hold up nobody. */
+/** Commands that one sweep writes, so that mass expiry does not delay other writes. */
 const COMMANDS_MAX = 100;
 
-/** Ends sessions or leases that are not renewed in time, while this node leads. */
+/** Expires sessions or leases that are not renewed in time, while this node is the leader. */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #awake: AwakeClock;
@@ -57,19 +64,34 @@ export class LeaseKeeper {
     this.#leases = new Leases(this.#awake);
     options.rows.onChange((id, row) => this.#onChange(id, row));
     const begin = (): void => this.#leases.begin();
-    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#endLate() });
+    this.leading = new LeaderLoop({ ...options, everyMs: SWEEP_MS }, { begin, poll: () => this.#expire() });
   }
 
   /**
-   * Renews for a full TTL, counted from the moment of the call. The answer waits until a quorum has confirmed that this
-   * node still leads, and until a pending end is decided. So after a confirmed renewal it lives for its TTL.
+   * Renews for a full TTL, counted from the call. The outcome waits until a quorum has confirmed that this node is still
+   * the leader, and until a pending expiry is decided. So after a confirmed renewal it lives for its TTL.
    */
   async renew(id: string): Promise<RenewOutcome> {
-    const { rows, confirm, leadingTerm } = this.#options;
-    const at = this.#awake.now();
-    const term = leadingTerm();
-    if (term === undefined) return { kind: "not-leading" };
-    const failure = await confirm();
+    return this.#renewAfter(this.#beginRound(), id);
+  }
+
+  /** The same for many, with one quorum round. */
+  async renewAll(ids: readonly string[]): Promise<readonly RenewOutcome[]> {
+    const round = this.#beginRound();
+    return Promise.all(ids.map(async (id) => this.#renewAfter(round, id)));
+  }
+
+  /** Undefined: this node is not the leader. */
+  #beginRound(): Round | undefined {
+    const term = this.#options.leadingTerm();
+    return term === undefined ? undefined : { term, at: this.#awake.now(), confirmed: this.#options.confirm() };
+  }
+
+  async #renewAfter(round: Round | undefined, id: string): Promise<RenewOutcome> {
+    if (round === undefined) return { kind: "not-leading" };
+    const { rows, leadingTerm } = this.#options;
+    const { term, at, confirmed } = round;
+    const failure = await confirmed;
     if (failure !== undefined) return { kind: "failed", failure };
     const isDecided = await this.#leases.isDecided(id);
     if (leadingTerm() !== term) return { kind: "not-leading" };
@@ -92,16 +114,16 @@ export class LeaseKeeper {
     return row && (this.#leases.leftMs(id) ?? row.ttlMs);
   }
 
-  #endLate(): undefined {
+  #expire(): undefined {
     const { rows, toEnd, endedMax, write } = this.#options;
     this.#awake.tick();
-    // The sizes differ at the first look of a term, and after a restored backup.
-    if (this.#leases.size !== rows.count) this.#lookThroughAll();
+    // The sizes differ at the first sweep of a term, and after a restored backup.
+    if (this.#leases.size !== rows.count) this.#reloadAll();
     const late = this.#leases.expired(endedMax * COMMANDS_MAX).map(([id]) => id);
     for (const ids of this.#groups(late)) void this.#leases.end(ids, async () => write(toEnd(ids)));
   }
 
-  /** What each command ends. Where many keys go, the rest waits for the next sweep. */
+  /** The ids for each command. If many keys are deleted, the rest waits for the next sweep. */
   *#groups(late: readonly string[]): Generator<readonly string[]> {
     const { endedMax, keyCountOf } = this.#options;
     let [group, size, left]: [string[], number, number] = [[], 0, endedMax * COMMANDS_MAX];
@@ -124,7 +146,7 @@ export class LeaseKeeper {
     else this.#leases.set(id, row.ttlMs);
   }
 
-  #lookThroughAll(): void {
+  #reloadAll(): void {
     const known = new Map(this.#options.rows.list().map(({ id, row }) => [id, row.ttlMs]));
     for (const id of this.#leases.keys()) if (!known.has(id)) this.#leases.delete(id);
     for (const [id, ttlMs] of known) this.#leases.learn(id, ttlMs);

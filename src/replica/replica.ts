@@ -40,6 +40,11 @@ export class Replica {
     return this.#reads.waitingCount;
   }
 
+  /** Counts the watches of etcd's API in `watcherCount` and its limit. */
+  get watchSlots(): Reads["watchSlots"] {
+    return this.#reads.watchSlots;
+  }
+
   status(): NodeStatus {
     return this.#options.node.status();
   }

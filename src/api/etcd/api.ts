@@ -37,7 +37,7 @@ export function etcdApi(terms: ApiTerms): Api {
     },
     secretOf: ({ headers }) => bearerOf(headers) ?? headers.get("authorization") ?? undefined,
     refuse: (failure, { request, requestId }) =>
-      refuseWith(request, toEtcdError(failure, !request.headers.has("authorization")), {
+      refuseWith(request, toEtcdError(failure, request), {
         ...failure.headers,
         "X-Request-Id": requestId,
       }),
@@ -69,7 +69,9 @@ async function answerCall(
   const isLight = request instanceof LightRequest;
   const bytes = isLight ? request.bodyBytes : await readBytes(request, BODY_BYTES_MAX);
   const given = readMessage(request, method.request, bytes);
-  const body = writeMessage(request, method.response, await method.answer(new Call(context, incoming, terms), given));
+  const call = new Call(context, incoming, terms);
+  call.checkLeader();
+  const body = writeMessage(request, method.response, await method.answer(call, given));
   const response = new LightResponse(body, isGrpc(request) ? GRPC_HEADERS : JSON_HEADERS, requestId);
   return isLight ? response : response.toResponse();
 }

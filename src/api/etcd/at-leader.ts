@@ -6,31 +6,37 @@ import { CODE, EtcdError, type Code } from "./errors.ts";
 import type { GivenOf, Message, ValueOf } from "./message.ts";
 import { decode, encode } from "./protobuf.ts";
 
-interface AskedLeader<QV, QG, RV, RG> {
+interface Forwarded<QV, QG, RV, RG> {
   /** Below `/v3/`. */
   readonly path: string;
   readonly request: Message<QV, QG>;
   readonly response: Message<RV, RG>;
-  readonly given: GivenOf<Message<QV, QG>>;
+  /** Several only for a stream. */
+  readonly requests: readonly GivenOf<Message<QV, QG>>[];
 }
 
-/** Answers here if this server leads. Otherwise it hands the request to the leader: only it knows the renewals of leases. */
+type Responses<RV, RG> = readonly (GivenOf<Message<RV, RG>> | ValueOf<Message<RV, RG>>)[];
+
+/** Runs `here` on the leader, which alone knows when leases were renewed. A follower forwards the requests. */
 export async function atLeader<QV, QG, RV, RG>(
   call: Call,
-  { path, request, response, given }: AskedLeader<QV, QG, RV, RG>,
-  answer: () => Promise<GivenOf<Message<RV, RG>>>,
-): Promise<GivenOf<Message<RV, RG>> | ValueOf<Message<RV, RG>>> {
-  return forward<GivenOf<Message<RV, RG>> | ValueOf<Message<RV, RG>>>(call.context, call.incoming, {
-    here: answer,
+  { path, request, response, requests }: Forwarded<QV, QG, RV, RG>,
+  here: () => Promise<Responses<RV, RG>>,
+): Promise<Responses<RV, RG>> {
+  return forward(call.context, call.incoming, {
+    here,
     // The leader gets gRPC, whichever format the client uses.
-    request: () => ({ path: `/v3/${path}`, headers: { "content-type": GRPC }, body: frame(encode(request, given)) }),
+    request: () => ({
+      path: `/v3/${path}`,
+      headers: { "content-type": GRPC },
+      body: Buffer.concat(requests.map((one) => frame(encode(request, one)))),
+    }),
     isNotLeader: (theirs) => statusOf(theirs).text === "etcdserver: no leader",
     read: (theirs) => {
       const { code, text } = statusOf(theirs);
       // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the leader sends the codes of this program
       if (code !== CODE.ok) throw new EtcdError(code as Code, text);
-      const [message = new Uint8Array()] = takeMessages(theirs.body).messages;
-      return decode(response, message);
+      return takeMessages(theirs.body, Infinity).messages.map((message) => decode(response, message));
     },
     deadline: call.leaderDeadline(),
   });

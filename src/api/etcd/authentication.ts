@@ -4,7 +4,7 @@ import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
 
-/** The password is the secret of a token, whatever the name. */
+/** The password is a token's secret. The name is ignored. */
 export async function authenticate(
   call: Call,
   { password }: ValueOf<typeof M.AuthenticateRequest>,

@@ -28,10 +28,10 @@ export interface ApiTerms {
   readonly isSecure: boolean;
 }
 
-/** Clients that want a leader get an error when there has been none for so long. */
-export const LEADERLESS_MS = 3000;
+/** Clients that require a leader get an error when there has been none for so long. */
+const LEADERLESS_MS = 3000;
 
-/** A call of a client, whichever way it came. */
+/** One call of a client, by gRPC or JSON. */
 export class Call {
   readonly context: ServerContext;
   readonly incoming: RequestContext;
@@ -52,40 +52,40 @@ export class Call {
     this.caller = caller;
   }
 
-  /** What each answer begins with. Without `revision`: the present one. */
+  /** The header of a response. `revision` defaults to the current one. */
   header(revision: LogIndex = this.context.replica.fsm.keysChangedAt): GivenOf<typeof Header> {
     const { core, self } = this.context.replica.status();
     return {
-      cluster_id: numberOf(this.context.clusterId),
-      member_id: numberOf(self),
+      cluster_id: toEtcdId(this.context.clusterId),
+      member_id: toEtcdId(self),
       revision,
       raft_term: core.term,
     };
   }
 
-  /** Where a server with this address of its HTTP API answers etcd's clients. Empty: this server answers none. */
+  /** The client URLs of the server with this HTTP address. Empty: `etcd.port` is not set. */
   urlsOf(httpAddress: string): readonly string[] {
     const { port, isSecure } = this.#terms;
     const host = httpAddress.replace(/^https?:\/\//, "").replace(/:\d+$/, "");
     return port === 0 ? [] : [`${isSecure ? "https" : "http"}://${host}:${port}`];
   }
 
-  /** The client wants an error where it would have to wait for a leader. */
-  get isImpatient(): boolean {
+  /** `WithRequireLeader`: the client prefers an error to waiting for a leader. */
+  get requiresLeader(): boolean {
     return this.request.headers.get("hasleader") === "true";
   }
 
   /** @throws Failure (or rejects with one) */
   async demand(...needs: readonly AclNeed[]): Promise<void> {
     if (this.caller.isOff) return this.caller.open();
-    // A stream asks for the same rights again and again, and the caller remembers each of them.
+    // A stream needs the same permissions repeatedly, and the caller would store each demand.
     const asked = JSON.stringify(needs);
     if (this.#demanded.has(asked)) return this.caller.confirm();
     await this.caller.demand(needs);
     this.#demanded.add(asked);
   }
 
-  /** Waits until this server's state may answer. @throws Failure */
+  /** Waits until this server's state may be read. @throws Failure */
   async readable(isConsistent: boolean): Promise<void> {
     await this.retryWithoutLeader(async () => untilReadable(this.context.replica, { isConsistent }));
     this.caller.confirm();
@@ -113,10 +113,20 @@ export class Call {
 
   /** Until when the call may wait for a leader. */
   leaderDeadline(): number {
-    return this.isImpatient ? this.context.clock.now() + LEADERLESS_MS : Infinity;
+    return this.requiresLeader ? this.context.clock.now() + LEADERLESS_MS : Infinity;
   }
 
-  /** As etcd does, a call waits for a new leader. Its client may want an error soon. */
+  /** @throws EtcdError if the client requires a leader, and this server has had none for longer than an election takes */
+  checkLeader(): void {
+    if (!this.requiresLeader) return;
+    const { replica, clock, startedAtMs } = this.context;
+    const { hasLeader, lastContactMs } = replica.freshness();
+    // A server that has just started has had no contact yet.
+    if (!hasLeader && Math.min(lastContactMs, clock.wall() - startedAtMs) > LEADERLESS_MS)
+      throw new EtcdError(CODE.unavailable, "no leader");
+  }
+
+  /** As etcd does, a call waits for a new leader. See `requiresLeader`. */
   async retryWithoutLeader<T>(attempt: () => Promise<T>): Promise<T> {
     const { clock } = this.context;
     const end = this.leaderDeadline();
@@ -130,13 +140,19 @@ export function doneOrThrow(result: EtcdResult): Extract<EtcdResult, { kind: "et
   if (result.reason === "no-lease") throw new EtcdError(CODE.notFound, "requested lease not found");
   if (result.reason === "no-key") throw invalid("key not found");
   if (result.reason === "full-lease") {
-    const reason = `a lease may have ${HELD_KEYS_MAX} keys, as all go at once: put the others on another lease`;
+    const reason = `a lease may have ${HELD_KEYS_MAX} keys, because they all expire in one step: attach the others to another lease`;
     throw new EtcdError(CODE.resourceExhausted, reason);
   }
-  throw invalid("the ranges hold more than one transaction may touch: nothing was done, ask for smaller ones");
+  throw tooManyKeys();
 }
 
-/** Cluster and members have names here, and numbers of 63 bits in etcd's API. */
-export function numberOf(name: string): bigint {
+export function tooManyKeys(): EtcdError {
+  return invalid(
+    "the ranges hold more than one transaction may touch (100,000 keys or 64 MiB): nothing was done, use smaller ones",
+  );
+}
+
+/** etcd's cluster and member IDs are 63-bit integers; ours are strings. */
+export function toEtcdId(name: string): bigint {
   return Bun.hash.xxHash64(name) >> 1n;
 }

@@ -1,25 +1,27 @@
 import type { LogIndex } from "../../base/index.ts";
 import type { KeySource } from "../../fsm/index.ts";
-import { numberOf, type Call } from "./call.ts";
+import { toEtcdId, type Call } from "./call.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
-import { checkRevision } from "./keys.ts";
-import { keysAt } from "./past.ts";
-import { toSee } from "./rights.ts";
+import { keysAt } from "./past-keys.ts";
+import { neededToRead } from "./permissions.ts";
 import { compactedAt } from "./compaction.ts";
 
-/** The version whose API this is. Clients choose by it what they ask for. */
+/** The etcd version that is reported. Clients enable features by it. */
 export const VERSION = "3.6.0";
 
 /** The servers. Clients connect to the addresses that they find here. */
-export async function listMembers(call: Call): Promise<GivenOf<typeof M.MemberListResponse>> {
+export async function listMembers(
+  call: Call,
+  { linearizable }: ValueOf<typeof M.MemberListRequest>,
+): Promise<GivenOf<typeof M.MemberListResponse>> {
   call.caller.open();
-  await call.readable(false);
+  await call.readable(linearizable);
   const { members, voters } = call.context.replica.status().core.membership;
   return {
     header: call.header(),
     members: Array.from(members, ([key, { name, id, address, httpAddress }]) => ({
-      ID: numberOf(key),
+      ID: toEtcdId(key),
       name: name === "" ? id : name,
       peerURLs: address === "" ? [] : [`http://${address}`],
       clientURLs: call.urlsOf(httpAddress),
@@ -39,7 +41,7 @@ export async function status(call: Call): Promise<GivenOf<typeof M.StatusRespons
     storageVersion: VERSION,
     dbSize: size,
     dbSizeInUse: size,
-    leader: core.leader === undefined ? 0n : numberOf(core.leader),
+    leader: core.leader === undefined ? 0n : toEtcdId(core.leader),
     raftIndex: core.commit,
     raftAppliedIndex: replica.fsm.appliedIndex,
     raftTerm: core.term,
@@ -52,7 +54,7 @@ const NO_SPACE = 1;
 export async function alarms(call: Call): Promise<GivenOf<typeof M.AlarmResponse>> {
   call.caller.open();
   const { replica } = call.context;
-  const own = { memberID: numberOf(replica.status().self), alarm: NO_SPACE };
+  const own = { memberID: toEtcdId(replica.status().self), alarm: NO_SPACE };
   return { header: call.header(), alarms: replica.isDiskFull() ? [own] : [] };
 }
 
@@ -69,12 +71,11 @@ export async function hashOfKeys(
   call: Call,
   { revision }: ValueOf<typeof M.HashKVRequest>,
 ): Promise<GivenOf<typeof M.HashKVResponse>> {
-  await call.demand(...toSee(EVERYTHING));
+  await call.demand(...neededToRead(EVERYTHING));
   await call.readable(true);
   const { fsm, lists } = call.context.replica;
-  checkRevision(call, revision);
   const at: LogIndex = revision > 0 ? revision : fsm.keysChangedAt;
-  const source = at === fsm.keysChangedAt ? fsm.kv.moment() : await keysAt(call.context, at, {});
+  const source = await keysAt(call.context, revision, EVERYTHING);
   const hash = await lists.run(hashInSteps(source));
   return { header: call.header(), hash, hash_revision: at, compact_revision: compactedAt(fsm) };
 }

@@ -1,22 +1,24 @@
-// Locks and elections that a server carries out for its client, with the same keys as the recipes of other clients:
-// each candidate has a key under the name, and the oldest one leads.
+// The Lock and Election services. They use the same keys as the recipes of client libraries: each candidate has a key
+// under the name, and the oldest one is the leader.
 import { untilReadable } from "../../app/index.ts";
 import { compareBytes, utf8, type LogIndex } from "../../base/index.ts";
-import { prefixEnd, type EtcdBranches, type KvPair } from "../../fsm/index.ts";
-import { toKeyValue } from "./answers.ts";
-import { doneOrThrow, type Call } from "./call.ts";
+import { prefixEnd, type EtcdBranches, type KvPair, type StateScope } from "../../fsm/index.ts";
+import { toKeyValue } from "./responses.ts";
+import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
-import { deleteRange } from "./keys.ts";
+import { deleteRange } from "./delete-range.ts";
+import { liveEventsOf } from "./live-events.ts";
 import { grant } from "./leases.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type { Output } from "./output.ts";
 import { boundsOf, type Bounds } from "./requests.ts";
-import { toRun, toSee } from "./rights.ts";
+import { neededForTxn, neededToRead } from "./permissions.ts";
 import type * as M from "./messages.ts";
 
-/** Of a lease that the client did not bring along, in seconds. */
+/** In seconds, of the lease that is granted if the request has none. */
 const TTL = 60;
-const LOOK_AGAIN_MS = 60_000;
+const WAIT_MS = 60_000;
+const READ_IN_STEP = 100;
 const NONE = new Uint8Array();
 
 export async function lock(
@@ -69,52 +71,78 @@ export async function leaderOf(
   call: Call,
   { name }: ValueOf<typeof M.LeaderRequest>,
 ): Promise<GivenOf<typeof M.LeaderResponse>> {
-  const found = await oldest(call, candidatesOf(name));
+  const candidates = candidatesOf(name);
+  await call.demand(...neededToRead(candidates));
+  await call.readable(true);
+  const { first: found } = await findCandidates(call, candidates);
   if (found === undefined) throw new EtcdError(CODE.unknown, "election: no leader");
   return { header: call.header(), kv: toKeyValue(found, call.caller.gate) };
 }
 
-/** Tells each leader, and the newest value of each. */
+/** Sends each new leader, and each new value of the leader. A slow client gets only the latest. */
 export async function observe(
   call: Call,
   { name }: ValueOf<typeof M.LeaderRequest>,
   out: Output<unknown, GivenOf<typeof M.LeaderResponse>>,
 ): Promise<void> {
   const candidates = candidatesOf(name);
-  let told: LogIndex = 0;
-  while (!call.request.signal.aborted) {
-    const found = await oldest(call, candidates);
-    const seenAt = call.context.replica.fsm.stateIndex;
-    if (found !== undefined && found.row.modifyIndex !== told) {
-      told = found.row.modifyIndex;
-      out.send({ header: call.header(), kv: toKeyValue(found, call.caller.gate) });
+  await call.demand(...neededToRead(candidates));
+  for (let sent: LogIndex = 0; !out.isEnded; await out.untilRoom()) {
+    await call.readable(true);
+    const index = call.context.replica.fsm.stateIndex;
+    const { first } = await findCandidates(call, candidates);
+    if (first !== undefined && first.row.modifyIndex !== sent) {
+      sent = first.row.modifyIndex;
+      out.send({ header: call.header(), kv: toKeyValue(first, call.caller.gate) });
     }
-    await untilChanged(call, candidates, seenAt);
+    // A new candidate does not concern the observers of a leader.
+    await untilChanged(call, { scope: first === undefined ? { prefix: candidates.from } : { key: first.key }, index });
   }
 }
 
-/** Makes the client a candidate, and waits until it leads. */
+/** Makes the client a candidate, and waits until it is the oldest. */
 async function lead(call: Call, { name, lease: given, value }: ValueOf<typeof M.CampaignRequest>): Promise<KvPair> {
   const lease = given === 0n ? (await grant(call, { ID: given, TTL })).ID : given;
   const candidates = candidatesOf(name);
   const key = Buffer.concat([candidates.from, utf8((lease ?? given).toString(16))]);
-  await call.demand(...toSee(candidates));
+  await call.demand(...neededToRead(candidates));
   const put = { kind: "put", put: { key, value, lease: String(lease), wantsBefore: false } } as const;
-  // Whoever asks again keeps its place.
-  const isThere = { ...boundsOf(key, NONE), of: "value", is: "equal", number: 0n, value } as const;
-  await write(call, { comparisons: [isThere], success: [], failure: [put] });
+  // A client that repeats its request keeps its position.
+  const exists = { ...boundsOf(key, NONE), of: "value", is: "equal", number: 0n, value } as const;
+  await write(call, { comparisons: [exists], success: [], failure: [put] });
   for (;;) {
-    const found = await oldest(call, candidates);
-    if (found !== undefined && compareBytes(found.key, key) === 0) return found;
-    const { kv, stateIndex } = call.context.replica.fsm;
-    if (kv.get(key) === undefined) throw new EtcdError(CODE.unknown, "mutex: session is expired");
+    const own = await awaitTurn(call, candidates, key);
+    if (own !== undefined) return own;
     if (call.request.signal.aborted) {
-      // Nobody would give it back.
+      // Nobody would release the lock.
       call.beginCleanUp();
       await unlock(call, { key });
-      throw new EtcdError(CODE.unavailable, "the client went away");
+      throw new EtcdError(CODE.unavailable, "the client disconnected");
     }
-    await untilChanged(call, candidates, stateIndex);
+  }
+}
+
+/**
+ * The candidate, if it is the oldest. Otherwise this waits for the one before it, so that a release wakes one waiter.
+ * @throws EtcdError if its key is gone
+ */
+async function awaitTurn(call: Call, candidates: Bounds, key: Uint8Array): Promise<KvPair | undefined> {
+  const { fsm } = call.context.replica;
+  await call.readable(true);
+  const [row, index] = [fsm.kv.get(key), fsm.stateIndex];
+  if (row === undefined) throw new EtcdError(CODE.unknown, "mutex: session is expired");
+  const changed = new AbortController();
+  const wake = (): void => queueMicrotask(() => changed.abort());
+  const own = { bounds: boundsOf(key, NONE), wantsBefore: false, onEvent: wake, onReset: wake };
+  const unsubscribe = liveEventsOf(call.context).subscribe(own);
+  try {
+    const { last } = await findCandidates(call, candidates, { key, row });
+    if (last === undefined) return changed.signal.aborted ? undefined : { key, row };
+    const signal = AbortSignal.any([call.request.signal, changed.signal]);
+    await untilChanged(call, { scope: { key: last.key }, index }, signal);
+    return undefined;
+  } finally {
+    unsubscribe();
   }
 }
 
@@ -124,23 +152,42 @@ function candidatesOf(name: Uint8Array): Bounds {
   return { from, ...(to === undefined ? {} : { to }) };
 }
 
-async function oldest(call: Call, bounds: Bounds): Promise<KvPair | undefined> {
-  await call.demand(...toSee(bounds));
-  await call.readable(true);
-  const any = { min: 0, max: 0 };
-  const flags = { isCount: false, isNames: false, modified: any, created: any };
-  const read = { ...bounds, limit: 1, order: "ascending", by: "created", ...flags } as const;
-  const txn = { kind: "etcd-txn", comparisons: [], success: [{ kind: "read", read }], failure: [] } as const;
-  const [found] = doneOrThrow(call.context.replica.fsm.look(txn)).found;
-  return found?.kind === "read" ? found.found.pairs[0] : undefined;
+interface Candidates {
+  first: KvPair | undefined;
+  last: KvPair | undefined;
 }
 
-async function untilChanged(call: Call, { from }: Bounds, index: LogIndex): Promise<void> {
-  const blocking = { scope: { prefix: from }, index, waitMs: LOOK_AGAIN_MS };
-  await untilReadable(call.context.replica, { isConsistent: false, blocking, signal: call.request.signal });
+/** The oldest and the newest candidate; with `before`, of those that are older than it. */
+async function findCandidates({ context: { replica } }: Call, bounds: Bounds, before?: KvPair): Promise<Candidates> {
+  const rows = replica.fsm.kv.moment().range(bounds);
+  function* find(): Generator<undefined, Candidates> {
+    const found: Candidates = { first: undefined, last: undefined };
+    let count = 0;
+    for (const [key, row] of rows) {
+      if (++count % READ_IN_STEP === 0) yield;
+      const pair = { key, row };
+      if (before !== undefined && !isOlder(pair, before)) continue;
+      if (found.first === undefined || isOlder(pair, found.first)) found.first = pair;
+      if (found.last === undefined || isOlder(found.last, pair)) found.last = pair;
+    }
+    return found;
+  }
+  return replica.lists.run(find());
 }
 
-/** Does this if the leader still has the key with which it won. */
+function isOlder(a: KvPair, b: KvPair): boolean {
+  return (a.row.createIndex - b.row.createIndex || compareBytes(a.key, b.key)) < 0;
+}
+
+async function untilChanged(
+  call: Call,
+  since: { readonly scope: StateScope; readonly index: LogIndex },
+  signal = call.request.signal,
+): Promise<void> {
+  await untilReadable(call.context.replica, { isConsistent: false, blocking: { ...since, waitMs: WAIT_MS }, signal });
+}
+
+/** A transaction that runs the operation if the leader still has the key with which it won. */
 function whileLeading(
   { key, rev }: ValueOf<typeof M.LeaderKey> = missing(),
   operation: EtcdBranches["success"][number],
@@ -150,7 +197,7 @@ function whileLeading(
 }
 
 async function write(call: Call, branches: EtcdBranches): ReturnType<Call["write"]> {
-  await call.demand(...toRun(branches));
+  await call.demand(...neededForTxn(branches));
   return call.write(branches);
 }
 

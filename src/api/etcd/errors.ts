@@ -1,4 +1,4 @@
-import { Failure, type ApiError, type ErrorCode } from "../../app/index.ts";
+import { Failure, isWithoutLeader, type ApiError, type ErrorCode } from "../../app/index.ts";
 
 /** The codes of gRPC. */
 export const CODE = {
@@ -19,7 +19,7 @@ export const CODE = {
 
 export type Code = (typeof CODE)[keyof typeof CODE];
 
-/** The status of an answer in JSON. */
+/** The HTTP status of each code, for JSON. */
 const STATUS: Readonly<Record<Code, number>> = {
   0: 200,
   2: 500,
@@ -37,7 +37,7 @@ const STATUS: Readonly<Record<Code, number>> = {
 };
 
 /**
- * A call without success. Clients recognise most errors by their text, so each is word for word that of etcd. Konsul's
+ * A failed call. Clients recognise most errors by their text, so each is word for word that of etcd. Konsul's
  * own sentences begin with a capital letter.
  */
 export class EtcdError extends Failure {
@@ -59,7 +59,7 @@ export function invalid(text: string): EtcdError {
 
 export const COMPACTED = "mvcc: required revision has been compacted";
 
-/** What clients of etcd know of the failures that all APIs share. */
+/** etcd's equivalents of the failures that all APIs share. */
 const KNOWN: Partial<Record<ErrorCode, readonly [Code, string]>> = {
   no_leader: [CODE.unavailable, "no leader"],
   not_leader: [CODE.unavailable, "no leader"],
@@ -85,13 +85,15 @@ const OTHERS: Partial<Record<ErrorCode, Code>> = {
   stale: CODE.unavailable,
 };
 
-/** `isAnonymous`: the request came without a token. */
-export function toEtcdError(failure: Failure, isAnonymous: boolean): EtcdError {
+export function toEtcdError(failure: Failure, request: Request): EtcdError {
   if (failure instanceof EtcdError) return failure;
   if (!isApiError(failure)) return new EtcdError(CODE.internal, failure.message);
-  // So Go's client learns that it must authenticate. By its status, the log knows it for a denial.
-  if (isAnonymous && failure.code === "unauthenticated")
+  // So Go's client learns that it must authenticate. The status marks it as a denial in the log.
+  if (failure.code === "unauthenticated" && !request.headers.has("authorization"))
     return new EtcdError(CODE.invalidArgument, "user name is empty", failure.status);
+  // On the text "no leader", Go's client closes all its watches instead of reconnecting. Only `checkLeader` may cause that.
+  if (isWithoutLeader(failure) && /\/v3\/watch(?:\?|$)/.test(request.url))
+    return new EtcdError(CODE.unavailable, failure.message);
   const known = KNOWN[failure.code];
   return known === undefined
     ? new EtcdError(OTHERS[failure.code] ?? CODE.invalidArgument, failure.message)

@@ -1,4 +1,3 @@
-import { readFailure, writeFailure } from "../../app/index.ts";
 import { fromUtf8 } from "../../base/index.ts";
 import { leaseNumber, type AclNeed } from "../../fsm/index.ts";
 import { atLeader } from "./at-leader.ts";
@@ -11,16 +10,16 @@ import * as M from "./messages.ts";
 const TTL = { min: 2, max: 9_000_000_000 };
 
 const ANY = { exact: "" };
-const HOLD: AclNeed = { resource: "session", capability: "write", scope: ANY };
+export const HOLD_LEASES: AclNeed = { resource: "session", capability: "write", scope: ANY };
 const DELETE_ALL: AclNeed = { resource: "kv", capability: "delete", scope: { prefix: "" } };
-const SEE: AclNeed = { resource: "session", capability: "read", scope: ANY };
+const READ_LEASES: AclNeed = { resource: "session", capability: "read", scope: ANY };
 
 export async function grant(
   call: Call,
   { ID, TTL: ttl }: ValueOf<typeof M.LeaseGrantRequest>,
 ): Promise<GivenOf<typeof M.LeaseGrantResponse>> {
   if (ttl > TTL.max) throw new EtcdError(CODE.outOfRange, "too large lease TTL");
-  await call.demand(HOLD);
+  await call.demand(HOLD_LEASES);
   const seconds = Math.max(ttl, TTL.min);
   const id = ID === 0n ? randomId() : ID;
   const outcome = await call.command({ kind: "lease-grant", id: String(id), ttlMs: seconds * 1000 });
@@ -37,14 +36,14 @@ function randomId(): bigint {
 export async function revoke(call: Call, { ID }: ValueOf<typeof M.LeaseId>): Promise<GivenOf<typeof M.OnlyHeader>> {
   const id = String(ID);
   const { fsm } = call.context.replica;
-  await call.demand(HOLD);
+  await call.demand(HOLD_LEASES);
   for (;;) {
-    // A follower may not know yet which keys hang on it.
+    // A follower may not know yet which keys are attached to it.
     await call.readable(true);
     const seenAt = fsm.stateIndex;
     await call.demand(...onEach("delete", fsm.leases.keysOf(id)));
-    const terms = call.caller.may(DELETE_ALL) ? {} : { seenAt };
-    const result = await call.command({ kind: "lease-revoke", ids: [id], ...terms });
+    const condition = call.caller.may(DELETE_ALL) ? {} : { seenAt };
+    const result = await call.command({ kind: "lease-revoke", ids: [id], ...condition });
     // A key was written meanwhile: it may be another one, which this caller must not delete.
     if (result.kind === "lease-changed") continue;
     if (result.kind !== "leases-revoked" || result.ended === 0) throw notFound();
@@ -60,58 +59,42 @@ export function notFound(): EtcdError {
   return new EtcdError(CODE.notFound, "requested lease not found");
 }
 
-/** TTL 0 tells the client that the lease is gone. */
-export async function keepAlive(
-  call: Call,
-  request: ValueOf<typeof M.LeaseId>,
-): Promise<GivenOf<typeof M.LeaseKeepAliveResponse>> {
-  await call.demand(HOLD);
-  const { ID } = request;
-  const asked = { path: "lease/keepalive", request: M.LeaseId, response: M.LeaseKeepAliveResponse, given: request };
-  const { TTL: seconds } = await atLeader(call, asked, async () => {
-    const outcome = await call.context.leases.renew(String(ID));
-    if (outcome.kind === "failed") throw readFailure(outcome.failure);
-    if (outcome.kind === "not-leading")
-      throw writeFailure({ kind: "refused", refusal: call.context.replica.notLeaderRefusal() });
-    return { TTL: outcome.kind === "not-found" ? 0 : Math.ceil(outcome.ttlMs / 1000) };
-  });
-  return { header: call.header(), ID, TTL: seconds ?? 0 };
-}
-
 export async function timeToLive(
   call: Call,
   request: ValueOf<typeof M.LeaseTimeToLiveRequest>,
 ): Promise<GivenOf<typeof M.LeaseTimeToLiveResponse>> {
-  await call.demand(SEE);
+  await call.demand(READ_LEASES);
   const { ID, keys } = request;
-  const asked = {
+  const forwarded = {
     path: "lease/timetolive",
     request: M.LeaseTimeToLiveRequest,
     response: M.LeaseTimeToLiveResponse,
-    given: request,
+    requests: [request],
   };
-  const found = await atLeader(call, asked, async () => {
+  const [found] = await atLeader(call, forwarded, async () => {
     await call.readable(true);
     const id = String(ID);
     const { leases } = call.context.replica.fsm;
     const leftMs = call.context.leases.leftMs(id);
-    if (leftMs === undefined) return { TTL: -1 };
+    if (leftMs === undefined) return [{ TTL: -1 }];
     const attached = keys ? leases.keysOf(id) : [];
     await call.demand(...onEach("read", attached));
     const { gate } = call.caller;
-    return {
-      TTL: Math.floor(leftMs / 1000),
-      grantedTTL: Math.ceil((leases.get(id)?.ttlMs ?? 0) / 1000),
-      keys: attached.map((key) => gate.key(key)),
-    };
+    return [
+      {
+        TTL: Math.floor(leftMs / 1000),
+        grantedTTL: Math.ceil((leases.get(id)?.ttlMs ?? 0) / 1000),
+        keys: attached.map((key) => gate.key(key)),
+      },
+    ];
   });
   return { ...found, header: call.header(), ID };
 }
 
 export async function listLeases(call: Call): Promise<GivenOf<typeof M.LeaseLeasesResponse>> {
-  await call.demand(SEE);
+  await call.demand(READ_LEASES);
   await call.readable(true);
-  // A key that expires by itself has a lease that belongs to nobody else.
+  // The lease of a key with a TTL is internal.
   const own = call.context.replica.fsm.leases.list().filter(({ row }) => !row.isOfKey);
   return { header: call.header(), leases: own.map(({ id }) => ({ ID: leaseNumber(id) })) };
 }

@@ -182,6 +182,7 @@ export const Member = message({
   clientURLs: list(text(4)),
   isLearner: flag(5),
 });
+export const MemberListRequest = message({ linearizable: flag(1) });
 export const MemberListResponse = message({ header, members: list(inner(2, () => Member)) });
 export const StatusResponse = message({
   header,

@@ -4,12 +4,14 @@ import { checkHealth } from "./health.ts";
 import { compact } from "./compaction.ts";
 import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.ts";
 import { CODE, EtcdError } from "./errors.ts";
-import { deleteRange, put, range, txn } from "./keys.ts";
+import { deleteRange } from "./delete-range.ts";
+import { put, range } from "./keys.ts";
 import { grant, listLeases, revoke, timeToLive } from "./leases.ts";
 import * as M from "./messages.ts";
 import { method, type Method } from "./method.ts";
+import { txn } from "./txn.ts";
 
-/** Calls for things that are done otherwise here, with the way. */
+/** Calls that are not implemented. `how` names the replacement. */
 function refused(how: string, calls: Readonly<Record<string, string>>): readonly Method[] {
   return Object.entries(calls).map(([name, path]) =>
     method(name, [path], {
@@ -25,7 +27,7 @@ function refused(how: string, calls: Readonly<Record<string, string>>): readonly
   );
 }
 
-/** All calls with one answer. The paths are those of etcd's gateway. */
+/** All unary calls. The paths are those of etcd's gateway. */
 export const METHODS: readonly Method[] = [
   method("KV/Range", ["kv/range"], {
     request: M.RangeRequest,
@@ -110,7 +112,7 @@ export const METHODS: readonly Method[] = [
     effect: "write",
   }),
   method("Cluster/MemberList", ["cluster/member/list"], {
-    request: M.Empty,
+    request: M.MemberListRequest,
     response: M.MemberListResponse,
     answer: listMembers,
     effect: "read",
@@ -133,7 +135,14 @@ export const METHODS: readonly Method[] = [
     answer: nothing,
     effect: "read",
   }),
-  method("Maintenance/HashKV", ["maintenance/hash", "maintenance/hashkv"], {
+  // Its messages are subsets of HashKV's, which 0.3.0 serves at this path.
+  method("Maintenance/Hash", ["maintenance/hash"], {
+    request: M.HashKVRequest,
+    response: M.HashKVResponse,
+    answer: hashOfKeys,
+    effect: "read",
+  }),
+  method("Maintenance/HashKV", ["maintenance/hashkv"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
     answer: hashOfKeys,
@@ -157,7 +166,7 @@ export const METHODS: readonly Method[] = [
     answer: authStatus,
     effect: "read",
   }),
-  ...refused("Konsul's tokens give rights, and a token is the password here: use konsul acl", {
+  ...refused("Konsul has ACL tokens instead of users and roles, and a token is the password: use konsul acl", {
     "Auth/AuthEnable": "auth/enable",
     "Auth/AuthDisable": "auth/disable",
     "Auth/UserAdd": "auth/user/add",

@@ -1,126 +1,176 @@
-import { Failure, type RequestContext } from "../../app/index.ts";
+import { Failure } from "../../app/index.ts";
+import { Ring } from "../../base/index.ts";
 import { headOf, isGrpc } from "./body.ts";
 import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { toJson } from "./json.ts";
 import type { GivenOf, Message } from "./message.ts";
+import type { OpenStreams } from "./open-streams.ts";
 import { decode, encode } from "./protobuf.ts";
 
-/** What the client has not read yet. Above that, what can wait is not sent. */
-export const UNREAD_BYTES = 8 * 1024 * 1024;
-/** A client that asks on and on, and does not read the answers, is cut off. */
-const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
+/** What the transport gets at a time, and so all that it holds for a stalled client. */
+const CHUNK_BYTES = 64 * 1024;
+/** A client that has read nothing for so many seconds is stalled. */
+const STALLED_TICKS = 3;
+/** Clients retry with this code, and resume their watches. */
+const TOO_SLOW = new EtcdError(CODE.unavailable, "the client reads its responses too slowly");
 
-/** The answers of one stream, until it ends. */
+export interface OutputListener {
+  /** Called every second. If it throws, the stream fails. */
+  readonly onTick: () => void;
+  /** Nothing more can be sent. */
+  readonly onEnd: () => void;
+}
+
+/** The responses of one stream. A sender must wait for room: nothing else bounds the queue. */
 export class Output<Value, Given> {
-  readonly #incoming: RequestContext;
+  readonly body: ReadableStream<Uint8Array>;
+  readonly #request: Request;
   readonly #isGrpc: boolean;
   readonly #type: Message<Value, Given>;
-  readonly #out: ReadableStreamDefaultController<Uint8Array>;
-  readonly #stop: () => void;
-  #waiting: Uint8Array[] = [];
-  #waitingBytes = 0;
-  #isOver = false;
-  #onRoom: (() => void) | undefined;
+  readonly #streams: OpenStreams;
+  readonly #listener: OutputListener;
+  readonly #unregister: () => void;
+  /** Its parts may be shared with other streams. */
+  readonly #queue = new Ring<Uint8Array>();
+  /** Of the first part, which the transport has taken. */
+  #takenBytes = 0;
+  #queuedBytes = 0;
+  /** Set while the transport waits for a chunk. */
+  #reader: ReadableStreamDefaultController<Uint8Array> | undefined;
+  #unreadTicks = 0;
+  #room: PromiseWithResolvers<void> | undefined;
+  /** How the body ends, once the queue is empty. */
+  #ending: EtcdError | "close" | undefined;
 
-  constructor(
-    incoming: RequestContext,
-    type: Message<Value, Given>,
-    { out, stop }: { readonly out: ReadableStreamDefaultController<Uint8Array>; readonly stop: () => void },
-  ) {
-    this.#incoming = incoming;
-    this.#isGrpc = isGrpc(incoming.request);
+  constructor(request: Request, type: Message<Value, Given>, streams: OpenStreams, listener: OutputListener) {
+    this.#request = request;
+    this.#isGrpc = isGrpc(request);
     this.#type = type;
-    this.#out = out;
-    this.#stop = stop;
+    this.#streams = streams;
+    this.#listener = listener;
+    this.#unregister = streams.add(() => this.#tick());
+    const pull = (reader: ReadableStreamDefaultController<Uint8Array>): void => {
+      this.#reader = reader;
+      this.#deliver();
+    };
+    const cancel = (): void => {
+      this.#reader = undefined;
+      this.abort();
+    };
+    this.body = new ReadableStream<Uint8Array>({ pull, cancel }, { highWaterMark: 0 });
   }
 
-  readonly send = (answer: GivenOf<Message<Value, Given>>): void => {
-    if (this.#isGrpc) this.sendParts(encode(this.#type, answer));
-    else this.#push([this.#lineOf(answer)]);
-  };
-
-  /** Sends an answer whose parts are encoded already: a thousand of them may share one. */
-  readonly sendParts = (...parts: readonly Uint8Array[]): void => {
-    if (!this.#isGrpc) this.#push([this.#lineOf(decode(this.#type, Buffer.concat(parts)))]);
-    else this.#push([headOf(parts.reduce((sum, { length }) => sum + length, 0)), ...parts]);
-  };
-
-  /** The client has read nearly all that was sent. */
-  readonly hasRoom = (): boolean => !this.#isOpen || this.#room > 0;
-
-  /** Resolves when it has, or when the stream has ended. One waits at a time. */
-  readonly untilRoom = async (): Promise<void> => {
-    while (!this.hasRoom())
-      await new Promise<void>((resolve) => {
-        this.#onRoom = resolve;
-      });
-  };
-
-  /** The client has read something, and there is room. */
-  onRoom(): void {
-    this.#onRoom?.();
+  get isEnded(): boolean {
+    return this.#ending !== undefined;
   }
 
+  send(response: GivenOf<Message<Value, Given>>): void {
+    this.sendParts([encode(this.#type, response)]);
+  }
+
+  /** Sends one response whose fields are already encoded. They are not copied until the client reads them. */
+  sendParts(parts: readonly Uint8Array[]): void {
+    if (this.isEnded) return;
+    if (!this.#isGrpc) return this.#pushLine({ result: toJson(this.#type, decode(this.#type, Buffer.concat(parts))) });
+    this.#push(headOf(parts.reduce((sum, { length }) => sum + length, 0)));
+    for (const part of parts) this.#push(part);
+  }
+
+  hasRoom(): boolean {
+    return this.isEnded || this.#streams.hasRoom(this.#queuedBytes);
+  }
+
+  /** Resolves when there is room, or when the stream has ended. */
+  async untilRoom(): Promise<void> {
+    if (!this.hasRoom()) await (this.#room ??= Promise.withResolvers()).promise;
+  }
+
+  /** Ends the stream after the queued responses. */
   end(): void {
-    if (this.#isOver) return;
-    this.#flush();
-    const isHeard = this.#isOpen;
-    this.#close();
-    if (isHeard) this.#out.close();
+    this.#endWith("close");
   }
 
-  /** gRPC sends the reason behind the answers, JSON as the last line. */
-  readonly fail = (cause: unknown): void => {
-    if (!this.#isOpen) return this.end();
-    this.#flush();
-    const { request } = this.#incoming;
+  /** gRPC reports the error in the trailers, and JSON in a last line. */
+  fail(cause: unknown): void {
+    if (this.isEnded) return;
     const failure = cause instanceof Failure ? cause : new EtcdError(CODE.internal, String(cause));
-    const error = toEtcdError(failure, !request.headers.has("authorization"));
-    if (!this.#isGrpc) {
-      const { code, message, status } = error;
-      const told = { grpc_code: code, http_code: status, message };
-      this.#out.enqueue(Buffer.from(`${JSON.stringify({ error: told })}\n`));
-      return this.end();
+    const error = toEtcdError(failure, this.#request);
+    if (this.#isGrpc) return this.#endWith(error);
+    this.#pushLine({ error: { grpc_code: error.code, http_code: error.status, message: error.message } });
+    this.end();
+  }
+
+  /** Ends the stream and discards the queue. */
+  abort(ending: EtcdError | "close" = "close"): void {
+    this.#unregister();
+    this.#queue.clear();
+    this.#takenBytes = 0;
+    this.#count(-this.#queuedBytes);
+    this.#endWith(ending);
+    this.#ending = ending;
+  }
+
+  #endWith(ending: EtcdError | "close"): void {
+    if (this.isEnded) return;
+    this.#ending = ending;
+    this.#listener.onEnd();
+    this.#room?.resolve();
+    this.#deliver();
+  }
+
+  #tick(): void {
+    this.#unreadTicks = this.#queuedBytes === 0 ? 0 : this.#unreadTicks + 1;
+    if (this.#unreadTicks > STALLED_TICKS && this.#streams.isOverBudget)
+      return this.abort(this.#isGrpc ? TOO_SLOW : "close");
+    try {
+      if (!this.isEnded) this.#listener.onTick();
+    } catch (cause) {
+      this.fail(cause);
     }
-    this.#close();
-    this.#out.error(error);
-  };
-
-  #lineOf(answer: unknown): Uint8Array {
-    return Buffer.from(`${JSON.stringify({ result: toJson(this.#type, answer) })}\n`);
   }
 
-  #push(parts: readonly Uint8Array[]): void {
-    if (!this.#isOpen) return;
-    if (this.#room <= UNREAD_BYTES - UNREAD_BYTES_MAX)
-      return this.fail(new EtcdError(CODE.resourceExhausted, "the client reads its answers too slowly"));
-    // A change may concern a thousand watches: the answers of one turn leave together.
-    if (this.#waiting.length === 0) queueMicrotask(() => this.#flush());
-    for (const part of parts) {
-      this.#waiting.push(part);
-      this.#waitingBytes += part.length;
+  #pushLine(json: object): void {
+    this.#push(Buffer.from(`${JSON.stringify(json)}\n`));
+  }
+
+  #push(part: Uint8Array): void {
+    if (part.length === 0) return;
+    // A change may concern a thousand watches: the responses of one turn leave together.
+    if (this.#queuedBytes === 0) queueMicrotask(() => this.#deliver());
+    this.#queue.push(part);
+    this.#count(part.length);
+  }
+
+  #count(bytes: number): void {
+    this.#queuedBytes += bytes;
+    this.#streams.queuedBytes += bytes;
+  }
+
+  #deliver(): void {
+    const reader = this.#reader;
+    if (reader === undefined || (this.#queuedBytes === 0 && !this.isEnded)) return;
+    this.#reader = undefined;
+    if (this.#queuedBytes === 0) {
+      this.#unregister();
+      return this.#ending === "close" ? reader.close() : reader.error(this.#ending);
     }
+    this.#unreadTicks = 0;
+    reader.enqueue(this.#takeChunk());
+    if (!this.hasRoom()) return;
+    this.#room?.resolve();
+    this.#room = undefined;
   }
 
-  #close(): void {
-    this.#isOver = true;
-    this.#stop();
-    this.onRoom();
-  }
-
-  #flush(): void {
-    if (this.#isOpen && this.#waiting.length > 0) this.#out.enqueue(Buffer.concat(this.#waiting));
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-  }
-
-  /** In bytes. Negative: more is waiting for the client than should. */
-  get #room(): number {
-    return (this.#out.desiredSize ?? 0) - this.#waitingBytes;
-  }
-
-  /** A stream whose reader went away takes nothing any more, and would throw. */
-  get #isOpen(): boolean {
-    return !this.#isOver && this.#out.desiredSize !== null;
+  #takeChunk(): Uint8Array {
+    const chunk = Buffer.allocUnsafe(Math.min(this.#queuedBytes, CHUNK_BYTES));
+    for (let at = 0, part = this.#queue.at(0); at < chunk.length && part !== undefined; part = this.#queue.at(0)) {
+      const size = Math.min(part.length - this.#takenBytes, chunk.length - at);
+      chunk.set(size === part.length ? part : part.subarray(this.#takenBytes, this.#takenBytes + size), at);
+      at += size;
+      this.#takenBytes = (this.#takenBytes + size) % part.length;
+      if (this.#takenBytes === 0) this.#queue.drop(1);
+    }
+    this.#count(-chunk.length);
+    return chunk;
   }
 }

@@ -1,20 +1,32 @@
+import { EMPTY_BYTES } from "../../base/index.ts";
+import { findKeys, rangeOf, type KeyRead, type KeySource, type OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
-import { range } from "./keys.ts";
 import type { GivenOf } from "./message.ts";
-import type * as M from "./messages.ts";
+import { KeyValue, type RangeStreamResponse } from "./messages.ts";
 import type { Output } from "./output.ts";
-import type { RangeRequest } from "./requests.ts";
+import { keysAt } from "./past-keys.ts";
+import { neededToRead } from "./permissions.ts";
+import { encode } from "./protobuf.ts";
+import { toRead, type RangeRequest } from "./requests.ts";
+import { toKeyValue } from "./responses.ts";
 
-/** Keys of one part. */
-const PART = 500;
+/** A part ends before the key that would take it above this size, as long as it has one. */
+const PART_BYTES_MAX = 1.5 * 1024 * 1024;
+const ENCODED_IN_STEP = 10;
 const SORTED = { ascending: 1, byKey: 0 } as const;
 
-/** Answers as Range does, in parts. All but the keys comes with the last one. */
+interface Part {
+  readonly kvs: readonly Uint8Array[];
+  /** The first key after the part; undefined: there is none. */
+  readonly next: Uint8Array | undefined;
+}
+
+/** A Range in parts of one revision, each read when the client has room for it. The last has the header and the count. */
 export async function rangeStream(
   call: Call,
   request: RangeRequest,
-  out: Output<unknown, GivenOf<typeof M.RangeStreamResponse>>,
+  out: Output<unknown, GivenOf<typeof RangeStreamResponse>>,
 ): Promise<void> {
   const { sort_order: order, sort_target: target } = request;
   if (order !== 0 && !(order === SORTED.ascending && target === SORTED.byKey))
@@ -22,11 +34,39 @@ export async function rangeStream(
   const filters = [request.min_mod_revision, request.max_mod_revision];
   if ([...filters, request.min_create_revision, request.max_create_revision].some((revision) => revision !== 0))
     throw new EtcdError(CODE.unimplemented, "RangeStream does not support revision filters");
-  const { kvs = [], ...rest } = await range(call, { ...request, sort_target: SORTED.byKey });
-  let at = 0;
-  for (; kvs.length - at > PART; at += PART) {
-    await out.untilRoom();
-    out.send({ range_response: { kvs: kvs.slice(at, at + PART) } });
+  const read = toRead({ ...request, sort_target: SORTED.byKey });
+  await call.demand(...neededToRead(read));
+  await call.readable(!request.serializable);
+  const { replica, kvCounters } = call.context;
+  kvCounters[request.range_end.length === 0 ? "get" : "list"].increase();
+  const header = call.header();
+  const source = await keysAt(call.context, request.revision, read);
+  const limit = read.isCount ? 0 : read.limit || Infinity;
+  for (let [from, count] = [read.from, 0]; !out.isEnded; await out.untilRoom()) {
+    call.caller.confirm();
+    const { kvs, next } = await replica.lists.run(
+      readPart(source, { ...read, from, limit: limit - count }, call.caller.gate),
+    );
+    count += kvs.length;
+    if (next === undefined || count === limit) {
+      const rest = next && (await replica.lists.run(findKeys(source, { ...read, from: next, isCount: true })));
+      const more = rest !== undefined && !read.isCount;
+      return out.send({ range_response: { header, kvs, more, count: count + (rest?.count ?? 0) } });
+    }
+    out.send({ range_response: { kvs } });
+    from = next;
   }
-  out.send({ range_response: { ...rest, kvs: kvs.slice(at) } });
+}
+
+function* readPart(source: KeySource, read: KeyRead, gate: OutputGate): Generator<undefined, Part> {
+  const kvs: Uint8Array[] = [];
+  let size = 0;
+  for (const [key, row] of source.range(rangeOf(read))) {
+    if (kvs.length === read.limit) return { kvs, next: key };
+    const kv = encode(KeyValue, toKeyValue({ key, row: read.isNames ? { ...row, value: EMPTY_BYTES } : row }, gate));
+    size += kv.length;
+    if (size > PART_BYTES_MAX && kvs.length > 0) return { kvs, next: key };
+    if (kvs.push(kv) % ENCODED_IN_STEP === 0) yield;
+  }
+  return { kvs, next: undefined };
 }

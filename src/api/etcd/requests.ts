@@ -1,4 +1,4 @@
-// Turns what clients send into operations of the replicated state, and refuses what etcd refuses.
+// Converts requests to operations of the state machine, and rejects what etcd rejects.
 import { checkKey, checkWrittenKey, type ServerContext } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../../fsm/index.ts";
@@ -21,6 +21,19 @@ export type Bounds = Pick<KeyRead, "from" | "to">;
 export function boundsOf(key: Uint8Array, end: Uint8Array): Bounds {
   if (end.length === 0) return { from: key, to: Buffer.concat([key, EVERYTHING]) };
   return isOpen(end) ? { from: key } : { from: key, to: end };
+}
+
+export function isOneKey({ from, to }: Bounds): boolean {
+  return to?.length === from.length + 1 && to.at(-1) === 0 && compareBytes(to.subarray(0, -1), from) === 0;
+}
+
+/** The longest prefix that all keys within the bounds share. */
+export function commonPrefix({ from, to }: Bounds): Uint8Array {
+  const differs = from.findIndex((byte, at) => byte !== to?.[at]);
+  if (differs < 0) return from;
+  // The range of a prefix ends at that prefix with its last byte raised.
+  const isPrefixEnd = to?.length === differs + 1 && to[differs] === (from[differs] ?? 0) + 1;
+  return from.subarray(0, isPrefixEnd ? differs + 1 : differs);
 }
 
 function isOpen(end: Uint8Array): boolean {
@@ -72,30 +85,31 @@ export function toPut(request: PutRequest, { limits }: Pick<ServerContext, "limi
 }
 
 /** @throws EtcdError */
-export function toDelete({ key, range_end, prev_kv }: DeleteRequest): EtcdOperation {
+export function toDelete({ key, range_end, prev_kv }: DeleteRequest): Extract<EtcdOperation, { kind: "delete" }> {
   checkPresent(key);
   return { kind: "delete", deletion: { ...boundsOf(key, range_end), wantsBefore: prev_kv } };
 }
 
-interface TxnTerms extends Pick<ServerContext, "limits"> {
-  /** The present revision. */
-  readonly revision: LogIndex;
+interface TxnOptions extends Pick<ServerContext, "limits"> {
+  /** Collects the reads that name a revision. */
+  readonly revisions: Map<KeyRead, LogIndex>;
 }
 
 /** @throws EtcdError, ApiError */
-export function toTxn(request: M.TxnRequestValue, terms: TxnTerms): EtcdBranches {
-  const branches = toBranches(request, terms);
-  // The branches within them are looked at as well.
+export function toTxn(request: M.TxnRequestValue, options: TxnOptions): EtcdBranches {
+  const branches = toBranches(request, options, OPERATIONS_MAX);
   for (const branch of [branches.success, branches.failure]) writtenBy(branch);
   return branches;
 }
 
-function toBranches({ compare, success, failure }: M.TxnRequestValue, terms: TxnTerms): EtcdBranches {
-  if (Math.max(compare.length, success.length, failure.length) > OPERATIONS_MAX)
-    throw invalid("too many operations in txn request");
+/** As in etcd, a nested transaction may have only as many operations as the enclosing ones leave of the limit. */
+function toBranches(request: M.TxnRequestValue, options: TxnOptions, countMax: number): EtcdBranches {
+  const { compare, success, failure } = request;
+  const countLeft = countMax - Math.max(compare.length, success.length, failure.length);
+  if (countLeft < 0) throw invalid("too many operations in txn request");
   const comparisons = compare.map(toComparison);
   const toOperations = (all: readonly M.RequestOpValue[]): readonly EtcdOperation[] =>
-    all.map((one) => toOperation(one, terms));
+    all.map((one) => toOperation(one, options, countLeft));
   return { comparisons, success: toOperations(success), failure: toOperations(failure) };
 }
 
@@ -117,15 +131,15 @@ function toComparison(request: ValueOf<typeof M.Compare>): EtcdComparison {
   return { ...boundsOf(key, range_end), of, is, number: BigInt.asUintN(64, BigInt(numbers[of])), value };
 }
 
-function toOperation(request: M.RequestOpValue, terms: TxnTerms): EtcdOperation {
+function toOperation(request: M.RequestOpValue, options: TxnOptions, countMax: number): EtcdOperation {
   const { request_range: range, request_put: put, request_delete_range: deletion, request_txn: txn } = request;
-  if (put !== undefined) return toPut(put, terms);
+  if (put !== undefined) return toPut(put, options);
   if (deletion !== undefined) return toDelete(deletion);
-  if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, terms) };
+  if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, options, countMax) };
   if (range === undefined) throw invalid("key not found");
-  if (range.revision > terms.revision) throw future();
-  if (range.revision > 0) throw invalid("a transaction reads the present revision only: read older ones with Range");
-  return { kind: "read", read: toRead(range) };
+  const read = toRead(range);
+  if (range.revision > 0) options.revisions.set(read, range.revision);
+  return { kind: "read", read };
 }
 
 export function future(): EtcdError {
@@ -162,7 +176,7 @@ function isSameAs(one: Uint8Array | undefined, other: Uint8Array): boolean {
   return one !== undefined && compareBytes(one, other) === 0;
 }
 
-/** How many of these sorted keys a range holds. A request may have a hundred thousand of both. */
+/** How many of these sorted keys a range holds. */
 function countWithin(sorted: readonly Uint8Array[], { from, to }: Bounds): number {
   const end = to === undefined ? sorted.length : countBelow(sorted, to);
   return Math.max(0, end - countBelow(sorted, from));

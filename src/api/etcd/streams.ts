@@ -12,20 +12,25 @@ import { observe } from "./elections.ts";
 import { CODE } from "./errors.ts";
 import { fromJson } from "./json.ts";
 import { parseJsonSequence } from "./json-body.ts";
-import { keepAlive } from "./leases.ts";
+import { KeepAliveStream } from "./keep-alive.ts";
 import type { Message, ValueOf } from "./message.ts";
-import { Output, UNREAD_BYTES } from "./output.ts";
+import { openStreamsOf } from "./open-streams.ts";
+import { Output } from "./output.ts";
 import { rangeStream } from "./range-stream.ts";
-import { WatchSession } from "./watch.ts";
+import { WatchStream } from "./watch.ts";
 import * as M from "./messages.ts";
 
 interface Running<Request> {
-  /** Called for one request after the other. */
-  readonly take: (request: Request) => Promise<void>;
-  readonly stop?: () => void;
+  /** Called for each request in turn, when the client has room for a response. */
+  take(request: Request): Promise<void>;
+  /** Called after the last request. */
+  finish?(): Promise<void>;
+  /** Called every second. */
+  tick?(): void;
+  stop?(): void;
 }
 
-/** A call with any number of requests and answers. */
+/** A call with any number of requests and responses. */
 export interface StreamMethod {
   readonly name: string;
   readonly path: string;
@@ -33,7 +38,7 @@ export interface StreamMethod {
   readonly effect: Effect;
   /** It waits for changes. */
   readonly waits?: true;
-  readonly answer: (terms: ApiTerms, context: ServerContext, incoming: RequestContext) => Response;
+  readonly answer: (terms: ApiTerms, context: ServerContext, incoming: RequestContext) => Response | Promise<Response>;
 }
 
 function stream<Q, QG, R, RG>(
@@ -48,7 +53,7 @@ function stream<Q, QG, R, RG>(
   }: Pick<StreamMethod, "effect" | "waits"> & {
     readonly request: Message<Q, QG>;
     readonly response: Message<R, RG>;
-    /** The answers end when the client has asked everything. */
+    /** The stream ends after the response to the last request. */
     readonly endsWithRequests: boolean;
     readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
   },
@@ -56,31 +61,39 @@ function stream<Q, QG, R, RG>(
   const answer: StreamMethod["answer"] = (terms, context, incoming) => {
     refuseIfUntrusted(context.replica);
     const call = new Call(context, incoming, terms);
-    // Each request asks for its own rights.
+    // Each request is authorised on its own.
     call.caller.open();
-    let stop: (() => void) | undefined;
-    let output: Output<R, RG> | undefined;
-    const body = new ReadableStream<Uint8Array>(
-      {
-        start: (out) => {
-          const answers = new Output(incoming, response, { out, stop: () => stop?.() });
-          output = answers;
-          const running = start(call, answers);
-          stop = running.stop;
-          const work = async (): Promise<void> => {
-            for await (const one of requestsOf(incoming.request, request)) await running.take(one);
-            if (endsWithRequests) answers.end();
-          };
-          work().catch((cause: unknown) => answers.fail(cause));
-          incoming.request.signal.addEventListener("abort", () => answers.end());
-        },
-        pull: () => output?.onRoom(),
-        cancel: () => output?.end(),
-      },
-      new ByteLengthQueuingStrategy({ highWaterMark: UNREAD_BYTES }),
-    );
+    call.checkLeader();
+    const onTick = (): void => {
+      const denial = call.caller.denial();
+      if (denial !== undefined) throw denial;
+      call.checkLeader();
+      running.tick?.();
+    };
+    const out = new Output(incoming.request, response, openStreamsOf(context), {
+      onTick,
+      onEnd: () => running.stop?.(),
+    });
+    const running: Running<ValueOf<Message<Q, QG>>> = start(call, out);
+    const work = async (): Promise<void> => {
+      for await (const one of requestsOf(incoming.request, request)) {
+        await out.untilRoom();
+        if (out.isEnded) return;
+        await running.take(one);
+      }
+      await running.finish?.();
+      if (endsWithRequests) out.end();
+    };
+    work().catch((cause: unknown) => out.fail(cause));
+    const { signal } = incoming.request;
+    if (signal.aborted) out.abort();
+    else signal.addEventListener("abort", () => out.abort());
     const headers = isGrpc(incoming.request) ? statusHeaders(CODE.ok, "") : { "Content-Type": "application/json" };
-    return new Response(body, { headers: { "X-Request-Id": incoming.requestId, ...headers } });
+    const init = { headers: { "X-Request-Id": incoming.requestId, ...headers } };
+    // A peer gets its response in one piece, so an error must be known before the headers.
+    if (incoming.origin.kind === "peer" && traits.waits !== true)
+      return new Response(out.body).bytes().then((body) => new Response(body, init));
+    return new Response(out.body, init);
   };
   return { name, path, request, answer, ...traits };
 }
@@ -122,16 +135,13 @@ export const STREAMS: readonly StreamMethod[] = [
     effect: "read",
     waits: true,
     endsWithRequests: false,
-    start: (call, out) => {
-      const session = new WatchSession(call, out);
-      return { take: async (request) => session.take(request), stop: () => session.stop() };
-    },
+    start: (call, out) => new WatchStream(call, out),
   }),
   stream("Lease/LeaseKeepAlive", "lease/keepalive", {
     request: M.LeaseId,
     response: M.LeaseKeepAliveResponse,
     effect: "heartbeat",
     endsWithRequests: true,
-    start: (call, out) => ({ take: async (request) => out.send(await keepAlive(call, request)) }),
+    start: (call, out) => new KeepAliveStream(call, out),
   }),
 ];

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
 import { createPrng, fromUtf8, utf8 } from "../../base/index.ts";
 import { createKonsulFsm, encodeCommand, OutputGate } from "../../fsm/index.ts";
-import { PAGE } from "./event-source.ts";
+import { PAGE } from "./past-events.ts";
 import { Event, WatchRequest, WatchResponse } from "./messages.ts";
 import { decode, encode } from "./protobuf.ts";
-import { WatchSession } from "./watch.ts";
+import { WatchStream } from "./watch.ts";
 
 /** Lets everything else run. */
 const turn = async () => Bun.sleep(0);
@@ -17,16 +17,16 @@ function world() {
   const call = {
     context: {
       clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
-      replica: { fsm },
-      limits: { watchersMax: 9 },
+      replica: { fsm, watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined } },
     },
     caller: { denial: () => undefined, gate: OutputGate.OPEN },
     demand: async () => state.rights,
+    readable: async () => undefined,
     header: (revision = fsm.keysChangedAt) => ({ revision }),
   };
-  const session = new WatchSession(call, {
+  const session = new WatchStream(call, {
     send: (answer) => answers.push(answer),
-    sendParts: (...parts) => answers.push(decode(WatchResponse, Buffer.concat(parts))),
+    sendParts: (parts) => answers.push(decode(WatchResponse, Buffer.concat(parts))),
     fail: (failure) => expect.unreachable(String(failure)),
     hasRoom: () => state.hasRoom,
     untilRoom: async () => {
@@ -49,6 +49,21 @@ test("a watch does not begin if its client goes away while its rights are looked
   await taken;
   // Each write would read the row that it replaces, for nobody.
   expect([answers, fsm.changes.wantsBefore]).toEqual([[], false]);
+});
+
+test("no progress is reported while a watch starts in the future", async () => {
+  const { answers, session, take, write } = world();
+  const put = () => write({ kind: "kv-set", key: utf8("other"), value: utf8("v"), flags: 0n });
+  const notify = async () => {
+    await take({ progress_request: {} });
+    for (let tick = 0; tick < 5; tick += 1) session.tick();
+    return answers.splice(0).flatMap(({ created, header }) => (created ? [] : [header.revision]));
+  };
+  put();
+  await take({ create_request: { key: utf8("a"), start_revision: 2, progress_notify: true } });
+  expect(await notify()).toEqual([]);
+  put();
+  expect(await notify()).toEqual([2, 2]);
 });
 
 describe("whatever a client reads when,", () => {
@@ -89,6 +104,8 @@ describe("whatever a client reads when,", () => {
       else await turn();
     }
     state.hasRoom = true;
+    // No progress is reported below the start of a watch.
+    for (let more = 0; more < 3; more += 1) put();
     await take({ progress_request: {} });
     const last = fsm.keysChangedAt;
     const isDone = () => answers.some(({ watch_id, header }) => watch_id === -1 && header.revision === last);

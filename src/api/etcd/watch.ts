@@ -1,226 +1,236 @@
 import { ApiError } from "../../app/index.ts";
-import { compareBytes, repeat, type LogIndex } from "../../base/index.ts";
-import type { Change } from "../../fsm/index.ts";
-import { LEADERLESS_MS, type Call } from "./call.ts";
+import { compareBytes, type LogIndex } from "../../base/index.ts";
+import type { OutputGate } from "../../fsm/index.ts";
+import type { Call } from "./call.ts";
 import { watchableFrom } from "./compaction.ts";
-import { CODE, COMPACTED, EtcdError } from "./errors.ts";
-import { nextEvents, PAGE, type KeyEvent } from "./event-source.ts";
-import type { ValueOf } from "./message.ts";
-import { Header, type WatchCreate, type WatchRequest } from "./messages.ts";
+import { COMPACTED } from "./errors.ts";
+import { liveEventsOf } from "./live-events.ts";
+import type { GivenOf, ValueOf } from "./message.ts";
+import { WatchResponse, type WatchCreate, type WatchRequest } from "./messages.ts";
+import type { Output } from "./output.ts";
+import { PAGE_BYTES, pastEvents, type EventPage, type KeyEvent } from "./past-events.ts";
+import { neededToRead } from "./permissions.ts";
 import { encode } from "./protobuf.ts";
-import { toSee } from "./rights.ts";
-import { watchedBounds, Watcher, type WatchAnswer } from "./watcher.ts";
+import { watchedBounds, Watcher, type WatcherListener } from "./watcher.ts";
 
-/** A quiet watch that wants to know how far it is hears of it this often. */
-const PROGRESS_MS = 5000;
-const LOOK_MS = 1000;
-/** The answer to what belongs to the stream, and to none of its watches. */
+/** The interval of progress notifications, in ticks of a second. */
+const PROGRESS_TICKS = 5;
+/** The id in a response that concerns the whole stream. */
 const NO_WATCH = -1;
+const FRAGMENT = encode(WatchResponse, { fragment: true });
 
-/** The way to the client. */
-interface WatchOutput {
-  readonly send: (answer: WatchAnswer) => void;
-  /** The same for an answer whose parts are encoded already. */
-  readonly sendParts: (...parts: readonly Uint8Array[]) => void;
-  /** Ends the stream with a reason. */
-  readonly fail: (failure: Error) => void;
-  /** The client has read nearly all that was sent. */
-  readonly hasRoom: () => boolean;
-  /** Resolves when it has, or when the stream has ended. */
-  readonly untilRoom: () => Promise<void>;
+/** etcd's reasons for a watch that fails authentication or authorisation. Go's client compares the whole text. */
+const DENIALS = {
+  noToken: "rpc error: code = InvalidArgument desc = etcdserver: user name is empty",
+  badToken: "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token",
+  denied: "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
+} as const;
+
+type WatchOutput = Pick<
+  Output<unknown, GivenOf<typeof WatchResponse>>,
+  "send" | "sendParts" | "fail" | "hasRoom" | "untilRoom"
+>;
+
+/** What the responses of one turn share. */
+interface Turn {
+  readonly header: Uint8Array;
+  readonly gate: OutputGate;
 }
 
-/** All watches of one stream. An answer never tells of a revision before all events up to it were sent. */
-export class WatchSession {
+/** All watches of one stream. A response never reports a revision before all events up to it were sent. */
+export class WatchStream {
   readonly #call: Call;
   readonly #out: WatchOutput;
   readonly #watchers = new Map<Watcher["id"], Watcher>();
   /**
-   * Watches that are not up to date, as they began in the past, or as their client read too slowly. They read what has
-   * happened since, a page each in turn. So a slow client costs no more memory than a page.
+   * Watches that began in the past, or whose client reads too slowly. They keep no events, and read a page each in turn
+   * when the client has room for it.
    */
   readonly #behind = new Set<Watcher>();
   #isCatchingUp = false;
-  /** The watch whose page is being read, and what happens meanwhile. It goes out behind the page. */
-  #reading: { readonly watcher: Watcher; newer: readonly KeyEvent[] } | undefined;
-  /** Changes of this turn, of whole entries. */
-  #fresh: KeyEvent[] = [];
-  readonly #encoded = new WeakMap<KeyEvent, Uint8Array>();
-  readonly #encodedWithBefore = new WeakMap<KeyEvent, Uint8Array>();
+  /** Watches with live events to send. */
+  #pending: Watcher[] = [];
   #nextId = 0;
-  /** The client has asked how far its watches are, and some of them still read older events. */
-  #isAsked = false;
-  #leaderAt: number;
-  #stopListening: () => void;
-  #hearsBefore = false;
-  #quietLooks = 0;
-  #isOver = false;
-  readonly #stopLooking: () => void;
+  /** The client has requested a progress notification, which waits for the watches that are behind. */
+  #isProgressDue = false;
+  #ticks = 0;
+  #isStopped = false;
+  readonly #listener: WatcherListener = {
+    // All changes of an entry arrive before the flush, so that the client gets them together.
+    onPending: (watcher) => void (this.#pending.push(watcher) === 1 && this.#afterEntry(() => this.#flush())),
+    onReset: (watcher) => this.#afterEntry(() => this.#cancelAsCompacted(watcher)),
+  };
 
   constructor(call: Call, out: WatchOutput) {
     this.#call = call;
     this.#out = out;
-    const { clock } = call.context;
-    this.#leaderAt = clock.now();
-    this.#stopListening = this.#listen(false);
-    this.#stopLooking = repeat(clock, LOOK_MS, () => this.#look());
   }
 
   stop(): void {
-    this.#isOver = true;
-    this.#stopListening();
-    this.#stopLooking();
-    this.#watchers.clear();
-    this.#behind.clear();
+    this.#isStopped = true;
+    for (const watcher of this.#watchers.values()) this.#remove(watcher);
   }
 
-  /** @throws Failure for a stream that cannot go on */
+  /** @throws Failure if the stream cannot continue */
   async take({ create_request, cancel_request, progress_request }: ValueOf<typeof WatchRequest>): Promise<void> {
     this.#flush();
     if (create_request !== undefined) await this.#create(create_request);
     else if (cancel_request !== undefined) {
       const watcher = this.#watchers.get(cancel_request.watch_id);
       if (watcher === undefined) return;
-      this.#drop(watcher);
+      this.#remove(watcher);
       this.#out.send({ header: this.#call.header(), watch_id: watcher.id, canceled: true });
-      this.#answerProgress();
-    } else if (progress_request !== undefined && this.#watchers.size > 0) {
-      this.#isAsked = true;
-      this.#answerProgress();
+      this.#sendDueProgress();
+    } else if (progress_request !== undefined) {
+      this.#isProgressDue = true;
+      this.#sendDueProgress();
+    }
+  }
+
+  /** To be called every second. */
+  tick(): void {
+    this.#ticks += 1;
+    if (this.#ticks % PROGRESS_TICKS !== 0) return;
+    this.#flush();
+    for (const watcher of this.#watchers.values()) {
+      if (watcher.wantsProgress && !watcher.isBusy && this.#isUpToDate(watcher) && this.#out.hasRoom())
+        this.#out.send({ header: this.#call.header(), watch_id: watcher.id });
+      watcher.isBusy = false;
     }
   }
 
   async #create(request: ValueOf<typeof WatchCreate>): Promise<void> {
-    const refusal = await this.#refusalOf(request);
-    // The client went away meanwhile, and nobody would end what begins now.
-    if (this.#isOver) return;
-    // Something may have changed meanwhile.
+    const { replica } = this.#call.context;
+    const reason = await this.#reasonToReject(request);
+    // After a restart, the state is older than the client's revision until the log is replayed.
+    if (reason === undefined) await this.#call.readable(false);
     this.#flush();
+    if (this.#isStopped) return;
     const header = this.#call.header();
-    if (refusal !== undefined)
-      return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason: refusal });
+    if (reason !== undefined || !replica.watchSlots.reserveWatch()) {
+      const cancel_reason = reason ?? "etcdserver: this server has as many watches as limits.max_watchers allows";
+      return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
+    }
     while (request.watch_id === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
-    const watcher = new Watcher(
-      request.watch_id === 0 ? this.#nextId++ : request.watch_id,
-      request,
-      request.prev_kv ? this.#encodedWithBefore : this.#encoded,
-    );
-    this.#out.send({ header, watch_id: watcher.id, created: true });
-    const { start_revision: from } = request;
-    const { fsm } = this.#call.context.replica;
-    if (from > 0 && from < watchableFrom(fsm)) return this.#endForgotten(watcher, watchableFrom(fsm));
-    if (watcher.wantsBefore && !this.#hearsBefore) this.#hearReplaced();
+    const watcher = new Watcher(request.watch_id === 0 ? this.#nextId++ : request.watch_id, request, this.#listener);
     this.#watchers.set(watcher.id, watcher);
-    if (from > 0 && from <= fsm.keysChangedAt) this.#fallBehind(watcher, from);
-  }
-
-  #drop(watcher: Watcher): void {
-    this.#watchers.delete(watcher.id);
-    this.#behind.delete(watcher);
+    this.#out.send({ header, watch_id: watcher.id, created: true });
+    const { from } = watcher;
+    if (from > 0 && from < watchableFrom(replica.fsm)) this.#cancelAsCompacted(watcher, watchableFrom(replica.fsm));
+    else if (from > 0 && from <= replica.fsm.keysChangedAt) this.#fallBehind(watcher, from);
+    else watcher.unsubscribe = liveEventsOf(this.#call.context).subscribe(watcher);
   }
 
   /** Undefined: the watch may begin. */
-  async #refusalOf(request: ValueOf<typeof WatchCreate>): Promise<string | undefined> {
+  async #reasonToReject(request: ValueOf<typeof WatchCreate>): Promise<string | undefined> {
     const bounds = watchedBounds(request);
     if (bounds.to !== undefined && compareBytes(bounds.to, bounds.from) <= 0) return "mvcc: watcher range is empty";
     if (request.start_revision < 0) return `etcdserver: ${COMPACTED}`;
     if (this.#watchers.has(request.watch_id) && request.watch_id !== 0)
       return "mvcc: duplicate watch ID provided on the WatchStream";
-    if (this.#watchers.size >= this.#call.context.limits.watchersMax)
-      return "etcdserver: this stream has as many watches as limits.max_watchers allows";
     try {
-      await this.#call.demand(...toSee(bounds));
+      await this.#call.demand(...neededToRead(bounds));
       return undefined;
     } catch (cause) {
-      if (cause instanceof ApiError && cause.code === "permission_denied") return "etcdserver: permission denied";
+      if (!(cause instanceof ApiError)) throw cause;
+      if (cause.code === "permission_denied") return DENIALS.denied;
+      if (cause.code === "unauthenticated") return this.#call.caller.isAnonymous ? DENIALS.noToken : DENIALS.badToken;
       throw cause;
     }
   }
 
-  #listen(wantsBefore: boolean): () => void {
-    return this.#call.context.replica.fsm.changes.onChange((change) => this.#onChange(change), wantsBefore);
+  /** False: it was removed before. */
+  #remove(watcher: Watcher): boolean {
+    if (this.#watchers.get(watcher.id) !== watcher) return false;
+    this.#watchers.delete(watcher.id);
+    this.#behind.delete(watcher);
+    pause(watcher);
+    this.#call.context.replica.watchSlots.releaseWatch();
+    return true;
   }
 
-  /** From now on, changes come with the rows that they replace, which costs each write a little. */
-  #hearReplaced(): void {
-    this.#stopListening();
-    this.#stopListening = this.#listen(true);
-    this.#hearsBefore = true;
+  /** `from`: where a new watch can begin. Many clients retry there at once, so it must not be compacted too. */
+  #cancelAsCompacted(watcher: Watcher, from = this.#call.context.replica.fsm.keysChangedAt + 1): void {
+    if (!this.#remove(watcher)) return;
+    this.#out.send({ header: this.#call.header(0), watch_id: watcher.id, canceled: true, compact_revision: from });
+    this.#sendDueProgress();
   }
 
-  #onChange(change: Change): void {
-    if (change.kind === "reset") {
-      // The state was replaced as a whole: the clients must read it again.
-      this.#fresh = [];
-      this.#soon(() => {
-        for (const watcher of this.#watchers.values()) this.#endForgotten(watcher);
-      });
-      return;
-    }
-    if (this.#watchers.size === 0) return;
-    // The changes of an entry come together, and its client must get them together.
-    if (this.#fresh.length === 0) this.#soon(() => this.#flush());
-    this.#fresh.push(change);
-  }
-
-  /** Runs behind the change of the state, which no watch may disturb. */
-  #soon(work: () => void): void {
+  /** No watch may disturb the state machine. */
+  #afterEntry(work: () => void): void {
     queueMicrotask(() => {
       try {
         work();
       } catch (cause) {
-        this.#out.fail(toError(cause));
+        this.#out.fail(cause);
       }
     });
   }
 
-  /** Sends all that has happened up to now. */
+  /** Sends all live events so far. */
   #flush(): void {
-    const events = this.#fresh;
-    if (events.length === 0) return;
-    this.#fresh = [];
-    const denial = this.#call.caller.denial();
-    if (denial !== undefined) return this.#out.fail(denial);
-    const header = encode(Header, this.#call.header());
-    // Many watches want the same: then their answers differ in their ids alone.
-    const whole = new Map<boolean, Uint8Array>();
-    for (const watcher of this.#watchers.values()) {
-      const reading = this.#reading?.watcher === watcher ? this.#reading : undefined;
-      if (reading === undefined && this.#behind.has(watcher)) continue;
-      const wanted = events.filter((event) => watcher.wants(event));
-      const [first] = wanted;
-      if (first === undefined) continue;
-      if (reading !== undefined) {
-        if (reading.newer.length < PAGE) reading.newer = [...reading.newer, ...wanted];
-      } else if (!this.#out.hasRoom()) this.#fallBehind(watcher, first.index);
-      else if (wanted.length < events.length || watcher.isFragmented) this.#tell(watcher, wanted, header);
-      else {
-        const answer = whole.get(watcher.wantsBefore) ?? watcher.encodeAll(events, header, this.#call.caller.gate);
-        whole.set(watcher.wantsBefore, answer);
-        watcher.isBusy = true;
-        this.#out.sendParts(answer, watcher.idBytes);
-      }
-    }
+    const watchers = this.#pending;
+    if (watchers.length === 0) return;
+    this.#pending = [];
+    const turn = this.#beginTurn();
+    if (turn !== undefined) for (const watcher of watchers) this.#send(watcher, watcher.takePending() ?? [], turn);
   }
 
-  #tell(watcher: Watcher, events: readonly KeyEvent[], header: WatchAnswer["header"]): void {
-    watcher.isBusy = true;
-    for (const answer of watcher.answers(events, header, this.#call.caller.gate)) this.#out.send(answer);
+  /** Undefined: the client has lost its permissions, and the stream has ended. */
+  #beginTurn(revision?: LogIndex): Turn | undefined {
+    const { caller } = this.#call;
+    const denial = caller.denial();
+    if (denial === undefined) return { header: this.#headerField(revision), gate: caller.gate };
+    this.#out.fail(denial);
+    return undefined;
+  }
+
+  #headerField(revision: LogIndex | undefined): Uint8Array {
+    return encode(WatchResponse, { header: this.#call.header(revision) });
+  }
+
+  /** Live events for which the client has no room are read again later. */
+  #send(watcher: Watcher, events: readonly KeyEvent[], { header, gate }: Turn): void {
+    let [parts, size, revision]: [Uint8Array[], number, LogIndex] = [[], 0, 0];
+    for (const event of events) {
+      const isNewRevision = event.index !== revision;
+      if (size >= PAGE_BYTES && (isNewRevision || watcher.wantsFragments)) {
+        this.#out.sendParts([
+          this.#headerField(revision),
+          ...parts,
+          watcher.idBytes,
+          ...(isNewRevision ? [] : [FRAGMENT]),
+        ]);
+        [parts, size] = [[], 0];
+      }
+      if (size === 0 && isNewRevision && !watcher.isBehind && !this.#out.hasRoom())
+        return this.#fallBehind(watcher, event.index);
+      const part = watcher.encode(event, gate);
+      parts.push(part);
+      size += part.length;
+      revision = event.index;
+      watcher.isBusy = true;
+    }
+    if (size > 0) this.#out.sendParts([header, ...parts, watcher.idBytes]);
   }
 
   #fallBehind(watcher: Watcher, from: LogIndex): void {
+    if (this.#isStopped) return;
+    pause(watcher);
     watcher.from = from;
+    watcher.isBehind = true;
     this.#behind.add(watcher);
-    if (!this.#isCatchingUp) this.#catchUp().catch((cause: unknown) => this.#out.fail(toError(cause)));
+    if (!this.#isCatchingUp) this.#catchUp().catch((cause: unknown) => this.#out.fail(cause));
   }
 
   async #catchUp(): Promise<void> {
     this.#isCatchingUp = true;
-    // A watch that is still behind after its page comes to the end of the set.
+    // A watch that is still behind after its page moves to the end of the set.
     for (const watcher of this.#behind) {
       await this.#out.untilRoom();
+      await this.#call.readable(false);
       if (this.#behind.has(watcher)) await this.#readPage(watcher);
-      // Others must not wait until all is read.
+      // Lets other requests run.
       await new Promise<void>((resolve) => {
         this.#call.context.clock.defer(resolve);
       });
@@ -229,65 +239,56 @@ export class WatchSession {
   }
 
   async #readPage(watcher: Watcher): Promise<void> {
+    const { context } = this.#call;
+    const { fsm } = context.replica;
     const { bounds, wantsBefore, from } = watcher;
-    // From here on, changes are newer than the page.
-    this.#flush();
-    const until = this.#call.context.replica.fsm.stateIndex;
-    const reading: { watcher: Watcher; newer: readonly KeyEvent[] } = { watcher, newer: [] };
-    this.#reading = reading;
-    const page = await nextEvents(this.#call.context, { bounds, wantsBefore, from, until }).catch((cause: unknown) => {
+    if (from < watchableFrom(fsm)) return this.#cancelAsCompacted(watcher, watchableFrom(fsm));
+    const until = fsm.stateIndex;
+    // What changes while the page is read follows it.
+    watcher.unsubscribe = liveEventsOf(context).subscribe(watcher);
+    const page = await pastEvents(context, { bounds, wantsBefore, from, until }).catch((cause: unknown) => {
       if (cause instanceof ApiError && cause.code === "forgotten") return undefined;
       throw cause;
     });
-    this.#flush();
-    this.#reading = undefined;
-    // It was cancelled meanwhile.
+    // False: it was cancelled meanwhile.
     if (!this.#behind.delete(watcher)) return;
-    const denial = this.#call.caller.denial();
-    if (denial !== undefined) return this.#out.fail(denial);
-    if (page === undefined) return this.#endForgotten(watcher);
+    if (page === undefined) return this.#cancelAsCompacted(watcher);
+    this.#sendPage(watcher, page, until);
+  }
+
+  #sendPage(watcher: Watcher, page: EventPage, until: LogIndex): void {
     const events = page.events.filter((event) => watcher.wants(event));
-    // The watch is not as far as the server.
-    this.#tell(watcher, events, this.#call.header(events.at(-1)?.index));
-    watcher.from = page.until + 1;
-    if (page.until < until || reading.newer.length >= PAGE) this.#behind.add(watcher);
-    else this.#tell(watcher, reading.newer, this.#call.header());
-    this.#answerProgress();
+    // The watch may not be as far as the server.
+    const past = this.#beginTurn(events.at(-1)?.index);
+    if (past === undefined) return;
+    this.#send(watcher, events, past);
+    const newer = watcher.takePending();
+    if (page.until < until || newer === undefined) return this.#fallBehind(watcher, page.until + 1);
+    watcher.isBehind = false;
+    if (newer.length > 0) this.#send(watcher, newer, { ...past, header: this.#headerField(undefined) });
+    this.#sendDueProgress();
   }
 
-  /** `from`: where a new watch can begin. Many clients do so at once, so it must not be forgotten as well. */
-  #endForgotten(watcher: Watcher, from = this.#call.context.replica.fsm.keysChangedAt + 1): void {
-    this.#drop(watcher);
-    this.#out.send({ header: this.#call.header(0), watch_id: watcher.id, canceled: true, compact_revision: from });
-    this.#answerProgress();
-  }
-
-  /** Only once all watches are up to date: a client takes the revision for that of each of them. */
-  #answerProgress(): void {
-    if (!this.#isAsked || this.#behind.size > 0) return;
-    this.#isAsked = false;
-    if (this.#watchers.size > 0) this.#out.send({ header: this.#call.header(), watch_id: NO_WATCH });
-  }
-
-  #look(): void {
-    const { clock, replica } = this.#call.context;
-    const denial = this.#call.caller.denial();
-    if (denial !== undefined) return this.#out.fail(denial);
-    if (replica.freshness().hasLeader) this.#leaderAt = clock.now();
-    else if (this.#call.isImpatient && clock.now() - this.#leaderAt > LEADERLESS_MS)
-      return this.#out.fail(new EtcdError(CODE.unavailable, "no leader"));
-    this.#quietLooks += 1;
-    if (this.#quietLooks * LOOK_MS < PROGRESS_MS) return;
-    this.#quietLooks = 0;
+  /** The client takes the revision as that of each of its watches. */
+  #sendDueProgress(): void {
+    if (!this.#isProgressDue) return;
     this.#flush();
-    for (const watcher of this.#watchers.values()) {
-      if (watcher.wantsProgress && !watcher.isBusy && !this.#behind.has(watcher))
-        this.#out.send({ header: this.#call.header(), watch_id: watcher.id });
-      watcher.isBusy = false;
-    }
+    if (this.#behind.size > 0) return;
+    this.#isProgressDue = false;
+    if (this.#watchers.size > 0 && this.#watchers.values().every((watcher) => this.#isUpToDate(watcher)))
+      this.#out.send({ header: this.#call.header(), watch_id: NO_WATCH });
+  }
+
+  /** A client resumes after the last revision that it was told, so that must not be below its start. */
+  #isUpToDate({ isBehind, startRevision }: Watcher): boolean {
+    const { fsm } = this.#call.context.replica;
+    // The index is 0 while a snapshot is installed.
+    return !isBehind && fsm.stateIndex > 0 && startRevision <= fsm.keysChangedAt;
   }
 }
 
-function toError(cause: unknown): Error {
-  return cause instanceof Error ? cause : new Error(String(cause));
+function pause(watcher: Watcher): void {
+  watcher.unsubscribe?.();
+  watcher.unsubscribe = undefined;
+  watcher.takePending();
 }

@@ -1,87 +1,109 @@
 import type { LogIndex } from "../../base/index.ts";
-import type { OutputGate } from "../../fsm/index.ts";
-import { toKeyValue } from "./answers.ts";
-import { MESSAGE_BYTES_MAX } from "./body.ts";
-import type { KeyEvent } from "./event-source.ts";
-import type { GivenOf, ValueOf } from "./message.ts";
-import { Event, WatchResponse, type WatchCreate } from "./messages.ts";
+import { OutputGate } from "../../fsm/index.ts";
+import { toKeyValue } from "./responses.ts";
+import type { Subscriber } from "./live-events.ts";
+import type { ValueOf } from "./message.ts";
+import { WatchResponse, type WatchCreate } from "./messages.ts";
+import { PAGE, PAGE_BYTES, sizeOf, type KeyEvent } from "./past-events.ts";
 import { encode } from "./protobuf.ts";
-import { boundsOf, isWithin, type Bounds } from "./requests.ts";
+import { boundsOf, type Bounds } from "./requests.ts";
 
-export type WatchAnswer = GivenOf<typeof WatchResponse>;
+const EVENT_TYPES = { put: 0, delete: 1 } as const;
 
-const EVENTS = { put: 0, delete: 1 } as const;
+/** All watches share the bytes of a live event. */
+const ENCODED = { plain: new WeakMap<KeyEvent, Uint8Array>(), withBefore: new WeakMap<KeyEvent, Uint8Array>() };
 
-/** One watch of a stream: which events it wants, and up to where it has got them. */
-export class Watcher {
+export interface WatcherListener {
+  /** It has live events now. */
+  readonly onPending: (watcher: Watcher) => void;
+  readonly onReset: (watcher: Watcher) => void;
+}
+
+/** One watch of a stream: which events it wants, and how far it has got. */
+export class Watcher implements Subscriber {
   readonly id: number | bigint;
+  /** The field with its id, as a part of a response. */
+  readonly idBytes: Uint8Array;
   readonly bounds: Bounds;
   readonly wantsBefore: boolean;
   readonly wantsProgress: boolean;
+  /** A large revision may be split into several responses. */
+  readonly wantsFragments: boolean;
+  readonly startRevision: LogIndex;
   /** Older events are not wanted, or were sent. */
   from: LogIndex;
-  /** Its id, in an answer that is encoded already. */
-  readonly idBytes: Uint8Array;
-  /** Something was sent since the last look. */
-  isBusy = true;
-  /** Events that another watch of the stream has encoded already. */
-  readonly #encoded: WeakMap<KeyEvent, Uint8Array>;
-  /** Large answers must come in parts. */
-  readonly isFragmented: boolean;
+  /** It has sent events since the last round of progress notifications. */
+  isBusy = false;
+  /** It has yet to read past events. */
+  isBehind = false;
+  /** Missing: it gets no live events. */
+  unsubscribe: (() => void) | undefined;
   readonly #filters: readonly number[];
+  readonly #listener: WatcherListener;
+  /** Undefined: more arrived than a watch that is behind may keep. */
+  #pending: KeyEvent[] | undefined = [];
+  #pendingBytes = 0;
 
-  constructor(id: number | bigint, request: ValueOf<typeof WatchCreate>, encoded: WeakMap<KeyEvent, Uint8Array>) {
-    this.#encoded = encoded;
+  constructor(id: number | bigint, request: ValueOf<typeof WatchCreate>, listener: WatcherListener) {
     this.id = id;
     this.idBytes = encode(WatchResponse, { watch_id: id });
     this.bounds = watchedBounds(request);
     this.wantsBefore = request.prev_kv;
     this.wantsProgress = request.progress_notify;
-    this.isFragmented = request.fragment;
+    this.wantsFragments = request.fragment;
+    this.startRevision = this.from = request.start_revision;
     this.#filters = request.filters;
-    this.from = request.start_revision;
+    this.#listener = listener;
   }
 
-  wants({ key, index, row }: KeyEvent): boolean {
-    const type = row === undefined ? EVENTS.delete : EVENTS.put;
-    return index >= this.from && isWithin(key, this.bounds) && !this.#filters.includes(type);
+  wants({ index, row }: KeyEvent): boolean {
+    return index >= this.from && !this.#filters.includes(row === undefined ? EVENT_TYPES.delete : EVENT_TYPES.put);
   }
 
-  /** The messages with these events, which it wants. */
-  *answers(events: readonly KeyEvent[], header: WatchAnswer["header"], gate: OutputGate): Generator<WatchAnswer> {
-    let [part, size]: [Uint8Array[], number] = [[], 0];
-    const message = (fragment: boolean): WatchAnswer => {
-      return { ...(header === undefined ? {} : { header }), watch_id: this.id, events: part, fragment };
-    };
-    for (const event of events) {
-      const encoded = this.#encode(event, gate);
-      if (this.isFragmented && part.length > 0 && size + encoded.length > MESSAGE_BYTES_MAX) {
-        yield message(true);
-        [part, size] = [[], 0];
-      }
-      part.push(encoded);
-      size += encoded.length;
+  onEvent(event: KeyEvent): void {
+    if (this.#pending === undefined || !this.wants(event)) return;
+    const count = this.#pending.push(event);
+    this.#pendingBytes += sizeOf(event);
+    if (this.isBehind) {
+      if (count > PAGE || this.#pendingBytes > PAGE_BYTES) this.#pending = undefined;
+    } else if (count === 1) this.#listener.onPending(this);
+  }
+
+  onReset(): void {
+    this.#pending = undefined;
+    this.isBehind = true;
+    this.#listener.onReset(this);
+  }
+
+  /** The live events since the last call. Undefined: some were dropped. */
+  takePending(): readonly KeyEvent[] | undefined {
+    const pending = this.#pending;
+    this.#pending = [];
+    this.#pendingBytes = 0;
+    return pending;
+  }
+
+  /** The field with this event, as a part of a response. @throws OutputDenied */
+  encode(event: KeyEvent, gate: OutputGate): Uint8Array {
+    gate.key(event.key);
+    const cache = this.wantsBefore ? ENCODED.withBefore : ENCODED.plain;
+    let encoded = cache.get(event);
+    if (encoded === undefined) {
+      encoded = encodeEvent(event, this.wantsBefore);
+      cache.set(event, encoded);
     }
-    if (part.length > 0) yield message(false);
-  }
-
-  /** One answer with these events, but for the id. */
-  encodeAll(events: readonly KeyEvent[], header: Uint8Array, gate: OutputGate): Uint8Array {
-    return encode(WatchResponse, { header, events: events.map((event) => this.#encode(event, gate)) });
-  }
-
-  #encode(event: KeyEvent, gate: OutputGate): Uint8Array {
-    const encoded = this.#encoded.get(event) ?? this.#encodeAnew(event, gate);
-    this.#encoded.set(event, encoded);
     return encoded;
   }
+}
 
-  #encodeAnew({ key, index, row, before }: KeyEvent, gate: OutputGate): Uint8Array {
-    const prev_kv = this.wantsBefore && before !== undefined ? { prev_kv: toKeyValue({ key, row: before }, gate) } : {};
-    if (row === undefined)
-      return encode(Event, { type: EVENTS.delete, kv: { key: gate.key(key), mod_revision: index }, ...prev_kv });
-    return encode(Event, { kv: toKeyValue({ key, row }, gate), ...prev_kv });
-  }
+function encodeEvent({ key, index, row, before }: KeyEvent, wantsBefore: boolean): Uint8Array {
+  const { OPEN } = OutputGate;
+  const previous = wantsBefore && before !== undefined ? { prev_kv: toKeyValue({ key, row: before }, OPEN) } : {};
+  const event =
+    row === undefined
+      ? { type: EVENT_TYPES.delete, kv: { key, mod_revision: index }, ...previous }
+      : { kv: toKeyValue({ key, row }, OPEN), ...previous };
+  return encode(WatchResponse, { events: [event] });
 }
 
 /** Without a key, the watch is on the key of one zero byte. */

@@ -1,11 +1,11 @@
 import { compareBytes } from "../../base/index.ts";
 import { prefixEnd, type AclNeed, type EtcdBranches, type EtcdOperation } from "../../fsm/index.ts";
-import type { Bounds } from "./requests.ts";
+import { isOneKey, type Bounds } from "./requests.ts";
 
-/** The name or the prefix that holds all of these keys. Rights are given for these two. */
-export function scopeOf({ from, to }: Bounds): AclNeed["scope"] {
-  const isOne = to !== undefined && to.length === from.length + 1 && to.at(-1) === 0 && startsWith(to, from);
-  if (isOne) return { exact: textOf(from) };
+/** The key or the prefix that covers the bounds: permissions are granted for these two. */
+export function scopeOf(bounds: Bounds): AclNeed["scope"] {
+  const { from, to } = bounds;
+  if (isOneKey(bounds)) return { exact: textOf(from) };
   for (let length = to === undefined ? 0 : from.length; length > 0; length -= 1) {
     const end = prefixEnd(from.subarray(0, length));
     if (end === undefined || (to !== undefined && compareBytes(to, end) <= 0))
@@ -14,24 +14,20 @@ export function scopeOf({ from, to }: Bounds): AclNeed["scope"] {
   return { prefix: "" };
 }
 
-function startsWith(bytes: Uint8Array, beginning: Uint8Array): boolean {
-  return compareBytes(bytes.subarray(0, beginning.length), beginning) === 0;
-}
-
 /** Half a character at the end is left out: so the scope grows, and never shrinks. */
 function textOf(bytes: Uint8Array): string {
   return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes, { stream: true });
 }
 
-export function toSee(bounds: Bounds): readonly AclNeed[] {
+export function neededToRead(bounds: Bounds): readonly AclNeed[] {
   const scope = scopeOf(bounds);
   const read: AclNeed = { resource: "kv", capability: "read", scope };
   return "exact" in scope ? [read] : [{ resource: "kv", capability: "list", scope }, read];
 }
 
-export function toDo(operation: EtcdOperation): readonly AclNeed[] {
-  if (operation.kind === "read") return toSee(operation.read);
-  if (operation.kind === "txn") return toRun(operation.txn);
+export function neededForOperation(operation: EtcdOperation): readonly AclNeed[] {
+  if (operation.kind === "read") return neededToRead(operation.read);
+  if (operation.kind === "txn") return neededForTxn(operation.txn);
   if (operation.kind === "put") {
     const { key, wantsBefore, value } = operation.put;
     const scope = { exact: textOf(key) };
@@ -40,10 +36,10 @@ export function toDo(operation: EtcdOperation): readonly AclNeed[] {
   }
   const { deletion } = operation;
   const needs: readonly AclNeed[] = [{ resource: "kv", capability: "delete", scope: scopeOf(deletion) }];
-  return deletion.wantsBefore ? [...needs, ...toSee(deletion)] : needs;
+  return deletion.wantsBefore ? [...needs, ...neededToRead(deletion)] : needs;
 }
 
-/** Whichever branch is chosen. */
-export function toRun({ comparisons, success, failure }: EtcdBranches): readonly AclNeed[] {
-  return [...comparisons.flatMap(toSee), ...[...success, ...failure].flatMap(toDo)];
+/** For all branches, whichever is chosen. */
+export function neededForTxn({ comparisons, success, failure }: EtcdBranches): readonly AclNeed[] {
+  return [...comparisons.flatMap(neededToRead), ...[...success, ...failure].flatMap(neededForOperation)];
 }

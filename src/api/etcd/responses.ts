@@ -1,4 +1,4 @@
-// Turns what the replicated state has found into etcd's messages.
+// Converts results of the state machine to etcd's messages.
 import type { LogIndex } from "../../base/index.ts";
 import {
   leaseNumber,
@@ -25,7 +25,7 @@ export function toKeyValue({ key, row }: KvPair, gate: OutputGate): GivenOf<type
 
 const ENCODED_IN_STEP = 10;
 
-/** Encodes the keys one after the other, as an answer may have any number of them. */
+/** Encodes the keys in steps, as a response may have any number of them. */
 export function* toRange(
   { pairs, count, hasMore }: FoundKeys,
   gate: OutputGate,
@@ -38,7 +38,7 @@ export function* toRange(
   return { kvs, count, more: hasMore };
 }
 
-/** The answers to the operations of a transaction. */
+/** The responses to the operations of a transaction. */
 export function toResponses(
   found: readonly EtcdFound[],
   revision: LogIndex,

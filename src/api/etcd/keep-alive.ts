@@ -1,0 +1,80 @@
+import { readFailure, writeFailure } from "../../app/index.ts";
+import { atLeader } from "./at-leader.ts";
+import type { Call } from "./call.ts";
+import { HOLD_LEASES } from "./leases.ts";
+import type { GivenOf, ValueOf } from "./message.ts";
+import * as M from "./messages.ts";
+import type { Output } from "./output.ts";
+
+type Renewal = ValueOf<typeof M.LeaseId>;
+type Response = GivenOf<typeof M.LeaseKeepAliveResponse>;
+type Renewed = Omit<Response, "header">;
+
+/** While so many renewals wait, the stream is not read. */
+const BATCH_MAX = 4096;
+/** A leader below this version waits for a quorum after each message of a request, but its requests share rounds. */
+const BATCHES_SINCE = 4;
+const SINGLE_REQUESTS_MAX = 256;
+
+/** The renewals of one stream. Those that arrive during a batch form the next one. Responses keep their order. */
+export class KeepAliveStream {
+  readonly #call: Call;
+  readonly #out: Output<unknown, Response>;
+  readonly #waiting: Renewal[] = [];
+  #running: Promise<void> | undefined;
+
+  constructor(call: Call, out: Output<unknown, Response>) {
+    this.#call = call;
+    this.#out = out;
+  }
+
+  async take(renewal: Renewal): Promise<void> {
+    this.#waiting.push(renewal);
+    this.#running ??= this.#run().catch((cause: unknown) => this.#out.fail(cause));
+    if (this.#waiting.length >= BATCH_MAX) await this.#running;
+  }
+
+  /** Resolves when all renewals have their responses. */
+  async finish(): Promise<void> {
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const call = this.#call;
+    // Lets the stream take all messages that have arrived.
+    await new Promise<void>((resolve) => {
+      call.context.clock.defer(resolve);
+    });
+    while (this.#waiting.length > 0 && !this.#out.isEnded) {
+      await call.demand(HOLD_LEASES);
+      const renewed = takesBatches(call)
+        ? await renew(call, this.#waiting.splice(0))
+        : (
+            await Promise.all(this.#waiting.splice(0, SINGLE_REQUESTS_MAX).map(async (one) => renew(call, [one])))
+          ).flat();
+      const header = call.header();
+      for (const { ID = 0n, TTL = 0 } of renewed) this.#out.send({ header, ID, TTL });
+    }
+    this.#running = undefined;
+  }
+}
+
+function takesBatches({ context }: Call): boolean {
+  const { core, self } = context.replica.status();
+  if (core.leader === undefined || core.leader === self) return true;
+  return (core.membership.members.get(core.leader)?.commandVersion ?? 0) >= BATCHES_SINCE;
+}
+
+/** TTL 0 tells the client that the lease is gone. */
+async function renew(call: Call, requests: readonly Renewal[]): Promise<readonly Renewed[]> {
+  const { leases, replica } = call.context;
+  const forwarded = { path: "lease/keepalive", request: M.LeaseId, response: M.LeaseKeepAliveResponse, requests };
+  return atLeader(call, forwarded, async () => {
+    const outcomes = await leases.renewAll(requests.map(({ ID }) => String(ID)));
+    return outcomes.map((outcome, at) => {
+      if (outcome.kind === "failed") throw readFailure(outcome.failure);
+      if (outcome.kind === "not-leading") throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
+      return { ID: requests[at]?.ID ?? 0n, TTL: outcome.kind === "not-found" ? 0 : Math.ceil(outcome.ttlMs / 1000) };
+    });
+  });
+}

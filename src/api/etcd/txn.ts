@@ -1,0 +1,127 @@
+import { EMPTY_BYTES, type LogIndex } from "../../base/index.ts";
+import {
+  COMMAND_LIMITS,
+  findKeys,
+  type EtcdBranches,
+  type EtcdChosen,
+  type EtcdFound,
+  type EtcdOperation,
+  type FoundKeys,
+  type KeyRead,
+  type KeySource,
+} from "../../fsm/index.ts";
+import { doneOrThrow, tooManyKeys, type Call } from "./call.ts";
+import type * as M from "./messages.ts";
+import { keysAt } from "./past-keys.ts";
+import { neededForTxn } from "./permissions.ts";
+import { toTxn } from "./requests.ts";
+import { toResponses } from "./responses.ts";
+
+/** The reads that name a revision. */
+type Revisions = ReadonlyMap<KeyRead, LogIndex>;
+type Outcome = EtcdChosen & { readonly revision: LogIndex };
+
+/** An empty range. */
+const NOTHING = { from: EMPTY_BYTES, to: EMPTY_BYTES };
+
+export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.TxnResponseGiven> {
+  const revisions = new Map<KeyRead, LogIndex>();
+  const branches = toTxn(request, { limits: call.context.limits, revisions });
+  await call.demand(...neededForTxn(branches));
+  call.context.kvCounters.txn.increase();
+  const isWrite = mayWrite(branches);
+  if (!isWrite || revisions.size > 0) await call.readable(!isSerializable(request));
+  const { revision, hasSucceeded, found } = await (isWrite ? write : read)(call, branches, revisions);
+  return {
+    header: call.header(revision),
+    succeeded: hasSucceeded,
+    responses: toResponses(found, revision, call.caller.gate),
+  };
+}
+
+/** The state machine only chooses the branches. Their ranges are read in steps, so they may have any number of keys. */
+async function read(call: Call, branches: EtcdBranches, revisions: Revisions): Promise<Outcome> {
+  const { fsm } = call.context.replica;
+  const chosen = doneOrThrow(fsm.look({ kind: "etcd-txn", ...withoutReads(branches, () => true) }));
+  const current = fsm.kv.moment();
+  const reads = new Reads(call);
+  for (const one of chosenReads(branches, chosen)) {
+    const revision = revisions.get(one);
+    await reads.run(one, revision === undefined ? current : await keysAt(call.context, revision, one));
+  }
+  return { ...chosen, found: reads.mergeInto(branches, chosen) };
+}
+
+/**
+ * The state machine has no past. A revision never changes, so its ranges are read before the write, which a compacted
+ * or future revision must prevent.
+ */
+async function write(call: Call, branches: EtcdBranches, revisions: Revisions): Promise<Outcome> {
+  if (revisions.size === 0) return call.write(branches);
+  const reads = new Reads(call);
+  for (const [one, revision] of revisions) await reads.run(one, await keysAt(call.context, revision, one));
+  const chosen = await call.write(withoutReads(branches, (one) => revisions.has(one)));
+  return { ...chosen, found: reads.mergeInto(branches, chosen) };
+}
+
+/** The ranges of a transaction that are read outside the state machine. */
+class Reads {
+  readonly #call: Call;
+  readonly #found = new Map<KeyRead, FoundKeys>();
+  #keysLeft: number = COMMAND_LIMITS.deletePrefixMax;
+  #bytesLeft: number = COMMAND_LIMITS.etcdFoundBytesMax;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
+
+  /** @throws EtcdError if the response would be too large */
+  async run(one: KeyRead, source: KeySource): Promise<void> {
+    const found = await this.#call.context.replica.lists.run(findKeys(source, one));
+    this.#keysLeft -= found.pairs.length;
+    for (const { key, row } of found.pairs) this.#bytesLeft -= key.length + row.value.length;
+    if (this.#keysLeft < 0 || this.#bytesLeft < 0) throw tooManyKeys();
+    this.#found.set(one, found);
+  }
+
+  mergeInto(branches: EtcdBranches, chosen: EtcdChosen): readonly EtcdFound[] {
+    const operations = branchOf(branches, chosen);
+    return chosen.found.map((result, at): EtcdFound => {
+      const one = operations[at];
+      if (one?.kind === "txn" && result.kind === "txn") return { ...result, found: this.mergeInto(one.txn, result) };
+      const found = one?.kind === "read" ? this.#found.get(one.read) : undefined;
+      return found === undefined ? result : { kind: "read", found };
+    });
+  }
+}
+
+/** Replaces reads by empty ones, so that all results keep their positions. */
+function withoutReads(branches: EtcdBranches, isReplaced: (one: KeyRead) => boolean): EtcdBranches {
+  const replace = (one: EtcdOperation): EtcdOperation => {
+    if (one.kind === "txn") return { kind: "txn", txn: withoutReads(one.txn, isReplaced) };
+    return one.kind === "read" && isReplaced(one.read) ? { kind: "read", read: { ...one.read, ...NOTHING } } : one;
+  };
+  return { ...branches, success: branches.success.map(replace), failure: branches.failure.map(replace) };
+}
+
+function chosenReads(branches: EtcdBranches, chosen: EtcdChosen): readonly KeyRead[] {
+  return branchOf(branches, chosen).flatMap((one, at) => {
+    const result = chosen.found[at];
+    if (one.kind === "txn" && result?.kind === "txn") return chosenReads(one.txn, result);
+    return one.kind === "read" ? [one.read] : [];
+  });
+}
+
+function branchOf({ success, failure }: EtcdBranches, { hasSucceeded }: EtcdChosen): readonly EtcdOperation[] {
+  return hasSucceeded ? success : failure;
+}
+
+function mayWrite({ success, failure }: EtcdBranches): boolean {
+  return [...success, ...failure].some((one) => (one.kind === "txn" ? mayWrite(one.txn) : one.kind !== "read"));
+}
+
+/** Whether it has operations, and all are serializable ranges. */
+function isSerializable({ success, failure }: M.TxnRequestValue): boolean {
+  const all = [...success, ...failure];
+  return all.length > 0 && all.every(({ request_range }) => request_range?.serializable === true);
+}
