@@ -180,6 +180,13 @@ test("keeps what every API promises: request ids, counters, a refusal of what is
     { clock: createSystemClock(), logger: console },
   );
   expect(await connect(`http://127.0.0.1:${port}`).ask("KV/Range", RANGE, key("a"))).toMatchObject({ code: 14 });
+  // On "no leader", Go's client would close its watches permanently.
+  const watch = connect(`http://127.0.0.1:${port}`).stream(
+    "Watch/Watch",
+    [M.WatchRequest, M.WatchResponse],
+    () => undefined,
+  );
+  expect(await watch.ended).toMatchObject({ "grpc-status": "14", "grpc-message": expect.stringMatching(/^Nothing/) });
   await server.stop(true);
 });
 

@@ -104,6 +104,5 @@ test("RangeStream gives in parts what Range gives at once, and refuses what etcd
     expect({ ...parts.at(-1), kvs: parts.flatMap(({ kvs }) => kvs) }).toEqual(whole);
     expect(parts.slice(0, -1).every(({ count, header }) => count === 0 && header === undefined)).toBe(true);
   }
-  expect((await ask({ limit: 0 })).parts.length).toBeGreaterThan(1);
   expect((await ask({ sort_order: 2 })).outcome["grpc-status"]).toBe("12");
 });

@@ -47,20 +47,13 @@ test("requests above the limits are refused as etcd refuses them, and the connec
   expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], nested)).toMatchObject({ code: 13 });
 });
 
-test("a transaction with 65,000 operations is judged at once, before anything is written", async () => {
+test("nested transactions cannot multiply the limit of operations", async () => {
   const { client } = await start();
-  const name = (letter: string, number: number) => ({ key: utf8(`${letter}${String(number).padStart(5, "0")}`) });
-  const txn = (success: readonly object[]) => ({ request_txn: { success } });
-  const all = (toOne: (at: number) => object) =>
-    txn(Array.from({ length: 128 }, (_, part) => txn(Array.from({ length: 128 }, (__, at) => toOne(part * 128 + at)))));
-  const puts = all((at) => ({ request_put: name("a", at) }));
-  const deletes = all((at) => ({ request_delete_range: name(at === 128 * 128 - 1 ? "a" : "b", at) }));
-  const more = all((at) => ({ request_put: name("c", at) }));
-  const others = all((at) => ({ request_delete_range: name("d", at) }));
-  const wanted = { success: [puts, more, others, deletes] };
-  expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], wanted)).toEqual({
+  const inner = (part: number) => Array.from({ length: 128 }, (_, at) => ({ request_put: key(`${part}/${at}`) }));
+  const success = Array.from({ length: 128 }, (_, part) => ({ request_txn: { success: inner(part) } }));
+  expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], { success })).toEqual({
     code: 3,
-    message: "etcdserver: duplicate key given in txn request",
+    message: "etcdserver: too many operations in txn request",
   });
 });
 

@@ -1,4 +1,4 @@
-import { Failure, isWithoutLeader, type ApiError, type ErrorCode } from "../../app/index.ts";
+import { Failure, isWithoutLeader, type ApiError, type ApiRequest, type ErrorCode } from "../../app/index.ts";
 
 /** The codes of gRPC. */
 export const CODE = {
@@ -85,7 +85,7 @@ const OTHERS: Partial<Record<ErrorCode, Code>> = {
   stale: CODE.unavailable,
 };
 
-export function toEtcdError(failure: Failure, request: Request): EtcdError {
+export function toEtcdError(failure: Failure, request: ApiRequest): EtcdError {
   if (failure instanceof EtcdError) return failure;
   if (!isApiError(failure)) return new EtcdError(CODE.internal, failure.message);
   // So Go's client learns that it must authenticate. The status marks it as a denial in the log.

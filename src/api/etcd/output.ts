@@ -1,4 +1,4 @@
-import { Failure } from "../../app/index.ts";
+import { Failure, type ApiRequest } from "../../app/index.ts";
 import { Ring } from "../../base/index.ts";
 import { headOf, isGrpc } from "./body.ts";
 import { CODE, EtcdError, toEtcdError } from "./errors.ts";
@@ -24,7 +24,7 @@ export interface OutputListener {
 /** The responses of one stream. A sender must wait for room: nothing else bounds the queue. */
 export class Output<Value, Given> {
   readonly body: ReadableStream<Uint8Array>;
-  readonly #request: Request;
+  readonly #request: ApiRequest;
   readonly #isGrpc: boolean;
   readonly #type: Message<Value, Given>;
   readonly #streams: OpenStreams;
@@ -42,7 +42,7 @@ export class Output<Value, Given> {
   /** How the body ends, once the queue is empty. */
   #ending: EtcdError | "close" | undefined;
 
-  constructor(request: Request, type: Message<Value, Given>, streams: OpenStreams, listener: OutputListener) {
+  constructor(request: ApiRequest, type: Message<Value, Given>, streams: OpenStreams, listener: OutputListener) {
     this.#request = request;
     this.#isGrpc = isGrpc(request);
     this.#type = type;

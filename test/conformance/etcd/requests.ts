@@ -242,6 +242,26 @@ export const CASES: Readonly<Record<string, readonly Request[]>> = {
     watch("b", 1, { start_revision: "@0", filters: ["NOPUT"], prev_kv: true }),
     watch("\0", 5, { range_end: "\0", start_revision: "@1", fragment: true, watch_id: 5 }),
   ],
+  "revisions in transactions": [
+    ...three,
+    txn([
+      doRange("b", { revision: "@1" }),
+      doRange("b", { revision: "@3" }),
+      doTxn([doRange("c", { revision: "@0" })]),
+    ]),
+    txn([doRange("a")], [is("VALUE", "a", "other")], [doRange("a", { range_end: "z", revision: "@2", limit: 2 })]),
+    txn([doPut("b", "5"), doRange("b", { revision: "@3" }), doRange("b"), doTxn([doRange("b", { revision: "@1" })])]),
+    txn([doPut("d"), doRange("b", { revision: "@6+1000" })]),
+    txn([doRange("a")], [], [doRange("b", { revision: "@6+1000" })]),
+    compact("@3"),
+    txn([doRange("b", { revision: "@1" })]),
+    txn([doPut("d"), doRange("b", { revision: "@1" })]),
+    txn([doRange("a", { serializable: true })], [], [doRange("b", { revision: "@1", serializable: true })]),
+    all(),
+  ],
+  "the limit of operations in nested transactions": [126, 127].map((count) =>
+    txn([doRange("a"), doTxn(Array.from({ length: count }, () => doRange("a")))]),
+  ),
   "watches that cannot begin": [
     ...three,
     compact("@2"),

@@ -25,6 +25,7 @@ export async function startEtcd() {
   await until("the server is ready", isReady);
   return {
     url,
+    pid: etcd.pid,
     stop: async () => {
       etcd.kill("SIGKILL");
       await etcd.exited;
