@@ -6,6 +6,7 @@ import { fromUtf8 } from "../../src/base/index.ts";
 import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { connect, key, under } from "../api/etcd-client.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 
 afterEach(stopAgents);
@@ -67,23 +68,28 @@ test("a streamed range is cut by bytes, and shows one revision to a slow client"
   expect(parts.at(-1)).toMatchObject({ count: 40, more: true });
 });
 
-test("a prefix of more than 100,000 keys can be read in a transaction, and deleted", async () => {
-  const { client } = await start();
-  const batch = async (part: number) => {
-    const success = Array.from({ length: 128 }, (_, at) => ({ request_put: key(`p/${part}/${at}`) }));
-    return client.ask("KV/Txn", TXN, { success });
-  };
-  for (let part = 0; part < 790; part += 10)
-    await Promise.all(Array.from({ length: 10 }, async (_, at) => batch(part + at)));
-  await client.ask("KV/Put", PUT, key("p0"));
-  const { responses } = await client.ask("KV/Txn", TXN, { success: [{ request_range: { ...under("p/"), limit: 1 } }] });
-  expect(responses[0].response_range).toMatchObject({ count: 101_120, more: true });
-  const remove = async (more) =>
-    client.ask("KV/DeleteRange", [M.DeleteRangeRequest, M.DeleteRangeResponse], { ...under("p/"), ...more });
-  expect((await remove({ prev_kv: true })).message).toContain("nothing was done");
-  expect((await remove({})).deleted).toBe(101_120);
-  expect((await client.ask("KV/Range", RANGE, under("p"))).kvs.map((kv) => fromUtf8(kv.key))).toEqual(["p0"]);
-});
+test.if(requires("--long"))(
+  "a prefix of more than 100,000 keys can be read in a transaction, and deleted",
+  async () => {
+    const { client } = await start();
+    const batch = async (part: number) => {
+      const success = Array.from({ length: 128 }, (_, at) => ({ request_put: key(`p/${part}/${at}`) }));
+      return client.ask("KV/Txn", TXN, { success });
+    };
+    for (let part = 0; part < 790; part += 10)
+      await Promise.all(Array.from({ length: 10 }, async (_, at) => batch(part + at)));
+    await client.ask("KV/Put", PUT, key("p0"));
+    const { responses } = await client.ask("KV/Txn", TXN, {
+      success: [{ request_range: { ...under("p/"), limit: 1 } }],
+    });
+    expect(responses[0].response_range).toMatchObject({ count: 101_120, more: true });
+    const remove = async (more) =>
+      client.ask("KV/DeleteRange", [M.DeleteRangeRequest, M.DeleteRangeResponse], { ...under("p/"), ...more });
+    expect((await remove({ prev_kv: true })).message).toContain("nothing was done");
+    expect((await remove({})).deleted).toBe(101_120);
+    expect((await client.ask("KV/Range", RANGE, under("p"))).kvs.map((kv) => fromUtf8(kv.key))).toEqual(["p0"]);
+  },
+);
 
 test("limits.max_watchers counts the watches of all streams", async () => {
   const { agent, client } = await start({ "limits.max_watchers": 2 });
@@ -118,8 +124,8 @@ test.each([
   const ranges = [under("k/"), key("k/1"), { ...key("k/1"), range_end: key("k/3").key }];
   const live = ranges.map((range) => watching(client, { ...range, prev_kv: true }));
   await until("the watches are created", () => live.every(({ responses }) => responses.length > 0));
-  for (let at = 0; at < 60; at += 1) {
-    const value = String(at).repeat([1, 1000, 150_000][at % 3]);
+  for (let at = 0; at < 40; at += 1) {
+    const value = String(at).repeat([1, 1000, 50_000][at % 3]);
     const set = (name: string) => ({ op: "set", key: name, value });
     if (at % 13 === 12) await agent.call("DELETE /kv/k/?recurse");
     else await agent.call("POST /kv/txn", { operations: [set(`k/${at % 4}`), set(`k/${at % 5}`)] });

@@ -11,9 +11,12 @@ export type PutRequest = ValueOf<typeof M.PutRequest>;
 export type DeleteRequest = ValueOf<typeof M.DeleteRangeRequest>;
 
 const OPERATIONS_MAX = 128;
-/** `limits.max_value_bytes` applies only where it was lowered: clients of etcd rely on etcd's limit for a request. */
 const DEFAULT_VALUE_BYTES_MAX = 512 * 1024;
+/** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
+const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;
 const EVERYTHING = Uint8Array.of(0);
+
+type Limited = Pick<ServerContext, "limits" | "replica">;
 
 export type Bounds = Pick<KeyRead, "from" | "to">;
 
@@ -65,13 +68,14 @@ function bound(revision: number): number {
 }
 
 /** @throws EtcdError, ApiError */
-export function toPut(request: PutRequest, { limits }: Pick<ServerContext, "limits">): EtcdOperation {
+export function toPut(request: PutRequest, context: Limited): EtcdOperation {
+  const { limits } = context;
   const { key, value, lease, prev_kv, ignore_value, ignore_lease } = request;
   checkPresent(key);
   if (ignore_value && value.length > 0) throw invalid("value is provided");
   if (ignore_lease && lease !== 0n) throw invalid("lease is provided");
   checkWrittenKey(checkKey(key), limits.keyBytesMax);
-  if (limits.valueBytesMax < DEFAULT_VALUE_BYTES_MAX && value.length > limits.valueBytesMax)
+  if (value.length > limits.valueBytesMax && value.length > valueBytesMaxOf(context))
     throw invalid("request is too large");
   return {
     kind: "put",
@@ -84,13 +88,20 @@ export function toPut(request: PutRequest, { limits }: Pick<ServerContext, "limi
   };
 }
 
+/** Clients rely on etcd's limit for a whole request, so `limits.max_value_bytes` applies only where it was lowered. */
+function valueBytesMaxOf({ limits, replica }: Limited): number {
+  if (limits.valueBytesMax < DEFAULT_VALUE_BYTES_MAX) return limits.valueBytesMax;
+  return replica.clusterVersion() < RESTORABLE.since ? RESTORABLE.valueBytesMax : Infinity;
+}
+
 /** @throws EtcdError */
 export function toDelete({ key, range_end, prev_kv }: DeleteRequest): Extract<EtcdOperation, { kind: "delete" }> {
   checkPresent(key);
   return { kind: "delete", deletion: { ...boundsOf(key, range_end), wantsBefore: prev_kv } };
 }
 
-interface TxnOptions extends Pick<ServerContext, "limits"> {
+interface TxnOptions {
+  readonly context: Limited;
   /** Collects the reads that name a revision. */
   readonly revisions: Map<KeyRead, LogIndex>;
 }
@@ -133,7 +144,7 @@ function toComparison(request: ValueOf<typeof M.Compare>): EtcdComparison {
 
 function toOperation(request: M.RequestOpValue, options: TxnOptions, countMax: number): EtcdOperation {
   const { request_range: range, request_put: put, request_delete_range: deletion, request_txn: txn } = request;
-  if (put !== undefined) return toPut(put, options);
+  if (put !== undefined) return toPut(put, options.context);
   if (deletion !== undefined) return toDelete(deletion);
   if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, options, countMax) };
   if (range === undefined) throw invalid("key not found");

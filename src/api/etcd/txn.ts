@@ -26,7 +26,7 @@ const NOTHING = { from: EMPTY_BYTES, to: EMPTY_BYTES };
 
 export async function txn(call: Call, request: M.TxnRequestValue): Promise<M.TxnResponseGiven> {
   const revisions = new Map<KeyRead, LogIndex>();
-  const branches = toTxn(request, { limits: call.context.limits, revisions });
+  const branches = toTxn(request, { context: call.context, revisions });
   await call.demand(...neededForTxn(branches));
   call.context.kvCounters.txn.increase();
   const isWrite = mayWrite(branches);

@@ -89,7 +89,9 @@ test.if(requires("go", "--long", RELEASE_HISTORY))(
       // A follower of 0.3.0 renews one lease at a time.
       const many = follower === 1 ? 1000 : 50;
       expect(await goCase("keep-leases", { endpoints: urlOf(ports[follower]), many })).toMatchObject({ lost: 0 });
-      const pair = { key: btoa(`large/${leader}`), value: btoa("x".repeat(1_500_000)) };
+      const pair = { key: btoa(`large/${leader}`), value: btoa("x".repeat(1_000_000)) };
+      const larger = { ...pair, value: btoa("x".repeat(1_100_000)) };
+      expect(await post(urlOf(ports[1]), "kv/put", larger)).toMatchObject({ code: 3 });
       expect(await post(urlOf(ports[1]), "kv/put", pair)).toHaveProperty("header");
       expect((await post(urlOf(ports[2]), "kv/range", { key: pair.key })).kvs[0].value === pair.value).toBe(true);
     }
