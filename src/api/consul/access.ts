@@ -5,16 +5,16 @@ import { bearerOf } from "../http/index.ts";
 import { ConsulError } from "./consul-error.ts";
 import { Query } from "./query.ts";
 
-/** Rights that never change. */
+/** A fixed set of permissions. */
 export interface Rights {
-  /** Equal rights alone have the same name. */
+  /** Equal only for equal permissions, so it can be a cache key. */
   readonly name: string;
   readonly allows: (right: ConsulPermission) => boolean;
 }
 
 const ALL_RIGHTS: Rights = { name: "", allows: () => true };
 
-/** What a caller may do and see, by Consul's rules. */
+/** Authorizes a caller by Consul's ACL rules. */
 export class Access {
   readonly #context: Pick<Context, "access" | "replica">;
   readonly #caller: Caller;
@@ -25,7 +25,7 @@ export class Access {
     this.#caller = caller;
   }
 
-  /** Whether rows were left out for a caller with a token. */
+  /** Whether ACLs filtered the results of a caller with a token. */
   get isFiltered(): boolean {
     return this.#isFiltered && !this.#caller.isAnonymous;
   }
@@ -38,26 +38,24 @@ export class Access {
     this.#caller.grant({ decide, isOfCluster: isOfCluster(right) });
   }
 
-  /**
-   * For single rows: a row that may not be seen is left out of a list without a word. @throws Failure for a bad token
-   */
+  /** For filtering: a denied row is silently omitted from a list. @throws Failure for a bad token */
   allows(right: ConsulPermission): boolean {
     return this.rights(right).allows(right);
   }
 
-  /** What the caller may see at this moment. @throws Failure for a bad token */
+  /** The caller's current permissions. @throws Failure for a bad token */
   rights(asked?: ConsulPermission): Rights {
     this.#caller.open();
     if (this.#caller.isOff) return ALL_RIGHTS;
     return this.#rightsOf(this.#caller.judged(asked !== undefined && isOfCluster(asked)));
   }
 
-  /** A list lacks rows that the caller may not see. */
+  /** Records that ACLs filtered a list. */
   noteFiltered(): void {
     this.#isFiltered = true;
   }
 
-  /** The rows that the caller may see. @throws Failure for a bad token */
+  /** The rows that the caller may read. @throws Failure for a bad token */
   visible<Row>(rows: readonly Row[], rightOf: (row: Row) => ConsulPermission): readonly Row[] {
     this.#caller.open();
     const [first] = rows;
@@ -68,7 +66,7 @@ export class Access {
     return seen;
   }
 
-  /** The text of a refusal. */
+  /** Consul's "Permission denied" message. */
   denial({ resource, level, name, isImplied = false }: ConsulPermission): string {
     const lacks = `lacks permission '${resource}:${level}'`;
     if (this.#caller.isAnonymous) {
@@ -91,7 +89,7 @@ export class Access {
   }
 }
 
-/** The first one that is found wins; Go clients may send another scheme of authorization as well. */
+/** The first token found wins; Go clients may also send an Authorization header of another scheme. */
 export function secretOf({ headers }: ApiRequest, { search }: RequestUrl): string | undefined {
   const inQuery = search.includes("token=") ? new Query(search.slice(1)).text("token") : undefined;
   const token = [inQuery, headers.get("x-consul-token"), headers.get("x-konsul-token"), bearerOf(headers)].find(

@@ -1,24 +1,21 @@
 import type { LogIndex } from "../../base/index.ts";
 
-/** The answer of a handler. `Responder` adds the headers that all answers have. */
+/** What a handler returns. `respond` turns it into a response with the common headers. */
 export interface Answer {
-  /** 200 when it is missing. */
+  /** Default: 200. */
   readonly status?: number;
   readonly body:
     | { readonly json: unknown }
     | { readonly text: string }
     | { readonly bytes: Uint8Array | ReadableStream<Uint8Array>; readonly type: string };
-  /** Missing if the answer does not come from replicated state. */
+  /** Missing if the response does not come from replicated state. */
   readonly state?: SeenState;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** The state that an answer comes from, for its headers. */
+/** The source of the `X-Consul-Index` and consistency headers. */
 export interface SeenState {
-  /**
-   * The read's own index, at least 1: a client that is given 0 asks again at once, for ever. Missing: the read never
-   * waits.
-   */
+  /** At least 1: a client that gets 0 polls in a busy loop. Missing: the read does not support blocking queries. */
   readonly index?: LogIndex | bigint;
   readonly consistency: "leader" | "consistent" | "stale";
 }
@@ -27,5 +24,5 @@ export function json(value: unknown, more: Omit<Answer, "body"> = {}): Answer {
   return { ...more, body: { json: value } };
 }
 
-/** The answer to a write that returns nothing. */
+/** An empty 200 response. */
 export const EMPTY: Answer = { body: { text: "" } };

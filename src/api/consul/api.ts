@@ -16,7 +16,7 @@ const PREFIX = "/v1/";
 const BLOCKING = ["index", "hash"];
 const JOIN = /^\/v1\/agent\/join\/((?:[^/%]|%[\da-f]{2})+)$/i;
 
-/** Consul's API, as its clients know it. */
+/** Consul's HTTP API. */
 export const CONSUL_API: Api = {
   name: "Consul's API",
   prefix: PREFIX,
@@ -47,7 +47,9 @@ function placementOf(route: Route): Placement {
     : { atClient: route.atClient, handle: (context, incoming) => runRoute(route, context, incoming) };
 }
 
-/** Undefined: this server does not lead, or the answer needs more than the row. */
+/**
+ * The fast path for reading one key. Undefined: this server is not the leader, or the response needs more than the row.
+ */
 function show(name: string, row: KvRow, { context, request, requestId }: Shown): Response | undefined {
   const { replica } = context;
   const { headers } = request;
@@ -58,12 +60,12 @@ function show(name: string, row: KvRow, { context, request, requestId }: Shown):
   return respond(json([keyFields(name, row, OutputGate.OPEN)], { state }), { request, requestId, context });
 }
 
-/** An address has no letters beyond ASCII, and what is no address is refused later. */
+/** Addresses are ASCII; anything else is rejected later. */
 function unescaped(text: string): string {
   return text.replaceAll(/%([\da-f]{2})/gi, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)));
 }
 
-/** Changes of access control, of the servers and of their settings. */
+/** Changes to ACLs, membership and server configuration. */
 function isOperatorAction({ needs }: Route): boolean {
   if (typeof needs === "string") return false;
   const [resource, level] = needs;

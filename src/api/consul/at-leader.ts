@@ -8,8 +8,8 @@ const API_SINCE = 2;
 const NO_LEADER = "No cluster leader";
 
 /**
- * Answers requests that only the leader can answer, as only it knows the renewals of sessions and the health of the
- * servers. `body` is the body of the request.
+ * Handles a request on the leader, forwarding it if necessary: only the leader tracks session renewals and server
+ * health. `body` is the request body.
  */
 export async function atLeader(call: Call, answer: () => Promise<Answer>, body?: Uint8Array): Promise<Answer> {
   const { context, caller } = call;
@@ -37,7 +37,7 @@ export async function atLeader(call: Call, answer: () => Promise<Answer>, body?:
   return operate(result);
 }
 
-/** @throws ConsulError if the leader is of a release without Consul's API: its answers would mean something else */
+/** @throws ConsulError if the leader's release lacks Consul's API: its responses would be misinterpreted */
 export function refuseOlderLeader({ context }: Call): void {
   const refusal = context.replica.notLeaderRefusal();
   if (refusal.kind !== "not-leader" || refusal.leader.commandVersion >= API_SINCE) return;
@@ -45,7 +45,7 @@ export function refuseOlderLeader({ context }: Call): void {
   throw serverError(`The leader ${id} runs release ${version}, which does not have Consul's API: upgrade it first`);
 }
 
-/** In Consul, all that can go wrong in an action of an operator is 500 with the reason. */
+/** As in Consul, every failure of an operator action is a 500 with the reason. */
 export async function operate<T>(action: Promise<T>): Promise<T> {
   return action.catch((cause: unknown) => {
     throw cause instanceof ApiError && !isDenial(cause) && !isWithoutLeader(cause) ? serverError(cause.message) : cause;

@@ -4,7 +4,7 @@ import { readBytes as readBody } from "../http/index.ts";
 import { badRequest, ConsulError } from "./consul-error.ts";
 import { Fields } from "./fields.ts";
 
-/** Bodies of the agent's, catalog's and session's routes. */
+/** The limit for the agent, catalog and session routes. */
 const JSON_BYTES_MAX = 512 * 1024;
 /**
  * Several times the number of objects in the largest transaction. The limit exists because parsing an object takes far
@@ -12,7 +12,7 @@ const JSON_BYTES_MAX = 512 * 1024;
  */
 const NESTED_MAX = 8192;
 
-/** The body as it came; never more than that is held in memory. @throws ConsulError 413 */
+/** The raw body, of which at most `bytesMax` is buffered. @throws ConsulError 413 */
 export async function readBytes(request: ApiRequest, bytesMax: number): Promise<Uint8Array> {
   return readBody(request, bytesMax, (size) => tooLarge(size, bytesMax));
 }
@@ -25,7 +25,7 @@ export async function readFields(request: ApiRequest, isOptional = false): Promi
   return fieldsOf(await readBytes(request, JSON_BYTES_MAX), isOptional);
 }
 
-/** As `readFields`, of rules and tokens: no name stands twice in them. @throws ConsulError */
+/** Like `readFields`, for policies and tokens, which must not have duplicate field names. @throws ConsulError */
 export async function readAclFields(request: ApiRequest, isOptional = false): Promise<Fields> {
   const bytes = await readBytes(request, JSON_BYTES_MAX);
   const fields = fieldsOf(bytes, isOptional);
@@ -34,7 +34,7 @@ export async function readAclFields(request: ApiRequest, isOptional = false): Pr
   return fields;
 }
 
-/** As `readFields`, of bytes that were read already. @throws ConsulError */
+/** Like `readFields`, for a body that was already read. @throws ConsulError */
 export function fieldsOf(bytes: Uint8Array, isOptional = false): Fields {
   const value = parseBody(bytes, "Request decode failed");
   if (value === undefined && !isOptional) throw badRequest("Request decode failed: EOF");
@@ -43,7 +43,7 @@ export function fieldsOf(bytes: Uint8Array, isOptional = false): Fields {
   return fields;
 }
 
-/** Parses JSON. Undefined: there is no text. @throws ConsulError whose text begins with `failure` */
+/** Parses JSON. Undefined: the body is empty. @throws ConsulError whose message begins with `failure` */
 export function parseBody(bytes: Uint8Array, failure: string): unknown {
   const text = textOf(bytes, failure).trim();
   if (text === "") return undefined;
@@ -55,7 +55,7 @@ export function parseBody(bytes: Uint8Array, failure: string): unknown {
   }
 }
 
-/** Other characters must not take the place of wrong bytes: a rule would protect another name than its author wrote. */
+/** Invalid bytes must not become replacement characters: a rule would then protect a different name than intended. */
 function textOf(bytes: Uint8Array, failure: string): string {
   try {
     return fromUtf8(bytes);

@@ -1,8 +1,8 @@
 import { Failure } from "../../app/index.ts";
 
 /**
- * An error, which is answered in plain text. Clients compare these texts or their beginning, so nothing may be added
- * before or behind them.
+ * An error that is returned as plain text. Clients match these messages or their prefix, so nothing may be prepended or
+ * appended.
  */
 export class ConsulError extends Failure {
   override readonly name = "ConsulError";
@@ -16,12 +16,12 @@ export class ConsulError extends Failure {
   }
 }
 
-/** A parameter or a body that cannot be understood. */
+/** An invalid parameter or body. */
 export function badRequest(text: string): ConsulError {
   return new ConsulError(400, text);
 }
 
-/** Everything else that fails on the server; Go clients repeat reads that end so. */
+/** Any other failure. Go clients retry reads that get this status. */
 export function serverError(text: string): ConsulError {
   return new ConsulError(500, text);
 }

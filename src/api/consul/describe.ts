@@ -2,7 +2,7 @@ import { parameter, type Described } from "../http/index.ts";
 import { EVERYWHERE } from "./parameters.ts";
 import type { Needs, Route } from "./route.ts";
 
-/** A route as the OpenAPI document shows it. */
+/** A route's entry in the OpenAPI document. */
 export function describe({ needs, summary, query, body }: Route): Described {
   return {
     summary,
@@ -22,5 +22,5 @@ function describeBody(body: NonNullable<Route["body"]>): NonNullable<Described["
 
 function denialOf(needs: Needs): Described["responses"] {
   if (needs === "nothing") return {};
-  return { 403: `the token does not have ${needs === "asked-by-handler" ? "the right" : needs.join(":")}` };
+  return { 403: `the token does not have ${needs === "asked-by-handler" ? "the required permission" : needs.join(":")}` };
 }

@@ -6,7 +6,7 @@ function fields(text: string): Fields {
   return Fields.of(parseExact(text)) ?? expect.unreachable();
 }
 
-test("fields are found in any letter case and in snake case, and null means missing", () => {
+test("field names match in any letter case and in snake case, and null means missing", () => {
   const body = fields('{"name": "a", "ENABLE_TAG_OVERRIDE": true, "Id": "7", "Tags": null, "Port": null}');
   expect([body.text("Name"), body.truth("EnableTagOverride"), body.text("ID")]).toEqual(["a", true, "7"]);
   expect([body.texts("Tags"), body.number("Port"), body.has("Port"), body.object("Check")]).toEqual([
@@ -17,7 +17,7 @@ test("fields are found in any letter case and in snake case, and null means miss
   ]);
 });
 
-test("the keys of users' maps stay as they are", () => {
+test("the keys of user-defined maps are unchanged", () => {
   expect(fields('{"meta": {"Some_Key": "a", "some_key": "b"}}').textMap("Meta")).toEqual({
     Some_Key: "a",
     some_key: "b",
@@ -30,7 +30,7 @@ test("flags keep all 64 bits", () => {
   expect(() => fields('{"Flags": -1}').number64("Flags")).toThrow("Flags must be a number from 0 to 2^64-1");
 });
 
-test("a value of another type is refused with its field", () => {
+test("a value of the wrong type is rejected with its field name", () => {
   const body = fields('{"Name": 1, "Tags": ["a", 2], "Value": "a", "Interval": "soon"}');
   expect(() => body.text("Name")).toThrow("Request decode failed: Name must be a string, not number");
   expect(() => body.texts("Tags")).toThrow("Request decode failed: Tags must be a list of strings, not number");

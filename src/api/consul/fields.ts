@@ -1,14 +1,14 @@
 import { foldName, isBase64, isObject, parseGoDuration, type LogIndex } from "../../base/index.ts";
 import { badRequest, type ConsulError } from "./consul-error.ts";
 
-/** There is one of each. */
+/** Only `default` exists of each. */
 const SCOPES = ["Namespace", "Partition"] as const;
-/** Fields of all objects. Clients send the indexes back. */
+/** Fields that any object may have. Clients send the indexes back. */
 const EVERYWHERE = `${SCOPES.join(" ")} EnterpriseMeta CreateIndex ModifyIndex`;
 
 /**
- * An object in a request's body. Field names match in any letter case and in snake case, and `null` counts as missing.
- * The keys of users' own maps do not change.
+ * A JSON object in a request body. Field names match in any letter case and in snake case, and `null` counts as
+ * missing. The keys of user-defined maps are unchanged.
  */
 export class Fields {
   readonly #values: ReadonlyMap<string, unknown>;
@@ -21,7 +21,7 @@ export class Fields {
     this.#values = values;
   }
 
-  /** Undefined: the value is no object. */
+  /** Undefined: the value is not an object. */
   static of(value: unknown): Fields | undefined {
     return isObject(value) ? new Fields(value) : undefined;
   }
@@ -30,14 +30,12 @@ export class Fields {
     return this.value(name) !== undefined;
   }
 
-  /** Whether the value is another one than that of an unset field in Go: empty, 0 or false. */
+  /** Whether the value differs from Go's zero value: empty, 0 or false. */
   isSet(name: string): boolean {
     return !isUnset(this.value(name));
   }
 
-  /**
-   * Refuses fields that are set and have another name than these, which have spaces in between. @throws ConsulError
-   */
+  /** Rejects set fields that are not among these space-separated names. @throws ConsulError */
   refuseOthers(names: string): void {
     const known = new Set(`${names} ${EVERYWHERE}`.split(/\s+/).map(foldName));
     const other = Object.keys(this.#object).find((name) => !known.has(foldName(name)) && this.isSet(name));
@@ -47,17 +45,17 @@ export class Fields {
         throw badRequest(`Invalid ${scope}: ${scope}s are a Consul Enterprise feature`);
   }
 
-  /** For the few fields where `null` says something else than a missing one. */
+  /** For the few fields where `null` differs from a missing value. */
   isNull(name: string): boolean {
     return this.#values.get(foldName(name)) === null;
   }
 
-  /** As it came; undefined: missing. */
+  /** The raw value; undefined: missing. */
   value(name: string): unknown {
     return this.#values.get(foldName(name)) ?? undefined;
   }
 
-  /** A missing text is empty. @throws ConsulError */
+  /** A missing string is empty. @throws ConsulError */
   text(name: string): string {
     const value = this.value(name) ?? "";
     return whole(name, value, "a string");
@@ -77,10 +75,10 @@ export class Fields {
     return value;
   }
 
-  /** An unsigned number of 64 bits, exact. @throws ConsulError */
+  /** An exact unsigned 64-bit integer. @throws ConsulError */
   number64(name: string): bigint {
     const value = this.value(name) ?? 0;
-    // A number that a double cannot hold comes as its digits.
+    // The parser keeps a number that a double cannot represent as a string of digits.
     const isNumber = typeof value === "number" && Number.isInteger(value);
     if (!isNumber && !(typeof value === "string" && /^\d{1,20}$/.test(value))) throw wrong(name, "a number", value);
     const exact = BigInt(value);
@@ -88,7 +86,7 @@ export class Fields {
     return exact;
   }
 
-  /** As `number64`; an index above all that a log can have becomes the highest one. @throws ConsulError */
+  /** Like `uint64`, clamped to the highest possible log index. @throws ConsulError */
   index(name: string): LogIndex {
     return Math.min(Number(this.number64(name)), Number.MAX_SAFE_INTEGER);
   }
@@ -123,7 +121,7 @@ export class Fields {
     return fields;
   }
 
-  /** A user's map: its keys are the user's own. @throws ConsulError */
+  /** A user-defined map, with its keys unchanged. @throws ConsulError */
   textMap(name: string): Readonly<Record<string, string>> {
     const value = this.value(name) ?? {};
     if (typeof value !== "object" || value === null || Array.isArray(value)) throw wrong(name, "an object", value);
@@ -134,20 +132,20 @@ export class Fields {
     return Object.fromEntries(pairs);
   }
 
-  /** Base64 of any bytes; missing, `null` and `""` are empty. @throws ConsulError */
+  /** Decodes base64; missing, `null` and `""` are empty. @throws ConsulError */
   bytes(name: string): Uint8Array {
     const text = this.text(name);
     if (!isBase64(text)) throw wrong(name, "base64", text);
     return new Uint8Array(Buffer.from(text, "base64"));
   }
 
-  /** Nanoseconds: a number, or text in Go's syntax. Missing and empty: undefined. @throws ConsulError */
+  /** Nanoseconds, from a number or a Go duration string. Undefined: missing or empty. @throws ConsulError */
   duration(name: string): number | undefined {
     const value = this.value(name);
     if (value === undefined || value === "") return undefined;
     if (typeof value === "number" && Number.isFinite(value)) return Math.round(value);
     const nanoseconds = typeof value === "string" ? parseGoDuration(value) : undefined;
-    // Go clients look for these words.
+    // Go clients match this message.
     if (nanoseconds === undefined)
       throw badRequest(`Request decode failed: ${name}: time: invalid duration ${JSON.stringify(value)}`);
     return nanoseconds;
@@ -159,7 +157,10 @@ function isUnset(value: unknown): boolean {
   return value === undefined || value === null || value === "" || value === 0 || value === false;
 }
 
-/** A text. Half a character, as escapes in JSON can name it, would be stored as another one. @throws ConsulError */
+/**
+ * A well-formed string: a lone surrogate from a JSON escape would be stored as a different character. @throws
+ * ConsulError
+ */
 function whole(name: string, value: unknown, wanted: string): string {
   if (typeof value !== "string") throw wrong(name, wanted, value);
   if (!value.isWellFormed()) throw badRequest(`Request decode failed: ${name} has half a character (a lone surrogate)`);

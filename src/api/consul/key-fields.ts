@@ -2,7 +2,7 @@ import { exactNumber } from "../../base/index.ts";
 import { lockCount, type KvRow, type OutputGate } from "../../fsm/index.ts";
 import { base64 } from "./base64.ts";
 
-/** A key as all answers show it. */
+/** A key in Consul's JSON form. */
 export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<Record<string, unknown>> {
   const { lock, flags, value, createIndex, modifyIndex } = row;
   const fields = {

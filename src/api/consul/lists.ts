@@ -8,27 +8,27 @@ import { consistencyOf, endOf, isForeign, isOver, knownIndexOf, nextChange, prep
 import { acceptsGzip, GZIP_BYTES_MIN } from "./respond.ts";
 import type { Call } from "./route.ts";
 
-/** Whether the caller may see what needs this right. */
+/** Whether the caller has this permission. */
 export type Sees = (right: ConsulPermission) => boolean;
 
-/** A read whose answer has any number of rows. */
+/** A read that returns an unbounded number of rows. */
 export interface ListLook {
-  /** As in `Look`. */
+  /** As in `ReadQuery`. */
   readonly scope: StateScope;
   /**
-   * Gives the answer as JSON. The first step fixes the moment, and no step reads more than a few rows. All callers with
-   * the same question and rights share the text: it must depend on nothing else of the caller than `sees`.
+   * Generates the response as JSON. The first step takes a snapshot, and each step reads only a few rows. Callers with
+   * the same query and permissions share the result, so it may depend on the caller only through `allows`.
    */
   readonly text: (sees: Sees, gate: OutputGate) => Texts<ListMetadata>;
-  /** The text also depends on the time, or on what this server knows besides the state. */
+  /** The result also depends on the time, or on unreplicated state. */
   readonly isOfNow?: boolean;
   /** The content type; missing: JSON. */
   readonly type?: string;
-  /** The answer if there is no row; missing: an empty list. */
+  /** The response if there are no rows; default: an empty list. */
   readonly none?: Answer;
 }
 
-/** Answers a list, at the consistency that the client asks for and once it has changed since the client's `index`. */
+/** Serves a list at the requested consistency, as a blocking query if `index` is given. */
 export async function readList(call: Call, look: ListLook): Promise<Answer> {
   const { fsm } = call.context.replica;
   const consistency = consistencyOf(call);
@@ -46,7 +46,7 @@ export async function readList(call: Call, look: ListLook): Promise<Answer> {
   }
 }
 
-/** Answers a list of the asked server alone: it neither waits nor has an index. */
+/** Serves a list of this agent's own data, without an index or blocking. */
 export async function localList(call: Call, look: ListLook): Promise<Answer> {
   return (await listAnswer(call, look)).answer;
 }
@@ -55,14 +55,14 @@ interface ListAnswer {
   readonly answer: Answer;
   /** When the scope last changed. */
   readonly index: LogIndex;
-  /** Up to here the list is complete. */
+  /** The list reflects the state up to this index. */
   readonly stateIndex: LogIndex;
 }
 
 async function listAnswer(call: Call, look: ListLook): Promise<ListAnswer> {
   const { access, caller, context, request } = call;
   let [found, rights]: [FoundList | undefined, Rights | undefined] = [undefined, undefined];
-  // A right may be taken away while the list is made.
+  // A permission may be revoked while the list is built.
   while (found === undefined || rights?.name !== access.rights().name) {
     caller.confirm();
     rights = access.rights();
@@ -87,7 +87,8 @@ function orderOf(call: Call, { scope, text, type = "", isOfNow = false }: ListLo
   return {
     key: `${cacheKeyOf(call.request)} ${type} ${rights.name}`,
     isOfNow,
-    // An answer about a part of the registry may also show nodes and checks, whose changes wake no reader of the part.
+    // A response about part of the registry may include nodes and checks, whose changes do not wake readers of that
+    // part.
     scopes: "registry" in scope ? [registryScope.everything, registryScope.nodes] : [scope],
     *write(): Texts<ListMetadata> {
       let isFiltered = false;

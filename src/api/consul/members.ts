@@ -10,7 +10,7 @@ import { atMoment } from "./registry/read-registry.ts";
 import type { Call } from "./route.ts";
 import { peerAddress, type Server } from "./servers.ts";
 
-/** A server, or the agent of a machine that is none. */
+/** A server or a client agent. */
 interface Member {
   readonly name: string;
   readonly server?: Server;
@@ -18,7 +18,7 @@ interface Member {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Answers the list of all members. */
+/** Serves the list of all members. */
 export async function members(call: Call): Promise<Answer> {
   const fits = filterOf(call, MEMBER);
   const show = (sees: Sees, { name, fields }: Member): object | undefined => {
@@ -28,7 +28,7 @@ export async function members(call: Call): Promise<Answer> {
   };
   return localList(call, {
     scope: registryScope.everything,
-    // Members of the cluster change without an entry in the registry.
+    // Raft membership changes without a write to the registry.
     isOfNow: true,
     text: (sees) =>
       atMoment(call, (moment) => {
@@ -42,7 +42,7 @@ export async function members(call: Call): Promise<Answer> {
   });
 }
 
-/** A member by its name; a server also by its id. */
+/** Finds a member by name, or a server by ID. */
 export function memberNamed(call: Call, wanted: string): Member | undefined {
   const found = servers(call).find(({ name, server }) => name === wanted || server?.id === wanted);
   if (found !== undefined) return found;
@@ -63,13 +63,13 @@ function servers(call: Call): readonly Member[] {
   });
 }
 
-/** Consul's numbers for the states of a member. */
+/** Consul's member status codes. */
 const STATUS = { alive: 1, failed: 4 } as const;
 
 const MEMBER = object({ Name: text, Addr: text, Port: number, Status: number, Tags: map(text) });
 
 const VERSIONS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
-/** Consul's agents talk to each other there. */
+/** Consul's gossip port. */
 const GOSSIP_PORT = 8301;
 
 function memberOf({ context }: Call, node: Pick<NodeRow, "name" | "id" | "address">, server?: Server): Member {

@@ -1,30 +1,30 @@
 /** Query parameters by name, with their descriptions for the OpenAPI document. */
 export type ParameterTexts = Readonly<Record<string, string>>;
 
-/** Every route takes them. */
+/** Accepted by every route. */
 export const EVERYWHERE: ParameterTexts = {
-  dc: "the name of this data centre: there is no other",
+  dc: "the name of this datacenter, the only one",
   ns: "default: there is no other namespace",
   partition: "default: there is no other partition",
-  pretty: "indents the answer",
+  pretty: "indents the response",
 };
 
-/** Of reads at a consistency level. Without any of them, the leader's state is the answer. */
+/** Consistency modes. By default the response reflects the leader's state. */
 export const CONSISTENCY: ParameterTexts = {
-  stale: "the state of the asked server, also without a leader",
-  max_stale: "as stale, if the server heard the leader within this time, such as 10s",
-  consistent: "linearizable: the leader first asks a quorum",
+  stale: "reads the local state, even without a leader",
+  max_stale: "like stale, if the last contact with the leader is within this time, such as 10s",
+  consistent: "linearizable: the leader first confirms its leadership with a quorum",
 };
 
-/** Parameters of reads that can wait for a change. */
+/** Parameters of blocking queries. */
 export const READ: ParameterTexts = {
   ...CONSISTENCY,
-  index: "waits until the answer has another X-Consul-Index than this one",
-  wait: "longest wait, 5m by default and 10m at most",
-  cached: "allows an answer from a cache: all answers are as new as those",
+  index: "blocking query: waits until X-Consul-Index differs from this value",
+  wait: "maximum wait, 5m by default and 10m at most",
+  cached: "allows a cached response; has no effect on freshness",
 };
 
-export const FILTER: ParameterTexts = { filter: 'only rows that fit this expression, such as Service == "web"' };
+export const FILTER: ParameterTexts = { filter: 'only rows that match this expression, such as Service == "web"' };
 
 /** Parameters of reads of nodes and checks. */
 export const ROWS: ParameterTexts = {
@@ -37,5 +37,5 @@ export const ROWS: ParameterTexts = {
 export const INSTANCES: ParameterTexts = {
   ...ROWS,
   tag: "only instances with this tag; may be repeated",
-  peer: "another cluster: its services are always none",
+  peer: "a peer cluster; always gives an empty result",
 };

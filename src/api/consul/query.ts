@@ -5,10 +5,10 @@ const U64_MAX = 0xffff_ffff_ffff_ffffn;
 
 /** The query of a request. A flag is set if it is present, whatever its value is. Unknown parameters are ignored. */
 export class Query {
-  /** Undefined: there is none, as with many requests. */
+  /** Undefined for an empty query string, the common case. */
   readonly #parameters: URLSearchParams | undefined;
 
-  /** `text` is the part of the URL behind the question mark. */
+  /** `text` is the query string without the question mark. */
   constructor(text: string) {
     if (text !== "") this.#parameters = new URLSearchParams(text);
   }
@@ -31,7 +31,7 @@ export class Query {
     return this.#parameters?.getAll(name) ?? [];
   }
 
-  /** For the few flags whose value counts. Undefined: missing. @throws ConsulError */
+  /** For the few flags whose value matters. Undefined: missing. @throws ConsulError */
   truth(name: string): boolean | undefined {
     const value = this.#parameters?.get(name) ?? undefined;
     if (value === undefined) return undefined;
@@ -40,7 +40,7 @@ export class Query {
     return truth;
   }
 
-  /** An unsigned number of 64 bits. @throws the error of `refuse` for any other text */
+  /** An unsigned 64-bit integer. @throws the error of `refuse` for any other value */
   number(name: string, refuse: (text: string) => ConsulError): bigint | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
@@ -49,7 +49,7 @@ export class Query {
     return value;
   }
 
-  /** As `number`; an index above all that a log can have becomes the highest one. */
+  /** Like `number`, clamped to the highest possible log index. */
   index(name: string, refuse: (text: string) => ConsulError): LogIndex | undefined {
     const value = this.number(name, refuse);
     return value === undefined ? undefined : Math.min(Number(value), Number.MAX_SAFE_INTEGER);

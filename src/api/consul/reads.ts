@@ -7,24 +7,21 @@ import type { Call } from "./route.ts";
 
 const WAIT_MS = 300_000;
 const WAIT_MS_MAX = 600_000;
-/** A wait lasts up to this part longer, so that clients which began together do not return together. */
+/** The fraction by which a wait is randomly extended, so that clients which start together do not return together. */
 const JITTER = 1 / 16;
 
 /** A read of replicated state. */
 export interface Look {
   /**
-   * The part of the state on which the answer depends. Its last change is the index of the read. It must cover the
-   * whole answer, and little else, because each change makes all waiting clients read everything again.
+   * The part of the state on which the response depends. Its last change is the index of the read. It must cover the
+   * whole response and little else, because each change wakes all blocking queries on it.
    */
   readonly scope: MarkedScope;
-  /** Called when the state may answer. An answer that takes longer must be that of this moment. */
+  /** Called once the state is fresh enough. An asynchronous result must reflect the state at the time of the call. */
   readonly answer: () => Answer | Promise<Answer>;
 }
 
-/**
- * Answers a read at the consistency that the client asks for, once it has changed since the `index` that the client
- * knows.
- */
+/** Serves a read at the requested consistency, as a blocking query if `index` is given. */
 export function read(call: Call, look: Look): Answer | Promise<Answer> {
   const { fsm } = call.context.replica;
   const consistency = consistencyOf(call);
@@ -40,34 +37,34 @@ export function read(call: Call, look: Look): Answer | Promise<Answer> {
   return ready === undefined ? answer() : ready.then(answer);
 }
 
-/** Undefined: this server's state may answer now. */
+/** Waits until the local state is fresh enough for this consistency mode. Undefined: it already is. */
 export function prepare(call: Call, consistency = consistencyOf(call)): undefined | Promise<undefined> {
   const { replica, clock } = call.context;
   if (isLocal(call, consistency) && replica.canReadAtOnce()) return undefined;
   return retryWithoutLeader(clock, async () => untilReadable(replica, { isConsistent: !isLocal(call, consistency) }));
 }
 
-/** Whether this server's state may answer without asking the leader. */
+/** Whether the read can be served without contacting the leader. */
 function isLocal(call: Call, consistency: SeenState["consistency"]): boolean {
   const { replica } = call.context;
   if (consistency === "leader") return replica.isSettledLeader();
   return consistency === "stale" && replica.freshness().lastContactMs <= maxStaleOf(call);
 }
 
-/** The index that the client knows already; 0: none. */
+/** The client's `?index=`; 0: none. */
 export function knownIndexOf({ query }: Call): LogIndex {
   return query.index("index", () => badRequest("Invalid index")) ?? 0;
 }
 
 /**
- * Whether this cluster has not reached the index: it comes from another cluster, or from before a recovery. The answer
- * tells the client so.
+ * Whether the index is ahead of this cluster: it comes from another cluster, or from before a recovery. The response
+ * then returns at once, with the real index.
  */
 export function isForeign(call: Call, known: LogIndex): boolean {
   return known > call.context.replica.fsm.stateIndex && consistencyOf(call) !== "stale";
 }
 
-/** Waits until the condition holds, as long as the client asks for; it may become true with changes in the scope. */
+/** Blocks until the condition holds or `?wait=` elapses. The condition is rechecked after each change in the scope. */
 export async function readUntil(
   call: Call,
   scope: StateScope,
@@ -80,7 +77,7 @@ export async function readUntil(
   return consistency;
 }
 
-/** When a waiting read ends without a change. */
+/** The deadline of a blocking query. */
 export function endOf(call: Call): number {
   const { clock, random } = call.context;
   return clock.now() + waitOf(call) * (1 + random() * JITTER);
@@ -90,7 +87,7 @@ export function isOver({ context, request }: Call, end: number): boolean {
   return context.clock.now() >= end || request.signal.aborted;
 }
 
-/** Waits for a change in the scope, from the present state on. */
+/** Waits for the next change in the scope. */
 export async function nextChange(call: Call, scope: StateScope, end: number): Promise<void> {
   const { replica, clock } = call.context;
   const { signal } = call.request;

@@ -3,20 +3,20 @@ import type { Replica } from "../../replica/index.ts";
 import { Pattern } from "./filter/pattern.ts";
 
 /**
- * The events that this server shows, as an agent of Consul does: those that mean its node. Whether an event meant it is
- * decided when it arrives, and for one from before the start whenever it is asked for.
+ * The user events whose filters match this server's node, as a Consul agent lists them. Filters are evaluated on
+ * arrival, and on each read for events from before the start.
  */
 export class ReceivedEvents {
   readonly #replica: Replica;
   readonly #nodeName: () => string;
-  /** By id: whether it meant this node. Only those that arrived since the start. */
+  /** By event ID: whether its filters matched. Only events that arrived since the start. */
   #received: ReadonlyMap<string, boolean> = new Map();
 
   constructor(replica: Replica, nodeName: () => string) {
     [this.#replica, this.#nodeName] = [replica, nodeName];
     const { fsm } = replica;
     fsm.events.onEvent(() => {
-      // Until then, the log tells of the past.
+      // Until then the log is being replayed.
       if (!replica.hasCaughtUp()) return;
       const stored = fsm.events.list();
       const event = stored.at(-1);
@@ -35,7 +35,7 @@ export class ReceivedEvents {
     return this.#replica.fsm.events.list().filter((event) => this.#received.get(event.id) ?? this.#isMeant(event));
   }
 
-  /** From before this server's start, or from a backup: handlers that start now have done its work. */
+  /** From before this server's start, or from a backup: a watch handler that starts now must not run for it. */
   isOld({ id }: UserEvent): boolean {
     return !this.#received.has(id);
   }
@@ -53,7 +53,7 @@ export class ReceivedEvents {
   }
 }
 
-/** Older releases stored any text, also one that is no expression: it fits nothing. */
+/** Older releases stored invalid expressions too; these match nothing. */
 function fits(expression: string, text: string): boolean {
   try {
     return expression === "" || new Pattern(expression).isIn(text);

@@ -4,13 +4,13 @@ import { json } from "./answer.ts";
 import { ConsulError, serverError } from "./consul-error.ts";
 import { respond } from "./respond.ts";
 
-/** The answers to questions for servers while no server is known. */
+/** The responses of the status routes while no server is known. */
 const WITHOUT_SERVERS = new Map<string, unknown>([
   ["/v1/status/leader", ""],
   ["/v1/status/peers", []],
 ]);
 
-/** Plain text, as Consul's clients know it. */
+/** Renders a failure as plain text, as Consul does. */
 export function refuse(failure: Failure, refused: Refused): Response {
   const isShared = failure instanceof ApiError;
   const empty = isShared && failure.code === "no_leader" ? WITHOUT_SERVERS.get(refused.pathname) : undefined;
@@ -19,18 +19,18 @@ export function refuse(failure: Failure, refused: Refused): Response {
   return respond({ status, body: { text: message }, headers }, refused);
 }
 
-/** For all other codes, the text of the native API is as good as any. */
+/** Codes without a mapping keep the native API's message. */
 function inConsulsWords(error: ApiError, refused: Refused): ConsulError {
   const { code, message, status, headers } = error;
-  // Consul's servers know no status above 500.
+  // Consul never returns a status above 500.
   return WORDS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
 }
 
-/** The failures of code that all APIs share. Clients compare these texts or their beginning. */
+/** Consul's equivalents of the errors that all APIs share. Clients match these messages or their prefix. */
 const WORDS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => ConsulError>> = {
   no_leader: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
   stale: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
-  // Clients of Consul follow no redirect, so its Location would lead nowhere.
+  // Consul's clients do not follow redirects.
   not_leader: () => serverError("No cluster leader"),
   outcome_unknown: ({ message }) => serverError(`leadership lost while committing log: ${message}`),
   unauthenticated: (_, { context }) =>
@@ -46,7 +46,7 @@ const WORDS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => Co
 const NO_TOKENS =
   "ACL system must be bootstrapped before making any requests that require authorization: ACL not found";
 
-/** `OPTIONS` asks which methods there are. */
+/** `OPTIONS` succeeds, and lists the allowed methods. */
 function wrongMethod(method: string, taken: string): ConsulError {
   const allowed = ["OPTIONS", ...taken.split(", ").filter((one) => one !== "HEAD")].join(",");
   const isAsked = method === "OPTIONS";

@@ -4,19 +4,19 @@ import { CommonHeaders } from "../http/index.ts";
 import type { Answer } from "./answer.ts";
 import type { Query } from "./query.ts";
 
-/** Smaller answers gain nothing from being compressed. */
+/** Smaller responses gain nothing from compression. */
 export const GZIP_BYTES_MIN = 1024;
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
-/** A request, as far as the form of its answer depends on it. */
+/** The parts of a request that determine the format of its response. */
 export interface Answered {
   readonly request: ApiRequest;
   readonly requestId: string;
-  /** Missing: its answer has no parameters. */
+  /** Missing: no query parameters apply. */
   readonly query?: Query;
-  /** Rows were left out that the caller may not see. */
+  /** ACLs filtered the results. */
   readonly isFiltered?: boolean;
-  /** Missing: no node runs yet, or it was not asked. */
+  /** Missing: the node has not started, or was not consulted. */
   readonly context?: Pick<Context, "replica" | "access">;
 }
 
@@ -25,7 +25,7 @@ const PLAIN = new CommonHeaders(OF_ALL);
 const OF_STATE = new CommonHeaders(OF_ALL);
 OF_STATE.write("X-Consul-Query-Backend", "blocking-query");
 
-/** Makes the response, with the headers that Consul's clients read. */
+/** Builds the response, with the headers that Consul's clients read. */
 export function respond(answer: Answer, { request, requestId, query, isFiltered, context }: Answered): Response {
   const { body, state, status = 200 } = answer;
   const [content, type] = contentOf(body, query?.has("pretty") === true);
@@ -42,7 +42,7 @@ export function respond(answer: Answer, { request, requestId, query, isFiltered,
   if (isZipped) headers.set("Content-Encoding", "gzip");
   if (state !== undefined && state.index === undefined) headers.delete("X-Consul-Index");
   if (type !== undefined) headers.set("Content-Type", type);
-  // The client would take an answer from a cache: all answers are as new as those.
+  // The client accepts a cached response, and every response is at least as fresh.
   if (state !== undefined && query?.has("cached") === true) {
     headers.set("X-Cache", "HIT");
     headers.set("Age", "0");

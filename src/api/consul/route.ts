@@ -9,8 +9,8 @@ import type { Query } from "./query.ts";
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
 
 /**
- * The right that a caller needs: none, or a right on the name in the path. With `asked-by-handler`, the handler itself
- * asks `call.access`, because the right depends on the body or on each row of the answer.
+ * The permission that a caller needs: none, or one on the name in the path. With `checked-by-handler`, the handler
+ * calls `call.access`, because the permission depends on the body or on each row of the response.
  */
 export type Needs = "nothing" | readonly [Resource, Level] | "asked-by-handler";
 
@@ -29,9 +29,9 @@ export interface RouteOptions extends Pick<RouteTraits, "effect" | "takesLong"> 
    */
   readonly path: string;
   readonly needs: Needs;
-  /** The refusal of a path without its name; missing: the handler takes an empty one. */
+  /** The error for an empty name in the path; missing: the handler accepts one. */
   readonly unnamed?: string;
-  /** It does not use the replicated state, so a node that cannot trust its state still serves it. */
+  /** The route does not use the replicated state, so a node that cannot trust its state still serves it. */
   readonly isAboutServers?: true;
   /** For the OpenAPI document, like `query` and `body`. */
   readonly summary: string;

@@ -12,7 +12,7 @@ type Route<C extends Context> = RouteOptions & {
   readonly answer: (call: Call<C>) => Answer | Promise<Answer>;
 };
 
-/** Runs a route of Consul's API. Without waiting there is no promise. @throws Failure (or rejects with one) */
+/** Runs a route, synchronously if it need not wait. @throws Failure (or rejects with one) */
 export function runRoute<C extends Context>(
   route: Route<C>,
   context: C,
@@ -33,7 +33,7 @@ export function runRoute<C extends Context>(
   return answer instanceof Promise ? answer.then(made) : made(answer);
 }
 
-/** There is one data centre, one namespace and one partition. @throws ConsulError */
+/** There is one datacenter, one namespace and one partition. @throws ConsulError */
 function checkScope({ context, request, query }: Call): void {
   for (const [name, header, feature] of ENTERPRISE) {
     const incoming = request.headers.get(header) ?? "";
@@ -71,7 +71,7 @@ function answerNow<C extends Context>({ needs, answer }: Route<C>, call: Call<C>
   if (needs === "nothing") caller.open();
   else if (needs !== "asked-by-handler") {
     const [resource, level] = needs;
-    // These rights have no name. The right for an agent has the agent's name, whatever the path contains.
+    // These permissions have no name. The agent permission uses the agent's name, whatever the path contains.
     const isNameless = resource === "acl" || resource === "operator";
     access.demand({ resource, level, name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name });
   }

@@ -4,8 +4,8 @@ import type { Replica } from "../../replica/index.ts";
 export type Server = NonNullable<ReturnType<Replica["leader"]>>;
 
 /**
- * The HOST:PORT that names a server in Consul's API. A server without a peer port has its HTTP address there, of which
- * clients expect no scheme.
+ * The HOST:PORT that identifies a server in Consul's API. For a server without a peer port it is the HTTP address,
+ * without the scheme.
  */
 export function peerAddress({ address, httpAddress }: Pick<Server, "address" | "httpAddress">): string {
   return address === "" ? httpAddress.replace(/^https?:\/\//, "") : address;

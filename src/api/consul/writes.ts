@@ -20,7 +20,7 @@ export async function write<C extends Command>(call: Call, command: C): Promise<
   return attempt(call, async () => writeOnce(call.context, call, written, termsOf(call)));
 }
 
-/** Changes tokens and policies by what follows from the present ones, as `editAcl` of `http` says. @throws Failure */
+/** Edits tokens and policies based on their current state; see `editAcl`. @throws Failure */
 export async function edit(call: Call, compute: ComputeAcl): Promise<AclResult> {
   return attempt(call, async () =>
     editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, termsOf(call))),
@@ -33,7 +33,7 @@ function termsOf(call: Call): WriteOptions {
 
 async function attempt<T>({ context }: Call, once: () => Promise<T>): Promise<T> {
   return retryWithoutLeader(context.clock, once).catch((cause: unknown) => {
-    // The message says how much a field may hold.
+    // The message names the field's limit.
     throw cause instanceof InvalidCommand ? badRequest(`Request decode failed: ${cause.message}`) : cause;
   });
 }

@@ -1,16 +1,16 @@
 const NO_MESH = "Konsul has no service mesh";
 const NO_ENTERPRISE = "Konsul has nothing like this part of Consul Enterprise";
-const NO_LOGIN = "Konsul has no login methods: make a token with consul acl token create";
+const NO_LOGIN = "Konsul has no auth methods: create a token with consul acl token create";
 const NO_PEERS = "Konsul does not connect clusters with each other";
 
-/** Commands of Consul that Konsul lacks, and what does the job instead. */
+/** Consul commands that Konsul lacks, and their alternatives. */
 export const ABSENT: Readonly<Record<string, string>> = {
   "acl auth-method": NO_LOGIN,
   "acl binding-rule": NO_LOGIN,
   "acl role": "Konsul has no roles: name the policies in consul acl token create -policy-name=NAME",
   "acl templated-policy":
     "Konsul lists no templated policies: name one in consul acl token create -templated-policy=builtin/service -var=name:web",
-  "acl translate-rules": "Konsul reads today's rules alone",
+  "acl translate-rules": "Konsul supports only the current rule syntax",
   config: NO_MESH,
   connect: NO_MESH,
   exec: "Konsul runs no commands on other machines: use ssh, or consul watch -type=event on each of them",
@@ -19,7 +19,7 @@ export const ABSENT: Readonly<Record<string, string>> = {
     "Konsul has no gossip, and so no keys for it: certificates secure the traffic between servers, see konsul tls cert create",
   license: "Konsul needs no licence",
   login: NO_LOGIN,
-  logout: "Konsul has no login methods: delete a token with consul acl token delete",
+  logout: "Konsul has no auth methods: delete a token with consul acl token delete",
   namespace: NO_ENTERPRISE,
   "operator area": NO_ENTERPRISE,
   "operator audit": "The agent's log names each denied request: see consul monitor",
@@ -27,33 +27,33 @@ export const ABSENT: Readonly<Record<string, string>> = {
   partition: NO_ENTERPRISE,
   peering: NO_PEERS,
   resource: "Konsul has no resources of Consul's second catalog: use consul catalog and consul services",
-  rtt: "Konsul measures no distances between machines: use ping",
+  rtt: "Konsul has no network coordinates: use ping",
   "services export": NO_PEERS,
   "services exported-services": NO_PEERS,
-  "tls cert renew": "Make a new certificate with consul tls cert create",
+  "tls cert renew": "Create a new certificate with consul tls cert create",
   "snapshot agent": "Save a backup at fixed times with cron or a systemd timer and konsul snapshot save",
   "snapshot decode": "Use consul snapshot inspect, or konsul kv export for the keys",
-  troubleshoot: "Konsul has no service mesh: konsul health names the faults of the cluster",
+  troubleshoot: "Konsul has no service mesh: konsul health lists the cluster's problems",
 };
 
-/** Commands that people look for, and that Consul lacks as well. */
+/** Commands that users try, but that Consul does not have either. */
 const SOUGHT: typeof ABSENT = {
   "catalog service": "Show the instances of a service with konsul service get NAME",
   "kv list": "List keys with consul kv get -keys PREFIX",
   "kv set": "Write a key with consul kv put KEY VALUE",
   "services list": "List services with consul catalog services",
-  session: "A session is made by consul lock, or by PUT /v1/session/create",
+  session: "Create a session with consul lock, or with PUT /v1/session/create",
   status: "See consul members, or konsul cluster status",
 };
 
 interface Absence {
   readonly name: string;
   readonly why: string;
-  /** Consul does not know its first word, either. */
+  /** Consul does not know the command either. */
   readonly isUnknown: boolean;
 }
 
-/** The command that these words begin with, and why there is none; undefined: nothing is known of it. */
+/** The unsupported command that the arguments begin with, and the explanation; undefined: none matches. */
 export function absence(words: readonly string[]): Absence | undefined {
   const names = [3, 2, 1].map((length) => words.slice(0, length).join(" "));
   const all = { ...ABSENT, ...SOUGHT };

@@ -5,7 +5,7 @@ import type { Words } from "./words.ts";
 
 const ID_LENGTH = 36;
 
-/** The one row whose id begins so. @throws CommandFailed */
+/** Expands a unique ID prefix. @throws CommandFailed */
 async function whole(client: ConsulClient, path: string, field: string, begin: string): Promise<string> {
   if (begin.length === ID_LENGTH) return begin;
   const rows = await client.json<readonly Fields[]>(path);
@@ -16,7 +16,7 @@ async function whole(client: ConsulClient, path: string, field: string, begin: s
   return id;
 }
 
-/** The token that the flags name, by the beginning of its accessor ID. @throws UsageError, CommandFailed */
+/** The token that the flags name, by a prefix of its accessor ID. @throws UsageError, CommandFailed */
 export async function accessorIn(words: Words, client: ConsulClient): Promise<string> {
   const old = words.one("id") ?? "";
   const accessor = words.one("accessor-id") ?? old;
@@ -25,7 +25,7 @@ export async function accessorIn(words: Words, client: ConsulClient): Promise<st
   return accessor === "anonymous" ? accessor : whole(client, "acl/tokens", "AccessorID", accessor);
 }
 
-/** A policy by the beginning of its ID. @throws CommandFailed */
+/** Finds a policy by a prefix of its ID. @throws CommandFailed */
 export async function policyId(client: ConsulClient, id: string): Promise<string> {
   return whole(client, "acl/policies", "ID", id);
 }

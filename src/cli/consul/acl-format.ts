@@ -8,9 +8,9 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 export const META = truth("with hash and indexes");
 
-/** Prints what was found or made, as text or JSON. @throws UsageError */
+/** Prints a result as text or JSON. @throws UsageError */
 export function show(words: Words, value: unknown, textOf: (hasMeta: boolean) => string): void {
-  // JSON has them in any case.
+  // JSON always includes the metadata.
   const hasMeta = words.has("meta");
   out(wantsJson(words) ? JSON.stringify(value, undefined, 4) : textOf(hasMeta));
 }
@@ -101,7 +101,7 @@ function policyHead(policy: Fields, hasMeta: boolean): readonly string[] {
   ];
 }
 
-/** The name stands above, the rest below it. */
+/** A policy in a list: its name, then its other fields indented. */
 export function policyRow(policy: Fields, hasMeta: boolean): string {
   const rest = policyHead(policy, hasMeta).filter((line) => !line.startsWith("Name:"));
   return [`${String(policy["Name"])}:`, ...rest.map((line) => `   ${line}`)].join("\n");

@@ -7,14 +7,14 @@ import { readPlainFile } from "../../config/consul/index.ts";
 import type { Words } from "./words.ts";
 
 const NO_ROLES = "Konsul has no roles: name policies";
-const IDENTITY = "SERVICE or SERVICE:DATACENTER,…: what this service needs";
+const IDENTITY = "SERVICE or SERVICE:DATACENTER,…: grants the permissions that this service needs";
 
-/** Flags for what a token may do. */
+/** Flags that grant permissions to a token. */
 export const LINK_FLAGS: Flags = {
-  "policy-id": texts("the ID of a policy, or its beginning"),
+  "policy-id": texts("the ID of a policy, or a unique prefix"),
   "policy-name": texts("the name of a policy"),
   "service-identity": texts(IDENTITY),
-  "node-identity": texts("NODE:DATACENTER: what this node needs"),
+  "node-identity": texts("NODE:DATACENTER: grants the permissions that this node needs"),
   "role-id": refused(texts("a role"), NO_ROLES),
   "role-name": refused(texts("a role"), NO_ROLES),
   var: texts("NAME:VALUE: a variable of the templated policy"),
@@ -34,27 +34,27 @@ export const CHANGE_FLAGS: Flags = {
   ...Object.fromEntries(
     Object.entries(TEMPLATE_FLAGS).flatMap(([name, flag]) => [
       [`replace-${name}`, flag],
-      [`append-${name}`, { ...flag, help: `${flag.help}; the others stay` }],
+      [`append-${name}`, { ...flag, help: `${flag.help}; keeps the existing ones` }],
     ]),
   ),
-  "merge-policies": truth("the older way to say -append-policy-id and -append-policy-name"),
-  "merge-service-identities": truth("the older way to say -append-service-identity"),
-  "merge-node-identities": truth("the older way to say -append-node-identity"),
-  "merge-roles": refused(truth("the older way to say -append-role-id"), NO_ROLES),
+  "merge-policies": truth("deprecated: use -append-policy-id and -append-policy-name"),
+  "merge-service-identities": truth("deprecated: use -append-service-identity"),
+  "merge-node-identities": truth("deprecated: use -append-node-identity"),
+  "merge-roles": refused(truth("deprecated: use -append-role-id"), NO_ROLES),
 };
 
 function added(name: string): Flags[string] {
   const { [name]: flag = text("") } = LINK_FLAGS;
-  return { ...flag, help: `${flag.help}; the others stay` };
+  return { ...flag, help: `${flag.help}; keeps the existing ones` };
 }
 
 /** One kind of links of a token. */
 interface Links {
   readonly field: string;
   readonly flags: readonly string[];
-  /** The older flag that keeps the others. */
+  /** The deprecated flag that keeps existing links. */
   readonly merge: string;
-  /** Links with the same text are the same. */
+  /** Identifies a link, to find duplicates. */
   readonly key: (link: Fields) => string;
   readonly read: (words: Words, client: ConsulClient, before: string) => Promise<readonly Fields[]>;
 }
@@ -64,7 +64,7 @@ const KINDS: readonly Links[] = [
     field: "Policies",
     flags: ["policy-id", "policy-name"],
     merge: "merge-policies",
-    // The agent knows each policy by its name and its ID, and keeps it once.
+    // The agent removes duplicate policies by name and ID.
     key: JSON.stringify,
     read: async (words, client, before) => [
       ...words.all(`${before}policy-name`).map((Name) => ({ Name })),
@@ -109,7 +109,7 @@ function templatesIn(words: Words, before: string): readonly Fields[] {
   const variables = (name === "" ? [] : words.all("var")).map((pair) => {
     const [variable = "", value, more] = pair.split(":");
     if (value === undefined || more !== undefined) throw new UsageError(`-var must be NAME:VALUE, not ${pair}`);
-    // Names have a capital letter in the API.
+    // The API capitalizes variable names.
     return [variable.charAt(0).toUpperCase() + variable.slice(1), value] as const;
   });
   const ofFlags = { TemplateName: name, TemplateVariables: Object.fromEntries(variables) };
@@ -139,7 +139,7 @@ export async function newLinks(words: Words, client: ConsulClient): Promise<Fiel
   return Object.fromEntries(links);
 }
 
-/** The links of a token after a change; those that no flag names stay. @throws UsageError, CommandFailed */
+/** A token's links after an update; kinds that no flag names are unchanged. @throws UsageError, CommandFailed */
 export async function changedLinks(words: Words, client: ConsulClient, token: Fields): Promise<Fields> {
   const changed = await Promise.all(
     KINDS.map(async ({ field, flags, merge, key, read }) => {

@@ -10,17 +10,17 @@ import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
 const SHOWN = { meta: META, format: FORMAT };
-const NAMED = { id: text("the ID of the policy, or its beginning"), name: text("the name of the policy") };
+const NAMED = { id: text("the ID of the policy, or a unique prefix"), name: text("the name of the policy") };
 const CONTENT = {
-  description: text("a text for people"),
+  description: text("a description"),
   rules: text("the rules; @FILE, or - for standard input"),
-  "valid-datacenter": texts("a data centre where the policy counts; without it, all"),
+  "valid-datacenter": texts("a datacenter in which the policy applies; all by default"),
 };
 
 export const POLICY_COMMANDS: readonly Command[] = [
   asking({
     name: "acl policy create",
-    summary: "Makes a policy",
+    summary: "Creates a policy",
     flags: { name: text("the name of the policy"), ...CONTENT, ...SHOWN },
     run: async (client, words) => {
       const name = words.one("name") ?? "";
@@ -49,19 +49,19 @@ export const POLICY_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "acl policy update",
-    summary: "Changes a policy; what is not named stays",
+    summary: "Updates a policy; omitted fields are unchanged",
     flags: {
-      id: text("the ID of the policy, or its beginning"),
+      id: text("the ID of the policy, or a unique prefix"),
       name: text("the new name; without -id, the name of the policy"),
       ...CONTENT,
-      "no-merge": truth("what is not named becomes empty"),
+      "no-merge": truth("clears omitted fields"),
       ...SHOWN,
     },
     run: update,
   }),
   asking({
     name: "acl policy delete",
-    summary: "Deletes a policy, and takes its rights away from all tokens",
+    summary: "Deletes a policy, and unlinks it from all tokens",
     flags: { ...NAMED },
     run: async (client, words) => {
       const id = await policyIn(words, client);

@@ -11,22 +11,22 @@ import type { Words } from "./words.ts";
 
 const SHOWN = { meta: META, format: FORMAT };
 const NAMED = {
-  "accessor-id": text("the accessor ID of the token, or its beginning"),
-  id: text("the older name of -accessor-id"),
+  "accessor-id": text("the accessor ID of the token, or a unique prefix"),
+  id: text("deprecated: use -accessor-id"),
 };
-const DESCRIPTION = text("a text for people");
+const DESCRIPTION = text("a description");
 
 export const TOKEN_COMMANDS: readonly Command[] = [
   asking({
     name: "acl token create",
-    summary: "Makes a token",
+    summary: "Creates a token",
     flags: {
       ...LINK_FLAGS,
       ...TEMPLATE_FLAGS,
       description: DESCRIPTION,
       accessor: text("a UUID for the accessor ID; without it, a random one"),
       secret: text("a UUID for the secret; without it, a random one"),
-      local: truth("only for this data centre"),
+      local: truth("only for this datacenter"),
       "expires-ttl": duration("how long the token is valid, such as 24h"),
       ...SHOWN,
     },
@@ -34,7 +34,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "acl token clone",
-    summary: "Makes a token with the rights of another one",
+    summary: "Creates a token with the permissions of another",
     flags: { ...NAMED, description: DESCRIPTION, ...SHOWN },
     run: async (client, words) => {
       const path = `acl/token/${await accessorIn(words, client)}/clone`;
@@ -71,7 +71,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "acl token update",
-    summary: "Changes a token; what is not named stays",
+    summary: "Updates a token; omitted fields are unchanged",
     flags: { ...NAMED, description: DESCRIPTION, ...CHANGE_FLAGS, ...SHOWN },
     run: update,
   }),

@@ -11,7 +11,7 @@ import type { Words } from "./words.ts";
 export const ACL_COMMANDS: readonly Command[] = [
   asking({
     name: "acl bootstrap",
-    summary: "Makes the first token, which may do everything; SECRET may be a file, or - for standard input",
+    summary: "Creates the bootstrap token, which has all permissions; SECRET may be a file, or - for standard input",
     takes: "[SECRET]",
     flags: { meta: META, format: FORMAT },
     run: async (client, words) => {
@@ -23,7 +23,7 @@ export const ACL_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "acl set-agent-token",
-    summary: "Gives the agent a token of its own: default, agent, recovery, replication, dns, …",
+    summary: "Sets one of the agent's tokens: default, agent, recovery, replication, dns, …",
     takes: "TYPE TOKEN",
     run: setToken,
   }),

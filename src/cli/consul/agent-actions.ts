@@ -7,33 +7,33 @@ import { ownAgent } from "./own-agent.ts";
 import { asking } from "./asking.ts";
 import type { Words } from "./words.ts";
 
-/** What is asked of one agent. */
+/** Commands that act on one agent. */
 export const AGENT_COMMANDS: readonly Command[] = [
   asking({
     name: "force-leave",
-    summary: "Removes a server that will not come back",
+    summary: "Removes a failed node from the cluster",
     takes: "NODE",
     flags: {
-      prune: idle(truth("forgets the server at once"), "it is always forgotten at once"),
-      wan: idle(truth("only between data centres"), "there is one data centre"),
+      prune: idle(truth("removes the node immediately"), "it is always removed immediately"),
+      wan: idle(truth("only from the WAN pool"), "there is one datacenter"),
     },
     run: forceLeave,
   }),
   asking({
     name: "info",
-    summary: "Figures of the agent",
+    summary: "Prints the agent's statistics",
     run: info,
   }),
   asking({
     name: "join",
     summary: "Lets the servers at these addresses join the cluster",
     takes: "ADDRESS...",
-    flags: { wan: idle(truth("joins another data centre"), "there is one data centre") },
+    flags: { wan: idle(truth("joins another datacenter"), "there is one datacenter") },
     run: join,
   }),
   asking({
     name: "leave",
-    summary: "The agent of this machine leaves the cluster and stops",
+    summary: "Gracefully leaves the cluster and shuts down the local agent",
     run: async (client, words) => {
       const { node } = await ownAgent(words, client, "consul leave");
       problem(`Node ${node} leaves the cluster and stops`);
@@ -43,16 +43,16 @@ export const AGENT_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "monitor",
-    summary: "Prints the log lines of the agent from now on",
+    summary: "Streams the agent's log",
     flags: {
       "log-level": text("trace, debug, info, warn or error; info by default"),
-      "log-json": truth("lines of JSON"),
+      "log-json": truth("JSON lines"),
     },
     run: monitor,
   }),
   asking({
     name: "reload",
-    summary: "The agent of this machine reads its settings again",
+    summary: "Reloads the local agent's configuration",
     run: reload,
   }),
 ];
@@ -62,7 +62,7 @@ const ALIVE = 1;
 async function forceLeave(client: ConsulClient, words: Words): Promise<void> {
   const [node = ""] = words.positions;
   await client.done(`agent/force-leave/${encodeURIComponent(node)}`);
-  // The agent takes the request for a server that is alive, too, and leaves it where it is.
+  // For a live node the request succeeds without removing it.
   const members = await client.json<readonly { readonly Name: string; readonly Status: number }[]>("agent/members");
   if (members.some(({ Name, Status }) => Name === node && Status === ALIVE))
     throw new CommandFailed(
@@ -90,7 +90,7 @@ function sorted<T>(values: Readonly<Record<string, T>>): readonly (readonly [str
   return Object.entries(values).toSorted(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** One address that joins is enough, as they are those of one cluster. */
+/** One successful join is enough, since the addresses belong to one cluster. */
 async function join(client: ConsulClient, words: Words): Promise<void> {
   let joined = 0;
   for (const address of words.positions) {
@@ -117,7 +117,7 @@ async function monitor(client: ConsulClient, words: Words): Promise<number> {
   try {
     for await (const part of lines) process.stdout.write(part);
   } catch {
-    // Said below.
+    // Reported below.
   }
   problem("Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
   return 1;

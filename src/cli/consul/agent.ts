@@ -19,7 +19,7 @@ const WITHOUT_LEADER = "the services of the files wait for a leader of the clust
 
 export const AGENT_COMMAND: Command = {
   name: "agent",
-  summary: "Runs an agent, told by Consul's flags and files",
+  summary: "Runs an agent with Consul's flags and configuration files",
   takes: "",
   flags: FLAGS,
   prepare: inOrder,
@@ -44,7 +44,7 @@ async function agent(words: Words): Promise<number> {
   let own: OwnServices;
   const apply = (now: Plan): void => {
     own = { registrations: now.registrations, token: fileToken(now.settings) };
-    // A machine that is no server looks after its services itself.
+    // A client agent syncs its own services.
     registered = config.isClient ? Promise.resolve(undefined) : services.apply(own);
     watches.apply(now.watches, defaultToken(now.settings));
   };
@@ -67,7 +67,7 @@ async function agent(words: Words): Promise<number> {
   });
 }
 
-/** Registers the services of files that name no token of their own. */
+/** The token for registering services from files that have none of their own. */
 function fileToken(settings: Settings): string | undefined {
   return settings.text("acl.tokens.config_file_service_registration") ?? defaultToken(settings);
 }

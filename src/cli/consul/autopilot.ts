@@ -11,8 +11,8 @@ const NO_ENTERPRISE = "Konsul has nothing like this feature of Consul Enterprise
 /** The settings, each with its flag. */
 const SETTINGS: Readonly<Record<string, readonly [name: string, flag: Flag]>> = {
   CleanupDeadServers: ["cleanup-dead-servers", truth("whether dead servers are removed: =true or =false")],
-  LastContactThreshold: ["last-contact-threshold", duration("silence after which a server is not healthy")],
-  MaxTrailingLogs: ["max-trailing-logs", number("entries that a healthy server may be behind")],
+  LastContactThreshold: ["last-contact-threshold", duration("time without contact after which a server is unhealthy")],
+  MaxTrailingLogs: ["max-trailing-logs", number("log entries by which a healthy server may lag")],
   MinQuorum: ["min-quorum", number("dead servers are removed only while more than this are left")],
   ServerStabilizationTime: ["server-stabilization-time", duration("how long a new server is healthy before it votes")],
   RedundancyZoneTag: ["redundancy-zone-tag", refused(text("metadata that names a zone"), NO_ENTERPRISE)],
@@ -24,7 +24,7 @@ const PATH = "operator/autopilot/configuration";
 export const AUTOPILOT_COMMANDS: readonly Command[] = [
   asking({
     name: "operator autopilot get-config",
-    summary: "Autopilot's settings",
+    summary: "Shows the autopilot configuration",
     run: async (client) => {
       const now = await client.json<Readonly<Record<string, unknown>>>(PATH);
       for (const name of Object.keys(SETTINGS)) out(`${name} = ${now[name] === "" ? '""' : String(now[name])}`);
@@ -32,13 +32,13 @@ export const AUTOPILOT_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "operator autopilot set-config",
-    summary: "Changes autopilot's settings; the others stay",
+    summary: "Updates the autopilot configuration; omitted settings are unchanged",
     flags: Object.fromEntries(Object.values(SETTINGS)),
     run: change,
   }),
   asking({
     name: "operator autopilot state",
-    summary: "The servers as autopilot sees them",
+    summary: "Shows the autopilot state of all servers",
     flags: { format: FORMAT },
     run: state,
   }),

@@ -11,31 +11,31 @@ const NODE_META = texts("KEY=VALUE: only nodes with this metadata");
 export const CATALOG_COMMANDS: readonly Command[] = [
   asking({
     name: "catalog datacenters",
-    summary: "The data centre",
+    summary: "Lists the datacenter",
     run: async (client) => {
       out((await client.json<readonly string[]>("catalog/datacenters")).join("\n"));
     },
   }),
   asking({
     name: "catalog nodes",
-    summary: "The nodes",
+    summary: "Lists the nodes",
     flags: {
       service: text("only nodes with this service"),
-      filter: text("an expression that keeps some nodes; @FILE, or - for standard input"),
+      filter: text("a filter expression; @FILE, or - for standard input"),
       "node-meta": NODE_META,
-      detailed: truth("with whole IDs, tagged addresses and metadata"),
-      near: idle(text("a node: the nearest ones first"), "Konsul measures no distances"),
+      detailed: truth("with full IDs, tagged addresses and metadata"),
+      near: idle(text("sorts by distance from this node"), "Konsul has no network coordinates"),
     },
     run: nodes,
   }),
   asking({
     name: "catalog services",
-    summary: "The names of the services",
+    summary: "Lists the service names",
     flags: {
       node: text("only services of this node, by its name or ID"),
       "node-meta": NODE_META,
       tags: truth("with the tags of each"),
-      filter: text("an expression that keeps some services"),
+      filter: text("a filter expression"),
     },
     run: services,
   }),
@@ -63,7 +63,7 @@ interface Node {
   readonly Datacenter: string;
   readonly TaggedAddresses: Readonly<Record<string, string>> | null;
   readonly Meta?: Readonly<Record<string, string>> | null;
-  /** Of a node that was found by its service. */
+  /** Set if the node was found through a service. */
   readonly NodeMeta?: Readonly<Record<string, string>> | null;
 }
 

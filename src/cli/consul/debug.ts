@@ -10,20 +10,20 @@ import type { Words } from "./words.ts";
 export const DEBUG_COMMANDS: readonly Command[] = [
   asking({
     name: "debug",
-    summary: "Records an agent for some minutes, and writes an archive for its support; an interrupt ends it early",
+    summary: "Captures a debug archive from an agent for some minutes; an interrupt ends it early",
     flags: {
       capture: texts("only agent, host, members, metrics or logs"),
       duration: duration("how long metrics and log lines are recorded; 5m by default"),
-      interval: duration("time between two records of the metrics; 30s by default"),
-      output: text("the name of the archive without its ending; consul-debug-TIME by default"),
-      archive: truth("=false writes a folder in place of the archive"),
+      interval: duration("time between two captures of the metrics; 30s by default"),
+      output: text("the name of the archive without its extension; consul-debug-TIME by default"),
+      archive: truth("=false writes a directory instead of the archive"),
       since: idle(text("how old log lines may be"), "the log is recorded from now on"),
     },
     run: debug,
   }),
 ];
 
-/** What is asked once, by the name of its file. */
+/** Targets that are fetched once, by file name. */
 const ONCE: Readonly<Record<string, string>> = {
   agent: "agent/self",
   host: "agent/host",
@@ -53,7 +53,7 @@ async function debug(client: ConsulClient, words: Words): Promise<void> {
       : undefined,
     targets.includes("logs") ? attempt("logs", async () => recordLog(client, add, end)) : undefined,
   ]);
-  if (files.size === 0) throw new CommandFailed("The agent gave nothing");
+  if (files.size === 0) throw new CommandFailed("The agent returned nothing");
   await writeBundle(file, files);
   out(`Saved debug archive: ${file}`);
 }
@@ -73,7 +73,7 @@ function timeOf(words: Words, flag: string, standard: string): number {
   return ms;
 }
 
-/** What the agent refuses is named, and the rest still helps. @throws Unreachable */
+/** A failed target is reported, and the others are still captured. @throws Unreachable */
 async function attempt(target: string, record: () => Promise<void>): Promise<void> {
   try {
     await record();

@@ -6,32 +6,32 @@ import { readWords, type FlagKind, type Words } from "./words.ts";
 export interface Flag {
   readonly kind: FlagKind;
   readonly help: string;
-  /** Why the flag has no effect here. The command says so, and goes on. */
+  /** Why the flag has no effect. The command warns and continues. */
   readonly idle?: string;
-  /** Why the flag is refused: it guards or filters something that Konsul lacks. */
+  /** Why the flag is rejected: it restricts or filters by something that Konsul lacks. */
   readonly refused?: string;
 }
 
 export type Flags = Readonly<Record<string, Flag>>;
 
-/** All that is known about a command: its reader, its help and its tests follow from it. */
+/** The declaration of a command, from which its parser, help and tests are derived. */
 export interface Command {
-  /** With the words before it, such as `kv get`. */
+  /** The full name, such as `kv get`. */
   readonly name: string;
   readonly summary: string;
   /** The arguments as the usage shows them, such as `KEY [DATA]` or `ADDRESS...`. */
   readonly takes: string;
   readonly flags: Flags;
-  /** Rewrites the command line before it is read. */
+  /** Rewrites the command line before it is parsed. */
   readonly prepare?: (argv: readonly string[]) => readonly string[];
-  /** The exit code; none is 0. */
+  /** Returns the exit code; default: 0. */
   readonly run: (words: Words) => Promise<number | void> | number | void;
 }
 
 const flag =
   (kind: FlagKind) =>
   (help: string): Flag => ({ kind, help });
-/** Flags by their kinds. */
+/** Flag constructors, by type. */
 export const [truth, text, texts, number, duration] = [
   flag("truth"),
   flag("text"),
@@ -40,12 +40,12 @@ export const [truth, text, texts, number, duration] = [
   flag("duration"),
 ];
 
-/** A flag that changes nothing, and why. */
+/** A flag that is accepted but has no effect, and why. */
 export const idle = (of: Flag, why: string): Flag => ({ ...of, idle: why });
-/** A flag without which the command would do more than was asked for, and why it cannot be had. */
+/** A flag that cannot be honoured and is unsafe to ignore, and why. */
 export const refused = (of: Flag, why: string): Flag => ({ ...of, refused: why });
 
-/** What the reader of words needs to know of flags. */
+/** The flag types, for the parser. */
 export function kindsOf(flags: Flags): Readonly<Record<string, FlagKind>> {
   return Object.fromEntries(Object.entries(flags).map(([name, { kind }]) => [name, kind]));
 }
@@ -59,7 +59,7 @@ function countOf({ takes }: Command): { readonly least: number; readonly most: n
   };
 }
 
-/** Reads a command line by the declaration of its command. @throws UsageError */
+/** Parses a command line according to its command's declaration. @throws UsageError */
 export function readLine(command: Command, argv: readonly string[]): Words {
   const words = readWords(command.prepare?.(argv) ?? argv, kindsOf(command.flags));
   const { positions } = words;
@@ -83,7 +83,7 @@ export function readLine(command: Command, argv: readonly string[]): Words {
   return words;
 }
 
-/** Runs a command, and names the flags that it did not need. @throws UsageError, CommandFailed */
+/** Runs a command, and warns about flags that it did not use. @throws UsageError, CommandFailed */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
   const words = readLine(command, argv);
   const code = (await command.run(words)) ?? 0;

@@ -8,12 +8,12 @@ import type { Words } from "./words.ts";
 export const EVENT_COMMANDS: readonly Command[] = [
   asking({
     name: "event",
-    summary: "Sends an event to all that watch for its name",
+    summary: "Fires a user event",
     takes: "[PAYLOAD]",
     flags: {
       name: text("the name of the event"),
-      node: text("a regular expression: only for agents whose node fits"),
-      service: text("a regular expression: only for agents with a service that fits"),
+      node: text("a regular expression: only for agents whose node name matches"),
+      service: text("a regular expression: only for agents with a service that matches"),
       tag: text("with -service: a regular expression for the tags of the service"),
     },
     run: fire,

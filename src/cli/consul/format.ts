@@ -4,7 +4,7 @@ import type { Words } from "./words.ts";
 
 export const FORMAT = text("pretty or json");
 
-/** Whether JSON is wanted, and no text for people. @throws UsageError */
+/** Whether `-format=json` was given. @throws UsageError */
 export function wantsJson(words: Words): boolean {
   const format = words.one("format") ?? "pretty";
   if (!["pretty", "json"].includes(format)) throw new UsageError(`Unknown format: ${format}`);

@@ -10,13 +10,13 @@ export function givenBytes(given: string): Uint8Array {
   return given.startsWith("@") ? bytesIn(given.slice(1)) : Buffer.from(given);
 }
 
-/** The text, however the file was saved. @throws CommandFailed */
+/** The text, in any supported encoding. @throws CommandFailed */
 export function givenText(given: string): string {
   if (given === "-") return readText(given);
   return given.startsWith("@") ? textIn(given.slice(1)) : given;
 }
 
-/** The text of a file, however it was saved. @throws CommandFailed */
+/** The text of a file, in any supported encoding. @throws CommandFailed */
 export function textIn(file: string): string {
   return valueOrFail(readTextFile(file));
 }

@@ -11,7 +11,7 @@ export function helpOf({ name, summary, takes, flags }: Command): string {
   return [
     `${usage.join(" ").trimEnd()}\n\n  ${summary}`,
     ...(own.length > 0 ? [`Options:\n\n${flagLines(own)}`] : []),
-    ...(common.length > 0 ? [`Options of all commands that ask an agent:\n\n${flagLines(common)}`] : []),
+    ...(common.length > 0 ? [`Options of all commands that call an agent:\n\n${flagLines(common)}`] : []),
   ].join("\n\n");
 }
 
@@ -31,7 +31,7 @@ function textOf({ kind, help, idle, refused }: Flag): string {
   return `${help}${again}${limit}`;
 }
 
-/** Lines that begin below each other. */
+/** Wraps text with a hanging indent. */
 function wrapped(text: string, indent: number): string {
   const lines = [""];
   for (const word of text.split(" ")) {
@@ -42,7 +42,7 @@ function wrapped(text: string, indent: number): string {
   return lines.join(`\n${" ".repeat(indent)}`);
 }
 
-/** The commands below some words, or all of the first level. */
+/** Lists the subcommands of a group, or the top-level commands. */
 export function helpOfGroup(group: string, commands: readonly Command[]): string {
   const prefix = group === "" ? "" : `${group} `;
   const inside = commands.filter(({ name }) => name.startsWith(prefix));

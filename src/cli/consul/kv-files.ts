@@ -19,7 +19,7 @@ export const KV_FILE_COMMANDS: readonly Command[] = [
     name: "kv import",
     summary: "Writes the keys of an export; DATA may be @FILE, or - for standard input",
     takes: "[DATA]",
-    flags: { prefix: text("is put in front of each key") },
+    flags: { prefix: text("prepended to each key") },
     run: importKeys,
   }),
 ];
@@ -59,7 +59,7 @@ async function importKeys(client: ConsulClient, words: Words): Promise<void> {
   }
 }
 
-/** One slash stands between prefix and key. */
+/** Joins prefix and key with exactly one slash. */
 function joined(prefix: string, key: string): string {
   return prefix === "" ? key : `${prefix.replace(/\/+$/, "")}/${key.replace(/^\/+/, "")}`;
 }

@@ -27,8 +27,8 @@ export const KV_COMMANDS: readonly Command[] = [
     takes: "[KEY_OR_PREFIX]",
     flags: {
       recurse: truth("all keys with this prefix, with their values"),
-      keys: truth("the names alone of the keys with this prefix"),
-      separator: text("with -keys: folders end at this text; / by default"),
+      keys: truth("only the names of the keys with this prefix"),
+      separator: text("with -keys: lists names up to this separator; / by default"),
       detailed: truth("with flags, indexes and session"),
       base64: truth("values as base64"),
     },
@@ -41,9 +41,9 @@ export const KV_COMMANDS: readonly Command[] = [
     flags: {
       cas: truth("writes only if the key is unchanged since -modify-index; 0: if there is no such key"),
       "modify-index": MODIFY_INDEX,
-      flags: number("a number that is kept with the key"),
+      flags: number("a number that is stored with the key"),
       acquire: truth("locks the key for -session"),
-      release: truth("gives the lock of -session back"),
+      release: truth("releases the lock of -session"),
       session: text("the session that locks or releases"),
       base64: truth("DATA is base64"),
     },
@@ -115,7 +115,7 @@ function detailsOf(pair: Pair, hasValue: boolean): string {
   return rows.map(([name, cell]) => `${String(name).padEnd(17)}${String(cell)}`).join("\n");
 }
 
-/** What a write does beside writing, and what is said of it. */
+/** The query parameters of a write, and its success and failure messages. */
 interface Verb {
   readonly query: Readonly<Record<string, string>>;
   readonly done: string;

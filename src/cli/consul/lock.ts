@@ -23,7 +23,7 @@ import type { Words } from "./words.ts";
 
 const [TTL_MS, LOCK_DELAY_MS] = [15_000, 15_000];
 const TIMES = { ttlMs: TTL_MS, ...stopTimes({ ttlMs: TTL_MS, lockDelayMs: LOCK_DELAY_MS }) };
-/** Longest wait in one request. */
+/** The maximum wait of one blocking query. */
 const POLL_MS = 3000;
 /** With -child-exit-code, every failure of the command gives this exit code. */
 const CHILD_FAILED = 2;
@@ -34,17 +34,17 @@ export const LOCK_COMMANDS: readonly Command[] = [
     summary: "Runs a command while it holds the lock PREFIX/.lock",
     takes: "PREFIX COMMAND...",
     flags: {
-      n: number("holders at the same time; 1 by default"),
+      n: number("the number of simultaneous holders; 1 by default"),
       name: text("the name of the lock's session"),
-      timeout: duration("longest wait for the lock, such as 30s; without end by default"),
-      try: duration("the older name of -timeout"),
-      "child-exit-code": truth("ends with exit code 2 if the command fails; else with 0"),
+      timeout: duration("maximum wait for the lock, such as 30s; unlimited by default"),
+      try: duration("deprecated: use -timeout"),
+      "child-exit-code": truth("exits with code 2 if the command fails; otherwise with 0"),
       "pass-stdin": truth("the command reads standard input"),
       "monitor-retry": number(
-        "failed looks at the lock in a row, 1s apart, that do not end the command; by default the session decides",
+        "consecutive failed reads of the lock, 1s apart, that do not stop the command; by default the session decides",
       ),
       shell: SHELL,
-      verbose: truth("says each step"),
+      verbose: truth("prints each step"),
     },
     run: lock,
   }),
@@ -99,7 +99,7 @@ async function holdingOf(client: ConsulClient, session: KeptSession, terms: Term
   return semaphore;
 }
 
-/** When the lock must be there; 0 and no time: it waits without end. */
+/** The deadline for acquiring the lock; Infinity if the timeout is 0 or unset. */
 function deadlineOf(words: Words): number {
   const waitMs = parseDuration(words.one("timeout") ?? words.one("try") ?? "0") ?? 0;
   return waitMs === 0 ? Infinity : performance.now() + waitMs;
@@ -118,22 +118,20 @@ function sessionsOf(client: ConsulClient, wishes: Readonly<Record<string, string
   };
 }
 
-/**
- * Waits for the lock; false: the session may have ended meanwhile. @throws CommandFailed when it was not free in time
- */
+/** Waits for the lock; false: the session may have expired meanwhile. @throws CommandFailed on timeout */
 async function acquire(holding: Holding, session: KeptSession, deadline: number): Promise<boolean> {
   for (let index = "0"; ;) {
     const waitMs = Math.max(1, Math.min(deadline - performance.now(), POLL_MS));
     const seen = await unlessUnreachable(async () => holding.look(index, waitMs));
     const isHeld =
       seen?.isOurs === true || (seen?.isFree === true && (await unlessUnreachable(async () => holding.take())));
-    // This is checked first: a late answer may speak of a lock that has another holder by now.
+    // Checked first: a late response may describe a lock that has another holder by now.
     if (session.isLost) return false;
     if (isHeld === true) return true;
     if (performance.now() >= deadline) throw new CommandFailed(`The lock ${holding.key} was not free in time`);
     const isTaken = seen !== undefined && !seen.isFree;
     index = isTaken ? seen.index : "0";
-    // After the end of a holder its lock delay keeps the lock from everyone.
+    // After a holder's session ends, the lock delay blocks everyone.
     if (!isTaken) await Bun.sleep(RETRY_MS);
   }
 }
@@ -141,8 +139,8 @@ async function acquire(holding: Holding, session: KeptSession, deadline: number)
 const MONITOR_MS = 1000;
 
 /**
- * Resolves when the lock is no longer this session's; while the agent is silent or refuses, the session's renewals
- * decide, or the number of such answers in a row.
+ * Resolves when this session no longer holds the lock, or after more than `retries` consecutive failed reads. While the
+ * agent is unreachable or rejects reads, the session's renewals decide otherwise.
  */
 async function untilTakenAway(holding: Holding, command: LockedCommand, retries: number): Promise<string> {
   let failures = 0;

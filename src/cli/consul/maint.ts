@@ -9,12 +9,12 @@ import type { Words } from "./words.ts";
 export const MAINT_COMMANDS: readonly Command[] = [
   asking({
     name: "maint",
-    summary: "Takes this machine or one service out, and back in; without options, shows what is out",
+    summary: "Enables or disables maintenance mode for this node or a service; without options, shows what is in maintenance",
     flags: {
-      enable: truth("takes out"),
-      disable: truth("takes back in"),
+      enable: truth("enables maintenance mode"),
+      disable: truth("disables maintenance mode"),
       service: text("the ID of one service; without it, the agent's node with all its services"),
-      reason: text("with -enable: a text for others"),
+      reason: text("with -enable: a note for other operators"),
     },
     run: maint,
   }),
@@ -59,7 +59,9 @@ interface NodeServices {
   >;
 }
 
-/** Says what goes out with the node. @throws CommandFailed if services of other machines would go, too */
+/**
+ * Lists the services that node maintenance affects. @throws CommandFailed if it would affect services of other machines
+ */
 async function nameServices(words: Words, client: ConsulClient, isOn: boolean): Promise<void> {
   const agent = await ownAgent(words, client, "consul maint");
   if (!isOn) return;
@@ -69,8 +71,8 @@ async function nameServices(words: Words, client: ConsulClient, isOn: boolean): 
   for (const { ID, Address } of services) if (!(await agent.has(Address))) foreign.push(`${ID} (${Address})`);
   if (foreign.length > 0)
     throw new CommandFailed(
-      `Nothing was taken out: ${foreign.join(", ")} would go with node ${agent.node}, but run on other machines. Take out each service of this machine with consul maint -enable -service=ID`,
+      `Maintenance was not enabled: ${foreign.join(", ")} are registered on node ${agent.node}, but run on other machines. Enable it for each service of this machine with consul maint -enable -service=ID`,
     );
   const ids = services.map(({ ID }) => ID).join(", ");
-  problem(`Taking out node ${agent.node}${ids === "" ? ", which has no services" : ` with ${ids}`}`);
+  problem(`Enabling maintenance for node ${agent.node}${ids === "" ? ", which has no services" : ` with ${ids}`}`);
 }

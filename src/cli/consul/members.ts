@@ -9,12 +9,12 @@ import type { Words } from "./words.ts";
 export const MEMBER_COMMANDS: readonly Command[] = [
   asking({
     name: "members",
-    summary: "The servers and machines of the cluster",
+    summary: "Lists the servers and client agents",
     flags: {
       detailed: truth("with all tags"),
-      wan: truth("with the data centre behind each name"),
-      status: text("a regular expression: only members whose status fits, such as alive or failed"),
-      filter: text("an expression that keeps some members"),
+      wan: truth("appends the datacenter to each name"),
+      status: text("a regular expression: only members whose status matches, such as alive or failed"),
+      filter: text("a filter expression"),
       segment: refused(text("only members of this segment"), "Konsul has no network segments"),
     },
     run: members,
@@ -30,7 +30,7 @@ interface Member {
 }
 
 const STATUSES = ["none", "alive", "leaving", "left", "failed"];
-/** No member fits. */
+/** The exit code if no member matches. */
 const NOBODY = 2;
 
 async function members(client: ConsulClient, words: Words): Promise<number> {

@@ -2,32 +2,32 @@ import { posix } from "node:path";
 import { CommandFailed, keyPath, requireBody, type ConsulClient, type KeptSession } from "../index.ts";
 import type { Pair } from "./kv.ts";
 
-/** What a look at a lock has shown. */
+/** The result of reading a lock. */
 export interface Seen {
-  /** For the next look, which waits for a change. */
+  /** The index for the next blocking query. */
   readonly index: string;
   readonly isOurs: boolean;
   readonly isFree: boolean;
 }
 
-/** A lock with one holder, or with several. */
+/** A mutex or a semaphore. */
 export interface Holding {
   readonly key: string;
-  /** Waits for a change since the index. @throws CommandFailed */
+  /** Reads the lock with a blocking query. @throws CommandFailed */
   look(index: string, waitMs: number): Promise<Seen>;
-  /** Takes the lock that the last look has found free; false: another one was quicker. @throws CommandFailed */
+  /** Acquires the lock that the last read found free; false: another contender won. @throws CommandFailed */
   take(): Promise<boolean>;
-  /** Gives the lock back, and removes its key if nobody needs it. @throws CommandFailed */
+  /** Releases the lock, and deletes its key if it is unused. @throws CommandFailed */
   release(): Promise<void>;
 }
 
-/** Longest wait for an answer. */
+/** The request timeout. */
 export const ANSWER_MS = 10_000;
 
 /** The flags by which Consul's lock libraries recognise the keys of locks. */
 const LOCK_FLAGS = "3304740253564472344";
 
-/** The same key for both kinds of locks, so that they see each other. */
+/** Mutexes and semaphores use the same key, so that they detect each other. */
 export function lockKey(prefix: string): string {
   return posix.join(prefix, ".lock");
 }
@@ -64,7 +64,7 @@ export class Mutex implements Holding {
     await this.#put("release");
     const { pair } = await this.#read({});
     if (pair === undefined || (pair.Session ?? "") !== "") return;
-    // Another holder may come just now: then the key has changed, and stays.
+    // If another holder acquires it meanwhile, the CAS fails and the key stays.
     const query = { cas: String(pair.ModifyIndex) };
     await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
   }

@@ -8,19 +8,19 @@ import type { Words } from "./words.ts";
 export const OPERATOR_COMMANDS: readonly Command[] = [
   asking({
     name: "operator raft list-peers",
-    summary: "The servers, as Raft knows them",
+    summary: "Lists the Raft peers",
     run: listPeers,
   }),
   asking({
     name: "operator raft remove-peer",
-    summary: "Removes a server that will not come back",
+    summary: "Removes a permanently failed server",
     flags: { id: text("the ID of the server"), address: text("its IP:PORT") },
     run: removePeer,
   }),
   asking({
     name: "operator raft transfer-leader",
-    summary: "Another server leads from now on",
-    flags: { id: text("the ID of the server that is to lead") },
+    summary: "Transfers leadership to another server",
+    flags: { id: text("the ID of the new leader") },
     run: async (client, words) => {
       const id = words.one("id") ?? "";
       const query = id === "" ? {} : { id };
@@ -34,11 +34,11 @@ export const OPERATOR_COMMANDS: readonly Command[] = [
   }),
   asking({
     name: "operator usage instances",
-    summary: "How many nodes, services and instances there are",
+    summary: "Counts nodes, services and instances",
     flags: {
       billable: idle(truth("only instances that a licence counts"), "they are all that is shown"),
       connect: refused(truth("only instances of the mesh"), "Konsul has no service mesh"),
-      "all-datacenters": idle(truth("those of all data centres"), "there is one"),
+      "all-datacenters": idle(truth("those of all datacenters"), "there is one"),
     },
     run: usage,
   }),

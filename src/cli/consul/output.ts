@@ -12,7 +12,7 @@ export function columns(head: readonly string[], rows: readonly (readonly unknow
     .join("\n");
 }
 
-/** Prints text or bytes, and a line end behind it, as Consul does. */
+/** Prints text or bytes with a trailing newline, as Consul does. */
 export function out(text: string | Uint8Array): void {
   process.stdout.write(typeof text === "string" ? `${text}\n` : Buffer.concat([text, Buffer.from("\n")]));
 }

@@ -3,7 +3,7 @@ import { hostname, networkInterfaces } from "node:os";
 import { CommandFailed, type ConsulClient } from "../index.ts";
 import type { Words } from "./words.ts";
 
-/** An agent that a command will stop, change or take out. */
+/** The agent that a command will stop, reload or put into maintenance. */
 export interface OwnAgent {
   readonly node: string;
   /** Whether a service with this address runs on the agent's machine. */
@@ -16,8 +16,8 @@ interface Self {
 }
 
 /**
- * The agent of this machine, or the one that `-http-addr` names. CONSUL_HTTP_ADDR often names a server that many
- * machines share: what these commands do to "this agent" would hit all of them. @throws CommandFailed
+ * The agent on this machine, or the one that `-http-addr` names. CONSUL_HTTP_ADDR often names a server that many
+ * machines share, where a command meant for "this agent" would affect them all. @throws CommandFailed
  */
 export async function ownAgent(words: Words, client: ConsulClient, deed: string): Promise<OwnAgent> {
   const { Config, Member } = await client.json<Self>("agent/self");

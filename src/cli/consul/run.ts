@@ -27,7 +27,7 @@ import { VALIDATE_COMMAND } from "./validate.ts";
 import { PLAIN_COMMANDS } from "./version.ts";
 import { WATCH_COMMANDS } from "./watch.ts";
 
-/** Every command that works, by its name. */
+/** All supported commands. */
 export const COMMANDS: readonly Command[] = [
   ...ACL_COMMANDS,
   ...POLICY_COMMANDS,
@@ -56,7 +56,7 @@ const HELP = /^--?h(?:elp)?$/;
 /** Consul's exit code for a command that does not exist. */
 const UNKNOWN = 127;
 
-/** Runs a command line of Consul; the exit code: 0, or another with a message. */
+/** Runs a `consul` command line, and returns the exit code. */
 export async function runConsul(given: readonly string[]): Promise<number> {
   const argv = given[0] === "help" ? [...given.slice(1), "-help"] : [...given];
   if (/^--?v(?:ersion)?$/.test(argv[0] ?? "")) argv[0] = "version";
@@ -84,12 +84,12 @@ export async function runConsul(given: readonly string[]): Promise<number> {
   }
 }
 
-/** Errors of the system name the file and the cause. */
+/** System errors already name the file and the cause. */
 function isOfSystem(cause: unknown): cause is Error {
   return cause instanceof Error && "syscall" in cause;
 }
 
-/** Behind the first argument, the words belong to the arguments: `consul lock backups df -h`. */
+/** Flags end at the first argument: `consul lock backups df -h`. */
 function asksForHelp({ flags }: Command, words: readonly string[]): boolean {
   for (let at = 0; at < words.length; at += 1) {
     const word = words[at] ?? "";
@@ -101,7 +101,7 @@ function asksForHelp({ flags }: Command, words: readonly string[]): boolean {
   return false;
 }
 
-/** No command has this name: shows those that there are, or why there is none. */
+/** No command matches: lists the available ones, or explains why it is unsupported. */
 function withoutCommand(argv: readonly string[]): number {
   const words = argv.slice(0, argv.findIndex((word) => word.startsWith("-")) >>> 0);
   const isAsked = argv.some((word) => HELP.test(word));

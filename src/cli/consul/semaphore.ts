@@ -9,14 +9,14 @@ const SEMAPHORE_FLAGS = "16210313421097356768";
 
 interface State {
   readonly index: string;
-  /** Of the key that names the holders; 0: there is none. */
+  /** Of the key that lists the holders; 0: it does not exist. */
   readonly modifyIndex: number;
   readonly holders: readonly string[];
 }
 
 /**
- * A lock with up to `limit` holders, in the form that Consul's clients share: one key lists the holders, and each
- * contender has a key that goes with its session.
+ * A lock with up to `limit` holders, in the layout of Consul's clients: one key lists the holders, and each contender
+ * has a key that is deleted with its session.
  */
 export class Semaphore implements Holding {
   readonly key: string;
@@ -34,11 +34,11 @@ export class Semaphore implements Holding {
     return posix.join(this.#terms.prefix, this.#session.id);
   }
 
-  /** Announces this contender: a holder without such a key counts as gone. @throws CommandFailed */
+  /** Creates this contender's key: a holder without one counts as gone. @throws CommandFailed */
   async announce(): Promise<void> {
     const query = { acquire: this.#session.id, flags: SEMAPHORE_FLAGS };
     const isMade = await this.#write(this.#own, query);
-    if (!isMade) throw new CommandFailed(`Cannot take part in ${this.key}: ${this.#own} was refused`);
+    if (!isMade) throw new CommandFailed(`Cannot take part in ${this.key}: ${this.#own} was rejected`);
   }
 
   async look(index: string, waitMs: number): Promise<Seen> {
@@ -61,7 +61,7 @@ export class Semaphore implements Holding {
     await this.#client.done(keyPath(this.#own), { method: "DELETE", timeoutMs: ANSWER_MS });
     const { holders, modifyIndex } = await this.#read({});
     if (holders.length > 0 || modifyIndex === 0) return;
-    // Another holder may come just now: then the key has changed, and stays.
+    // If another holder acquires it meanwhile, the CAS fails and the key stays.
     const query = { cas: String(modifyIndex) };
     await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
   }

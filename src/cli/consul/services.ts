@@ -13,7 +13,7 @@ import { givenText } from "./given.ts";
 import { out, problem } from "./output.ts";
 import type { Words } from "./words.ts";
 
-const FILES = "definition files, folders of them, or - for standard input";
+const FILES = "definition files, directories of them, or - for standard input";
 
 export const SERVICE_COMMANDS: readonly Command[] = [
   asking({
@@ -56,7 +56,7 @@ async function register(client: ConsulClient, words: Words): Promise<void> {
   }
 }
 
-/** Clients would take the port for a part of the host's name. @throws UsageError */
+/** Clients would treat the port as part of the host name. @throws UsageError */
 function refusePort(name: string, body: Readonly<Record<string, unknown>>): void {
   const address = Object.entries(body).find(([field]) => field.toLowerCase() === "address")?.[1];
   if (typeof address === "string" && /^(?:[^:]*|\[.*\]):\d+$/.test(address))
@@ -112,7 +112,7 @@ function addressesOf(pairs: readonly string[]): Readonly<Record<string, object>>
   return Object.fromEntries(entries);
 }
 
-/** Services of settings files, in HCL or JSON. @throws CommandFailed, SettingsError */
+/** The services in configuration files, in HCL or JSON. @throws CommandFailed, SettingsError */
 async function servicesIn(files: readonly string[]): Promise<readonly Registration[]> {
   if (files.length === 0) return [];
   const settings = new Settings();

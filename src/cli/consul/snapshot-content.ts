@@ -6,7 +6,7 @@ interface Stat {
   readonly Count: number;
 }
 
-/** Numbers and sizes by name. */
+/** Counts and sizes by name. */
 class Stats {
   readonly #rows = new Map<string, Stat>();
 
@@ -24,7 +24,7 @@ class Stats {
   }
 }
 
-/** Consul's names for what is in a table, by the table's number on disk. */
+/** Consul's type names, by table number. */
 const TYPES: ReadonlyMap<number, string> = new Map([
   [1, "KVS"],
   [2, "Register"],
@@ -38,7 +38,7 @@ const TYPES: ReadonlyMap<number, string> = new Map([
 const KEYS = 1;
 const MAGIC = "KONSUL";
 
-/** What a snapshot holds. */
+/** Statistics of a snapshot's content. */
 export class SnapshotContent {
   readonly types = new Stats();
   readonly keys = new Stats();
@@ -48,7 +48,7 @@ export class SnapshotContent {
     this.#wanted = keys;
   }
 
-  /** Reads the state through and checks it. That of a Consul server has another form, and counts as one part. */
+  /** Reads and verifies the state. That of a real Consul server has another format, and counts as one item. */
   async read(state: AsyncIterable<Uint8Array>): Promise<void> {
     const parts = state[Symbol.asyncIterator]();
     const first = await parts.next();

@@ -21,14 +21,14 @@ import type { Words } from "./words.ts";
 export const SNAPSHOT_COMMANDS: readonly Command[] = [
   asking({
     name: "snapshot save",
-    summary: "Saves the whole state of the cluster; an older FILE is replaced once the new one is checked",
+    summary: "Saves a snapshot of the cluster; an existing FILE is replaced only after verification",
     takes: "FILE",
     flags: { "append-filename": text("adds version, dc or both to the name: version,dc") },
     run: save,
   }),
   asking({
     name: "snapshot restore",
-    summary: "Puts the state of a snapshot in the place of everything",
+    summary: "Restores a snapshot, replacing the whole state",
     takes: "FILE",
     run: async (client, words) => {
       const [file = ""] = words.positions;
@@ -41,11 +41,11 @@ export const SNAPSHOT_COMMANDS: readonly Command[] = [
   }),
   {
     name: "snapshot inspect",
-    summary: "Checks a snapshot, and shows what is in it",
+    summary: "Verifies a snapshot, and shows its content",
     takes: "FILE",
     flags: {
-      kvdetails: truth("the space of the keys, too"),
-      kvdepth: number("with -kvdetails: folders that count as one; 2 by default"),
+      kvdetails: truth("also shows the size of keys"),
+      kvdepth: number("with -kvdetails: the prefix depth by which keys are grouped; 2 by default"),
       kvfilter: text("with -kvdetails: only keys with this prefix"),
       format: FORMAT,
     },
@@ -70,7 +70,7 @@ async function* partsOf({ body }: Response): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Adds what `-append-filename` names, in front of the file's ending. @throws CommandFailed, UsageError */
+/** Inserts the parts of `-append-filename` before the extension. @throws CommandFailed, UsageError */
 async function fileNamed(client: ConsulClient, file: string, wanted: string): Promise<string> {
   const parts = wanted.split(",").filter((part) => part !== "");
   const unknown = parts.find((part) => !["version", "dc"].includes(part));

@@ -10,31 +10,31 @@ const DOMAIN = text("the domain of the cluster; consul by default");
 export const TLS_COMMANDS: readonly Command[] = [
   {
     name: "tls ca create",
-    summary: "Makes a certificate authority, in this folder",
+    summary: "Creates a certificate authority (CA) in the current directory",
     takes: "",
     flags: {
       days: number("how long it is valid; 1825 by default"),
       domain: DOMAIN,
-      "common-name": text("the name of the authority; Consul Agent CA by default"),
-      "cluster-id": text("a cluster that the authority is for: its name as a URI"),
-      "name-constraint": truth("the authority is trusted for localhost and the domain alone"),
+      "common-name": text("the CA's common name; Consul Agent CA by default"),
+      "cluster-id": text("the ID of the cluster, added to the CA as a URI"),
+      "name-constraint": truth("restricts the CA to localhost and the domain"),
       "additional-name-constraint": texts("with -name-constraint: one more domain"),
     },
     run: createAuthority,
   },
   {
     name: "tls cert create",
-    summary: "Makes a certificate that the authority in this folder signs",
+    summary: "Creates a certificate signed by the CA in the current directory",
     takes: "",
     flags: {
       server: truth("for a server"),
       client: truth("for a client agent"),
-      cli: truth("for people and programs"),
+      cli: truth("for CLI users and applications"),
       node: text("with -server: the name of the node"),
-      ca: text("the authority's certificate; DOMAIN-agent-ca.pem by default"),
-      key: text("the authority's key; DOMAIN-agent-ca-key.pem by default"),
+      ca: text("the CA certificate; DOMAIN-agent-ca.pem by default"),
+      key: text("the CA key; DOMAIN-agent-ca-key.pem by default"),
       days: number("how long it is valid; 365 by default"),
-      dc: text("the data centre; dc1 by default"),
+      dc: text("the datacenter; dc1 by default"),
       domain: DOMAIN,
       "additional-dnsname": texts("one more name"),
       "additional-ipaddress": texts("one more IP address"),
@@ -66,7 +66,7 @@ function save(made: Awaited<ReturnType<typeof createCa>>, certificate: string, k
     { path: key, text: made.key, mode: 0o600 },
     { path: certificate, text: made.certificate, mode: 0o644 },
   ];
-  writeNewFiles(files, "Run the command in another folder");
+  writeNewFiles(files, "Run the command in another directory");
   out(`==> Saved ${certificate}\n==> Saved ${key}`);
 }
 
@@ -102,7 +102,7 @@ function namesOf(words: Words, kind: string, name: string): readonly Name[] {
   ];
 }
 
-/** The first number that no file has yet. */
+/** File names with the first unused number. */
 function freeNames(begin: string): readonly [certificate: string, key: string] {
   for (let at = 0; ; at += 1) {
     const [certificate, key] = [`${begin}-${at}.pem`, `${begin}-${at}-key.pem`];

@@ -6,7 +6,7 @@ import { readWords, type Words } from "./words.ts";
 
 export const VALIDATE_COMMAND: Command = {
   name: "validate",
-  summary: "Checks settings files and the services in them, and names what the agent would refuse or pass over",
+  summary: "Validates configuration files and their services, and reports settings that the agent would reject or ignore",
   takes: "FILE...",
   flags: { quiet: truth("prints nothing if they are valid"), "config-format": text("hcl or json") },
   run: validate,

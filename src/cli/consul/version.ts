@@ -7,7 +7,7 @@ import { out } from "./output.ts";
 export const PLAIN_COMMANDS: readonly Command[] = [
   {
     name: "keygen",
-    summary: "Makes a key for -encrypt",
+    summary: "Generates a key for -encrypt",
     takes: "",
     flags: {},
     run: () => {
@@ -16,7 +16,7 @@ export const PLAIN_COMMANDS: readonly Command[] = [
   },
   {
     name: "version",
-    summary: "The version of the API that is spoken",
+    summary: "Prints the Consul version whose API is implemented",
     takes: "",
     flags: { format: FORMAT },
     run: (words) => {

@@ -4,22 +4,22 @@ import { text, texts, type Flags } from "./declaration.ts";
 import { keyNamed } from "./key.ts";
 import type { Words } from "./words.ts";
 
-/** What a watch is for: flags of `consul watch`, and settings of `watches`. */
+/** The parameters of a watch: flags of `consul watch`, and fields of `watches`. */
 export const WATCH_FLAGS: Flags = {
   type: text("key, keyprefix, services, nodes, service, checks or event"),
   key: text("for key: its name"),
   prefix: text("for keyprefix"),
   service: text("for service and checks: the name of the service"),
   tag: texts("for service: a tag that it has"),
-  passingonly: text("for service: true leaves out what does not pass its checks"),
+  passingonly: text("for service: true omits instances that are not passing"),
   state: text("for checks: passing, warning, critical or any"),
   name: text("for event: its name"),
-  filter: text("an expression that keeps some rows"),
+  filter: text("a filter expression"),
 };
 
 type Query = Readonly<Record<string, string | readonly string[]>>;
 
-/** What a type of watch asks for, and what its readers get. */
+/** The query of a watch type, and how its result is presented. */
 export interface Watch {
   readonly path: string;
   readonly query?: Query;
@@ -81,7 +81,7 @@ function ofChecks(words: Words): Watch {
   };
 }
 
-/** Pairs with their flags as numbers, which may have more digits than JavaScript's. */
+/** Keeps `Flags` exact, which may exceed JavaScript's safe integers. */
 function exact(value: unknown): readonly unknown[] {
   return rowsOf(value).map((pair) => ({
     ...pair,
@@ -101,7 +101,7 @@ function newEvents(value: unknown, before: unknown): unknown {
   return events.slice(events.findIndex(({ ID }) => ID === last) + 1);
 }
 
-/** @throws UsageError, also for a parameter of another type: its effect would be missed */
+/** @throws UsageError, also for a parameter of another watch type, which would otherwise be ignored */
 export function watchOf(words: Words): Watch {
   const ask = TYPES.get(words.one("type") ?? "");
   if (ask === undefined) throw new UsageError(`Watch type must be specified: -type=${[...TYPES.keys()].join("|")}`);
@@ -111,14 +111,14 @@ export function watchOf(words: Words): Watch {
   return watch;
 }
 
-/** What a handler gets. */
+/** The input of a watch handler. */
 export interface News {
   /** JSON. */
   readonly data: string;
   readonly index: string;
 }
 
-/** The data now, and after each change. `ask` may wait, and is called again after it has given nothing. */
+/** Yields the current data, then each change. `ask` may block, and is retried if it returns undefined. */
 export async function* newsOf(
   { path, query = {}, shape = (value: unknown) => value }: Watch,
   ask: (path: string, query: Query) => Promise<ConsulResponse | undefined>,
@@ -131,16 +131,14 @@ export async function* newsOf(
     const old = answer.headers.get("x-konsul-last-old-event");
     const data = JSON.stringify(shape(answer.value, before ?? (old === null ? undefined : [{ ID: old }])));
     before = answer.value;
-    // After the first time, a list without new events is no news.
+    // After the first update, a list without new events is skipped.
     if (data === seen || (path === "event/list" && seen !== undefined && data === "[]")) continue;
     seen = data;
     yield { data, index };
   }
 }
 
-/**
- * Runs a command with the data on its standard input. Returns its exit code. `end` stops it early. @throws CommandFailed
- */
+/** Runs a handler with the data on standard input, and returns its exit code. `end` aborts it. @throws CommandFailed */
 export async function runHandler(line: readonly string[], { data, index }: News, end?: AbortSignal): Promise<number> {
   try {
     const child = Bun.spawn([...line], {

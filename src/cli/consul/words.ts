@@ -1,13 +1,10 @@
 import { assert, parseDuration, truthOf } from "../../base/index.ts";
 import { UsageError } from "../index.ts";
 
-/**
- * The values of a flag: `truth` needs none, `number` and `duration` must be one, `text` has one, and `texts` one each
- * time it is given.
- */
+/** A `boolean` flag needs no value, a `strings` flag may be repeated, and the others take one value. */
 export type FlagKind = "truth" | "text" | "texts" | "number" | "duration";
 
-/** The flags and arguments of a command line. It knows which of the given flags have been asked for. */
+/** A parsed command line. It tracks which flags the command has read. */
 export class Words {
   readonly positions: readonly string[];
   readonly #kinds: Readonly<Record<string, FlagKind>>;
@@ -22,7 +19,7 @@ export class Words {
     [this.#kinds, this.#values, this.positions] = [kinds, values, positions];
   }
 
-  /** The given flags that no code has asked for: they had no effect. */
+  /** Flags that were given but never read, and so had no effect. */
   get unasked(): readonly string[] {
     return [...this.#values.keys()].filter((flag) => !this.#asked.has(flag));
   }
@@ -43,8 +40,8 @@ export class Words {
 }
 
 /**
- * Reads a command line as Go's flags: one hyphen or two, `-x=v` or `-x v`; a truth value takes none, or `-x=false`. The
- * first other word ends the flags. @throws UsageError
+ * Parses a command line like Go's flag package: one hyphen or two, `-x=v` or `-x v`; a boolean takes no value, or
+ * `-x=false`. The first argument ends the flags. @throws UsageError
  */
 export function readWords(argv: readonly string[], kinds: Readonly<Record<string, FlagKind>>): Words {
   const values = new Map<string, readonly string[]>();
@@ -67,7 +64,7 @@ export function readWords(argv: readonly string[], kinds: Readonly<Record<string
   return new Words(kinds, values, argv.slice(at));
 }
 
-/** @throws UsageError for a value that is not of this kind */
+/** @throws UsageError for a value of the wrong type */
 function refuseOther(kind: FlagKind, name: string, value: string): void {
   const isRight =
     kind === "truth"

@@ -33,17 +33,17 @@ interface Write {
 }
 
 const BUILT_IN = "00000000-0000-0000-0000-";
-/** The status of both while access control is off. */
+/** The status of both systems while ACLs are disabled. */
 const OFF = 401;
 
-/** Copies policies and tokens, where both clusters have access control. */
+/** Copies policies and tokens, if both clusters have ACLs enabled. */
 export async function copyAccess(move: Move): Promise<{ readonly policies: number; readonly tokens: number }> {
   const { from, to, differences } = move;
   const theirs = await from.request("acl/policies", { expected: [OFF] });
   if (theirs.status === OFF) return { policies: 0, tokens: 0 };
   const own = await to.request("acl/policies", { expected: [OFF] });
   if (own.status === OFF) {
-    differences.push("Access control is off in Konsul, so policies and tokens were not copied: see acl.enabled");
+    differences.push("ACLs are disabled in Konsul, so policies and tokens were not copied: see acl.enabled");
     return { policies: 0, tokens: 0 };
   }
   // All is decided before the first write, which raises the index of ACLs.
@@ -101,7 +101,7 @@ async function planTokens(move: Move, deletedPolicies: ReadonlySet<string>): Pro
   if (withoutSecret > 0)
     differences.push(`${withoutSecret} tokens were not copied: --from-token needs acl:write to read their secrets`);
   if (withRoles > 0)
-    differences.push(`${withRoles} tokens have roles, which Konsul has not: give them the policies of those roles`);
+    differences.push(`${withRoles} tokens have roles, which Konsul does not support: attach the policies of those roles to them`);
   return writes;
 }
 

@@ -4,10 +4,10 @@ import { Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { RecordKeys, type StoredRecord } from "./record-keys.ts";
 
-/** The kind of a thing, then its names. */
+/** The kind of an item, then its names. */
 export type Identity = readonly [kind: string, ...names: string[]];
 
-/** Why a thing is not copied. `unknown`: it is missing in Konsul, and may have been copied and deleted. */
+/** Why an item is not copied. `unknown`: it is missing in Konsul, and may have been copied and deleted. */
 export type Reason = "changed" | "deleted" | "unknown";
 
 /** A row in Konsul. */
@@ -15,11 +15,11 @@ export interface OwnRow {
   readonly ModifyIndex?: number;
 }
 
-/** In place of an index: it is not known whether the thing was copied. */
+/** In place of an index: it is not known whether the item was copied. */
 const UNKNOWN = 0;
 
 /**
- * Remembers each thing that was ever copied, with the index up to which its row in Konsul is that copy. A later index
+ * Remembers each item that was ever copied, with the index up to which its row in Konsul is that copy. A later index
  * means that it was changed in Konsul, and a missing row that it was deleted there.
  */
 export class CopyRecord {
@@ -69,7 +69,7 @@ export class CopyRecord {
   }
 
   /**
-   * Undefined: the thing is to be copied. `own` is its row in Konsul. `path` is a read whose index rises when the thing
+   * Undefined: the item is to be copied. `own` is its row in Konsul. `path` is a read whose index rises when the item
    * is deleted.
    */
   async reasonToSkip(identity: Identity, own: OwnRow | undefined, path: string): Promise<Reason | undefined> {

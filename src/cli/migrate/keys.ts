@@ -54,7 +54,7 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
   const names = all.filter(hasNoDotSegments);
   if (names.length < all.length)
     move.differences.push(
-      `${all.length - names.length} keys were not copied: they have "." or ".." as a part, which no path can name`,
+      `${all.length - names.length} keys were not copied: they have a "." or ".." segment, which a URL path cannot express`,
     );
   const to = new KeyReader(move.to);
   const skipped = new Skipped(move, "keys");
@@ -120,7 +120,7 @@ function isSame(a: Pair | undefined, b: Pair): boolean {
   return a !== undefined && (a.Value ?? "") === (b.Value ?? "") && String(a.Flags) === String(b.Flags);
 }
 
-/** Gives the number of written keys. If one of several is refused, the others are written one by one. */
+/** Returns the number of written keys. If a batch is rejected, its keys are written one by one. */
 async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): Promise<number> {
   const [only] = pairs;
   if (pairs.length > 1) {
@@ -152,7 +152,7 @@ async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): P
 }
 
 async function writeTogether(to: ConsulClient, pairs: readonly Pair[]): Promise<readonly { readonly KV: OwnRow }[]> {
-  // Flags go as digits, which JavaScript's numbers do not all hold.
+  // Flags are written as raw digits, because they may exceed JavaScript's safe integers.
   const operations = pairs.map(
     ({ Key, Value, Flags }) =>
       `{"KV":{"Verb":"set","Key":${JSON.stringify(Key)},"Value":${JSON.stringify(Value ?? "")},"Flags":${Flags}}}`,

@@ -20,7 +20,7 @@ import { copyServices } from "./services.ts";
 export async function migrate(args: ParsedArgs): Promise<number> {
   const [consul, etcd] = [args.one("from"), args.one("from-etcd")];
   if ((consul === undefined) === (etcd === undefined))
-    throw new UsageError("--from or --from-etcd is needed: the address of the Consul, or of the etcd, that is left");
+    throw new UsageError("--from or --from-etcd is required: the address of the Consul or etcd cluster to copy from");
   const source = consul === undefined ? new EtcdConnection(etcd ?? "", args.one("from-user")) : sourceOf(args, consul);
   const to = await destinationOf(args);
   const differences: string[] = [];
@@ -71,11 +71,11 @@ async function compareDatacenters(from: ConsulClient, to: ConsulClient): Promise
   );
   if (theirs === own) return [];
   return [
-    `The data centre is ${theirs} in Consul and ${own} in Konsul: requests, names in DNS and tokens can contain it, so set datacenter to ${theirs}`,
+    `The datacenter is ${theirs} in Consul and ${own} in Konsul: requests, DNS names and tokens can contain it, so set datacenter to ${theirs}`,
   ];
 }
 
-/** Consul's own variables, such as `CONSUL_CACERT`, hold for it. */
+/** Consul's environment variables, such as `CONSUL_CACERT`, apply. */
 function sourceOf(args: ParsedArgs, address: string): ConsulClient {
   const flags = new Map([
     ["http-addr", address],
@@ -84,7 +84,7 @@ function sourceOf(args: ParsedArgs, address: string): ConsulClient {
   return new ConsulClient({ one: (flag) => flags.get(flag), has: () => false });
 }
 
-/** Of several agents, the first that answers. */
+/** The first of the configured agents that responds. */
 async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
   const { addresses, token, tls, serverName, timeoutMs } = connectionOf(args);
   const headers = token === undefined ? {} : { "X-Consul-Token": token };

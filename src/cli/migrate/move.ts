@@ -2,11 +2,11 @@ import type { ConsulClient } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { CopyRecord } from "./copy-record.ts";
 
-/** Konsul, and what is known of the copying. */
+/** The destination, and the state of one run. */
 export interface Copying {
   readonly to: ConsulClient;
   readonly record: CopyRecord;
-  /** Says how far the command is. */
+  /** The progress line. */
   progress: string;
   /** Differences between the old cluster and Konsul, printed at the end. Each is one sentence. */
   readonly differences: string[];
@@ -14,12 +14,12 @@ export interface Copying {
   readonly failures: string[];
 }
 
-/** Both ends of a move away from Consul. */
+/** A migration from Consul. */
 export interface Move extends Copying {
   readonly from: ConsulClient;
 }
 
-/** Copies one thing. A refusal is noted, and the others go on. @throws Unreachable */
+/** Copies one item. A rejection is recorded, and the run continues. @throws Unreachable */
 export async function attempt(move: Copying, what: string, copy: () => Promise<unknown>): Promise<boolean> {
   try {
     await copy();
@@ -31,7 +31,7 @@ export async function attempt(move: Copying, what: string, copy: () => Promise<u
   }
 }
 
-/** Notes a difference that several things share, with the first of their names. */
+/** Records a difference that several items share, with the first few names. */
 export function noteAll({ differences }: Copying, names: readonly string[], sentence: string): void {
   if (names.length === 0) return;
   const some = names

@@ -11,13 +11,16 @@ export interface Pair {
   readonly expires?: boolean;
 }
 
-/** The part of a key in front of the first character that a server may refuse in a path. */
+/** The part of a key before the first character that a server may reject in a path. */
 const PLAIN = /^[\w./-]*/;
 
-/** Reads keys by name. Consul refuses some names, such as those with a blank. It has their values in lists all the same. */
+/**
+ * Reads keys by name. Consul rejects some names in a path, such as those with a space, but still returns them in
+ * recursive reads.
+ */
 export class KeyReader {
   readonly #client: ConsulClient;
-  /** Keys with such names, by the list that has them. */
+  /** Keys with such names, by the prefix that was read. */
   readonly #listed = new Map<string, ReadonlyMap<string, Pair>>();
 
   constructor(client: ConsulClient) {

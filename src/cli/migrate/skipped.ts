@@ -1,7 +1,7 @@
 import type { Identity, OwnRow, Reason } from "./copy-record.ts";
 import { noteAll, type Copying } from "./move.ts";
 
-/** Something that the source has. */
+/** An item of the source. */
 export interface Candidate {
   readonly identity: Identity;
   /** For the report. */
@@ -14,7 +14,7 @@ export interface Candidate {
   readonly differs?: () => boolean | Promise<boolean>;
 }
 
-/** Decides for one kind of thing what is not copied because it was changed or deleted in Konsul, and reports that. */
+/** Decides and reports, for one kind of item, what is not copied because it was changed or deleted in Konsul. */
 export class Skipped {
   readonly #move: Copying;
   readonly #plural: string;

@@ -5,11 +5,11 @@ import { fillIn } from "./address-template.ts";
 import { isLoopback, isPrivate, type OwnAddress } from "./own-addresses.ts";
 import type { Settings } from "./settings.ts";
 
-/** Consul's port for gossip. Others name it in `retry_join`, so calls there go on to the peer port. */
+/** Consul's gossip port. Other agents name it in `retry_join`, so it is proxied to the peer port. */
 const GOSSIP_PORT = 8301;
 const SERVER_PORT = 8300;
 
-/** Where this server listens for others, where they reach it, and whom it asks to join. */
+/** This server's bind, advertise and join addresses. */
 export interface PeerAddresses {
   readonly bind: string;
   readonly advertise: string;
@@ -23,13 +23,13 @@ export interface GossipPort {
   readonly port: number;
   /** The peer port. */
   readonly to: { readonly host: string; readonly port: number };
-  /** The settings name it, so it must be free. */
+  /** The port is configured explicitly, so it must be free. */
   readonly isNamed: boolean;
 }
 
 const EVERYWHERE: ReadonlySet<string> = new Set(["0.0.0.0", "::"]);
 
-/** A host as it stands before a port. */
+/** Puts an IPv6 address in brackets, for use before a port. */
 export function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
@@ -60,7 +60,7 @@ function filledIn(
   }
 }
 
-/** `isAlone`: this server begins a cluster without others. @throws SettingsError */
+/** `isAlone`: this server bootstraps a cluster by itself. @throws SettingsError */
 export function peerAddresses(settings: Settings, own: readonly OwnAddress[], isAlone: boolean): PeerAddresses {
   const port = serverPort(settings);
   const single = (name: string): string | undefined => hostIn(settings, name, own);
@@ -86,7 +86,7 @@ function hostIn(settings: Settings, name: string, own: readonly OwnAddress[]): s
   return host;
 }
 
-/** Where others reach a machine that is no server; undefined: where its connections come from. @throws SettingsError */
+/** The advertise address of a client agent; undefined: the source address of its connections. @throws SettingsError */
 export function clientAddress(settings: Settings, own: readonly OwnAddress[]): string | undefined {
   const address = hostIn(settings, "advertise_addr", own) ?? hostIn(settings, "bind_addr", own);
   return address === undefined || EVERYWHERE.has(address) ? undefined : address;
@@ -117,12 +117,12 @@ interface JoinText {
 }
 
 /**
- * HOST, HOST:PORT or [IPV6]:PORT. Consul means the port for gossip. Servers with the same one are taken to have the same
- * peer port, too.
+ * HOST, HOST:PORT or [IPV6]:PORT. In Consul the port is the gossip port. Servers with the same gossip port are assumed
+ * to have the same peer port too.
  */
 function joinAddresses(settings: Settings, name: string, { text, own, port, gossip }: JoinText): readonly string[] {
   if (/(?:^|\s)provider=/.test(text))
-    throw settings.wrong(name, `asks a cloud for the addresses ("${text}"), which Konsul does not: name the servers`);
+    throw settings.wrong(name, `uses cloud auto-join ("${text}"), which Konsul does not support: list the servers' addresses`);
   return filledIn(settings, name, { text, own })
     .split(/\s+/)
     .map((address) => {
@@ -134,7 +134,7 @@ function joinAddresses(settings: Settings, name: string, { text, own, port, goss
     });
 }
 
-/** The address that others reach if the settings name none. Consul takes the only private one. @throws SettingsError */
+/** The default advertise address: as in Consul, the only private one. @throws SettingsError */
 function ownAddress(own: readonly OwnAddress[], bind: string, isAlone: boolean): string {
   const version = bind === "::" ? 6 : 4;
   const reachable = own

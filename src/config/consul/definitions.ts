@@ -67,19 +67,19 @@ const SERVICE = {
   partition: "text",
 } as const satisfies ObjectShape;
 
-/** A service or check of a file, in the form in which the agent's API takes it. */
+/** A service or check definition, as the body of an agent API request. */
 export interface Registration {
   readonly kind: "service" | "check";
   readonly id: string;
   readonly name: string;
-  /** Registers it; undefined: the file names none. */
+  /** Undefined: the definition has none. */
   readonly token: string | undefined;
   readonly body: PlainObject;
-  /** For people: where it stands, and its name. */
+  /** Its file, line and name, for messages. */
   readonly at: string;
 }
 
-/** Why every agent would refuse a registration; undefined: it would not. */
+/** Why a definition is invalid on any agent; undefined: it is not. */
 export type RegistrationProblem = (kind: Registration["kind"], definition: object) => string | undefined;
 
 /**
@@ -96,7 +96,7 @@ export function registrationsOf(settings: Settings, problemOf: RegistrationProbl
   return found;
 }
 
-/** Of two services with one id, the agent would keep the second. @throws SettingsError */
+/** Otherwise the second definition would silently replace the first. @throws SettingsError */
 function refuseSameIds(found: readonly Registration[]): void {
   for (const same of Map.groupBy(found, ({ kind, id }) => `${kind}/${id}`).values()) {
     const [first, second] = new Map(same.map((one) => [JSON.stringify(one.body), one])).values();
@@ -122,7 +122,7 @@ function registrationOf(definition: Definition): Registration {
     return typeof value === "string" && value !== "" ? value : undefined;
   };
   const id = text("id") ?? text("check_id") ?? text("name") ?? "";
-  // In a file, unlike in the API, a check may have an id alone.
+  // In a file, unlike in the API, a check may have only an ID.
   const named = kind === "check" && text("name") === undefined ? { ...read, name: id } : read;
   return {
     kind,
@@ -134,7 +134,7 @@ function registrationOf(definition: Definition): Registration {
   };
 }
 
-/** The commands of the script checks in this machine's files, each as JSON of its words. @throws SettingsError */
+/** The commands of the script checks in the files, each as a JSON array. @throws SettingsError */
 export function scriptsOf(settings: Settings): readonly string[] {
   return [...settings.definitions("service"), ...settings.definitions("check")].map(registrationOf).flatMap(commandsOf);
 }

@@ -6,16 +6,16 @@ import { SettingsError } from "./settings-error.ts";
 
 export interface FoundFiles {
   readonly files: readonly string[];
-  /** Files in the folders that were not read, and may be meant as settings. */
+  /** Files in the directories that were not read, but may be meant as configuration. */
   readonly skipped: readonly string[];
 }
 
-/** Certificates, keys and the variables of a unit often lie beside the settings. */
+/** Certificates, keys and systemd environment files are often next to the configuration. */
 const OTHERS = /\.(?:pem|crt|cer|key|env)$/;
 
 /**
- * The settings files at these paths, in their order; of a folder, those that end in `.hcl` or `.json`, by name.
- * `isAnyEnding`: all files of a folder. @throws SettingsError
+ * The configuration files at these paths, in order. Of a directory, those that end in `.hcl` or `.json`, sorted by
+ * name, or all with `isAnyEnding`. @throws SettingsError
  */
 export function settingsFiles(paths: readonly string[], isAnyEnding: boolean): FoundFiles {
   const [files, skipped]: [string[], string[]] = [[], []];
@@ -38,7 +38,7 @@ function isFolder(path: string): boolean {
   return fromSystem(path, () => statSync(path)).isDirectory();
 }
 
-/** What the system gives for a file or folder. @throws SettingsError that names it and the cause */
+/** Runs a file system call. @throws SettingsError that names the path and the cause */
 function fromSystem<T>(path: string, read: () => T): T {
   try {
     return read();
@@ -52,7 +52,7 @@ export function readHclFile(file: string): HclBody {
   return parsed(file, textIn(file));
 }
 
-/** @throws SettingsError, also for a name that stands twice */
+/** @throws SettingsError, also for a duplicate key */
 export function readPlainFile(file: string): PlainObject {
   return named(file, () => plainObject(parseHcl(textIn(file))));
 }

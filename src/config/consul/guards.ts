@@ -1,10 +1,10 @@
 import { parseDuration, type Plain } from "../../base/index.ts";
 
-/** A setting that protects something which Konsul cannot protect so: with it, the agent does not start. */
+/** A security setting that Konsul cannot enforce. Ignoring it would be unsafe, so the agent does not start. */
 export interface Guard {
-  /** Whether this value protects nothing, or no more than Konsul does anyway. */
+  /** Whether this value restricts nothing, or no more than Konsul does anyway. */
   readonly isMet: (value: Plain) => boolean;
-  /** The way out. */
+  /** The alternative to suggest. */
   readonly instead: string;
 }
 
@@ -19,39 +19,39 @@ const fromSeconds =
   (value: Plain): boolean =>
     (parseDuration(typeof value === "string" ? value : "") ?? 0) >= least * 1000;
 
-const LEFT_OUT = "leave it out";
-const PROXY = "have a proxy before the API do it, and leave it out here";
+const LEFT_OUT = "remove it";
+const PROXY = "enforce it in a proxy in front of the API, and remove it here";
 const LIST_POLICY: Guard = {
   isMet: isOff,
-  instead: "policies here need read for a recursive read as well: check them, and leave it out",
+  instead: "policies here need read for a recursive read as well: check them, and remove it",
 };
 
-/** Consul's own defaults are the limits that count as no protection. */
+/** Consul's own defaults count as no restriction. */
 export const GUARDS: Readonly<Record<string, Guard>> = {
   "acl.enable_key_list_policy": LIST_POLICY,
   acl_enable_key_list_policy: LIST_POLICY,
-  "acl.msp_disable_bootstrap": { isMet: isOff, instead: "set acl.tokens.initial_management, and leave it out" },
+  "acl.msp_disable_bootstrap": { isMet: isOff, instead: "set acl.tokens.initial_management, and remove it" },
   "http_config.allow_write_http_from": {
     isMet: (value) => isEmpty(value) || (Array.isArray(value) && value.includes("0.0.0.0/0")),
-    instead: "turn on access control (acl.enabled), or a firewall, and leave it out",
+    instead: "enable ACLs (acl.enabled) or use a firewall, and remove it",
   },
   "http_config.block_endpoints": {
     isMet: isEmpty,
-    instead: "turn on access control (acl.enabled), or block the paths in a proxy, and leave it out",
+    instead: "enable ACLs (acl.enabled) or block the paths in a proxy, and remove it",
   },
   "http_config.idle_timeout": { isMet: isOff, instead: PROXY },
   "http_config.max_header_bytes": { isMet: from(16_384), instead: PROXY },
   "http_config.read_header_timeout": { isMet: isOff, instead: PROXY },
   "http_config.read_timeout": { isMet: isOff, instead: PROXY },
   "http_config.write_timeout": { isMet: isOff, instead: PROXY },
-  "limits.http_max_conns_per_client": { isMet: from(200), instead: "have a firewall limit the connections" },
+  "limits.http_max_conns_per_client": { isMet: from(200), instead: "limit the connections in a firewall" },
   "limits.https_handshake_timeout": { isMet: fromSeconds(5), instead: PROXY },
   "limits.request_limits.mode": {
     isMet: (value) => value !== "enforcing",
     instead: 'set it to "permissive", or limit the requests in a proxy',
   },
   "limits.rpc_handshake_timeout": { isMet: fromSeconds(5), instead: LEFT_OUT },
-  "limits.rpc_max_conns_per_client": { isMet: from(100), instead: "have a firewall limit the connections" },
+  "limits.rpc_max_conns_per_client": { isMet: from(100), instead: "limit the connections in a firewall" },
   serf_lan_allowed_cidrs: {
     isMet: isEmpty,
     instead: "set encrypt, or tls.internal_rpc with verify_incoming, or have a firewall guard ports.server",

@@ -1,6 +1,6 @@
 /**
- * Settings of Consul without effect here, by their group. They belong to features that Konsul lacks, or tune parts that
- * it does not have. None of them protects anything: those are in `guards.ts`. `*` stands for any names.
+ * Consul settings that have no effect, by block. They belong to features that Konsul lacks, or tune parts that it does
+ * not have. None is a security setting: those are in `unenforceable.ts`. `*` matches any name.
  */
 const BY_GROUP: Readonly<Record<string, string>> = {
   "": `acl_agent_master_token acl_agent_token acl_disabled_ttl acl_down_policy acl_enforce_version_8 acl_replication_token acl_ttl
@@ -22,7 +22,7 @@ const BY_GROUP: Readonly<Record<string, string>> = {
   "acl.tokens": "agent agent_master agent_recovery dns replication",
   "acl.tokens.managed_service_provider": "accessor_id secret_id",
   addresses: "grpc grpc_tls",
-  // Consul's free edition starts with these, too. Konsul's log names denials and operators' actions anyway.
+  // Consul's community edition accepts these too. Konsul logs denials and operator actions anyway.
   audit: "enabled sink.*",
   auto_config: "dns_sans enabled intro_token intro_token_file ip_sans server_addresses",
   "auto_config.authorization": "enabled",

@@ -1,6 +1,6 @@
 /**
- * Settings of Consul that have an effect here, and what they become: one of Konsul's settings, or a part of the command
- * `consul agent`, in words. `NAME.*` holds names of the users' own.
+ * The Consul settings that have an effect, and what they map to: a Konsul setting, or a description of what `consul
+ * agent` does with them. `NAME.*` is a map with user-defined keys.
  */
 export const KEPT: Readonly<Record<string, string>> = {
   "acl.default_policy": "acl.default_policy",

@@ -8,13 +8,13 @@ import { FATES } from "./table.ts";
 import { tlsSource } from "./tls.ts";
 import { toKonsul, type Role } from "./to-konsul.ts";
 
-/** A setting that protects something counts on it. @throws SettingsError if Konsul cannot protect it so */
+/** @throws SettingsError for a security setting that Konsul cannot enforce */
 export function refuseGuards(settings: Settings): void {
   for (const name of settings.names) {
     const fate = FATES.get(name);
     const value = settings.value(name);
     if (fate?.kind === "guard" && value !== undefined && !fate.isMet(value))
-      throw settings.wrong(name, `protects something that Konsul cannot protect so: ${fate.instead}`);
+      throw settings.wrong(name, `is a restriction that Konsul cannot enforce: ${fate.instead}`);
   }
 }
 
@@ -24,7 +24,7 @@ export interface Loaded {
   readonly peers: PeerAddresses | undefined;
 }
 
-/** The settings as Konsul has them. @throws SettingsError with a line for each mistake */
+/** Builds Konsul's configuration. @throws SettingsError with a line for each mistake */
 export function loadSettings(settings: Settings, role: Role): Loaded {
   const { isDev } = role;
   const { values, peers } = toKonsul(settings, { ...role, own: ownAddresses() });
@@ -34,7 +34,7 @@ export function loadSettings(settings: Settings, role: Role): Loaded {
   throw new SettingsError(config.error.map((mistake) => inWordsOfConsul(settings, mistake)).join("\n"));
 }
 
-/** The settings of Consul behind each of Konsul's. */
+/** The Consul settings that map to each Konsul setting. */
 const SOURCES = Map.groupBy(Object.keys(KEPT), (name) => KEPT[name] ?? "");
 
 function inWordsOfConsul(settings: Settings, { source, message }: ConfigError): string {

@@ -2,20 +2,20 @@ import type { Config } from "../index.ts";
 import type { Registration } from "./definitions.ts";
 import type { Settings } from "./settings.ts";
 
-/** What the settings ask for together that does not come, or is dangerous; in sentences. */
+/** Warnings about combinations of settings that are ineffective or dangerous. */
 export function notesOf(settings: Settings, config: Config, registrations: readonly Registration[]): readonly string[] {
   const notes: string[] = [];
   if ((settings.number("ports.https") ?? 0) > 0 && !config.tls.isEnabled)
     notes.push(`${settings.named("ports.https")} is off, as HTTPS needs cert_file and key_file`);
   if (![undefined, config.dns.domain].includes(settings.text("alt_domain")))
-    notes.push(`${settings.named("alt_domain")} has no effect: DNS answers for ${config.dns.domain} and consul`);
+    notes.push(`${settings.named("alt_domain")} has no effect: DNS serves ${config.dns.domain} and consul`);
   const ofClients = ["leave_on_terminate", "skip_leave_on_interrupt"].filter((name) => settings.has(name));
   if (!config.isClient && ofClients.length > 0)
     notes.push(`A server stays a member when it stops, so these have no effect: ${ofClients.join(", ")}`);
   const tokens = ["acl.tokens.default", "acl_token"].filter((name) => settings.text(name) !== undefined);
   if (config.acl.isEnabled && tokens.length > 0)
     notes.push(
-      `DNS and requests without a token have the rights of the anonymous token, not those of ${tokens.join(", ")}`,
+      `DNS and requests without a token have the permissions of the anonymous token, not those of ${tokens.join(", ")}`,
     );
   const { tls } = config.raft;
   const hasServerCertificates = tls.isEnabled && !tls.isPlainAccepted && tls.isNameChecked;
@@ -25,7 +25,7 @@ export function notesOf(settings: Settings, config: Config, registrations: reado
     );
   if (config.checks.hasScripts && !config.acl.isEnabled)
     notes.push(
-      "enable_script_checks without access control lets everyone who reaches the API run commands here: use enable_local_script_checks",
+      "enable_script_checks without ACLs lets anyone who reaches the API run commands here: use enable_local_script_checks",
     );
   const meshed = registrations.filter(({ body }) => ["connect", "proxy"].some((name) => name in body));
   if (meshed.length > 0)

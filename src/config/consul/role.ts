@@ -1,6 +1,6 @@
 import type { Settings } from "./settings.ts";
 
-/** Without `server = true`, Consul runs a client, which neither votes nor holds data. */
+/** Without `server = true`, Consul runs a client agent. */
 export function isServerIn(settings: Settings, isDev: boolean): boolean {
   return settings.truth("server") ?? isDev;
 }

@@ -1,4 +1,4 @@
-/** Settings or definitions that no agent can take. The message names the file, the line and the setting. */
+/** Invalid configuration or definitions. The message names the file, the line and the setting. */
 export class SettingsError extends Error {
   override readonly name = "SettingsError";
 }

@@ -11,7 +11,7 @@ import {
 import { SettingsError } from "./settings-error.ts";
 import { hintFor, isGroup, settingAt } from "./table.ts";
 
-/** A service, a check or a watch as a file has it, and where. */
+/** A service, check or watch block, with its location. */
 export interface Definition {
   readonly kind: "service" | "check" | "watch";
   readonly body: HclBody;
@@ -29,21 +29,21 @@ const DEFINITIONS: ReadonlyMap<string, Definition["kind"]> = new Map([
 
 interface Given {
   readonly value: Plain;
-  /** For people: the file and line, or the flag. */
+  /** The file and line, or the flag, for messages. */
   readonly at: string;
 }
 
 /**
- * Settings of Consul from all files and flags, by their paths in the table. A later value replaces an earlier one, while
- * lists are appended and maps are joined, as in Consul.
+ * Consul's configuration from all files and flags, by setting path. As in Consul, a later value replaces an earlier
+ * one, lists are appended and maps are merged.
  */
 export class Settings {
   readonly #given = new Map<string, Given>();
   readonly #definitions: Definition[] = [];
-  /** What the file has given so far: a later file may replace a value, but not the same one. */
+  /** The values of the current file: a later file may override a value, but the same file may not. */
   #inFile = new Map<string, Plain>();
 
-  /** Takes over a file. @throws SettingsError that names the line of a setting that Consul does not have */
+  /** @throws SettingsError that names the line of a setting that Consul does not have */
   addFile(file: string, body: HclBody): void {
     this.#inFile = new Map();
     try {
@@ -54,7 +54,7 @@ export class Settings {
     }
   }
 
-  /** Takes over a value of the table's setting `name`. */
+  /** `name` is a setting's path in the table. */
   add(name: string, value: Plain, at: string): void {
     const known = this.#given.get(name)?.value;
     this.#given.set(name, { value: joined(known, value), at });
@@ -72,7 +72,7 @@ export class Settings {
     return this.#given.has(name);
   }
 
-  /** It is not set, or to an empty text, list or group, which means the same in Consul. */
+  /** Unset, or an empty string, list or block, which Consul treats as unset. */
   isEmpty(name: string): boolean {
     const value = this.value(name) ?? "";
     return value === "" || (typeof value === "object" && Object.keys(value).length === 0);
@@ -89,15 +89,15 @@ export class Settings {
     return at === undefined ? shown : `${at}: ${shown}`;
   }
 
-  /** Empty texts count as unset. @throws SettingsError */
+  /** An empty string counts as unset. @throws SettingsError */
   text(name: string): string | undefined {
     const value = this.value(name);
     if (value === undefined || value === "") return undefined;
-    if (typeof value === "object") throw this.wrong(name, "must be a text");
+    if (typeof value === "object") throw this.wrong(name, "must be a string");
     return String(value);
   }
 
-  /** A number may stand in quotes. @throws SettingsError */
+  /** A number may be quoted. @throws SettingsError */
   number(name: string): number | undefined {
     const text = this.text(name)?.trim();
     if (text === undefined) return undefined;
@@ -114,7 +114,7 @@ export class Settings {
     return found;
   }
 
-  /** A truth value may stand in quotes. Undefined: not set. @throws SettingsError */
+  /** A boolean may be quoted. Undefined: not set. @throws SettingsError */
   truth(name: string): boolean | undefined {
     const text = this.text(name)?.trim().toLowerCase();
     if (text === undefined) return undefined;
@@ -123,21 +123,21 @@ export class Settings {
     return text === "true";
   }
 
-  /** One text may stand without its list. @throws SettingsError */
+  /** A single string needs no list. @throws SettingsError */
   texts(name: string): readonly string[] {
     const value = this.value(name) ?? [];
     const all: readonly Plain[] = isList(value) ? value : [value];
-    if (all.some((one) => typeof one === "object")) throw this.wrong(name, "must be a list of texts");
+    if (all.some((one) => typeof one === "object")) throw this.wrong(name, "must be a list of strings");
     return [...new Set(all.map(String))].filter((one) => one !== "");
   }
 
-  /** Texts by names of the users' own. @throws SettingsError */
+  /** A map of strings with user-defined keys. @throws SettingsError */
   map(name: string): Readonly<Record<string, string>> {
     const value = this.value(name) ?? {};
-    if (!isPlainObject(value)) throw this.wrong(name, "must be a group of texts");
+    if (!isPlainObject(value)) throw this.wrong(name, "must be a map of strings");
     return Object.fromEntries(
       Object.entries(value).map(([key, one]) => {
-        if (typeof one === "object") throw this.wrong(name, "must be a group of texts");
+        if (typeof one === "object") throw this.wrong(name, "must be a map of strings");
         return [key, String(one)] as const;
       }),
     );
@@ -162,7 +162,7 @@ export class Settings {
     if (kind !== undefined) return this.#addDefinitions(file, entry, kind);
     const setting = settingAt(path);
     if (setting !== undefined) {
-      // As in Consul, null is as good as nothing.
+      // As in Consul, null counts as unset.
       if (value !== null) this.#addOnce(setting, plain(value), { file, line });
       return;
     }
@@ -203,7 +203,7 @@ function isList(value: Plain | undefined): value is readonly Plain[] {
   return Array.isArray(value);
 }
 
-/** Whether a part of the first value would be lost if the second one joined it. */
+/** Whether merging the second value would lose part of the first. */
 function isLostIn(known: Plain, value: Plain): boolean {
   if (isList(known) && isList(value)) return false;
   return !isPlainObject(known) || !isPlainObject(value) || Object.keys(known).some((key) => key in value);

@@ -10,7 +10,7 @@ import {
 } from "../../base/index.ts";
 import { suggestion } from "../index.ts";
 
-/** What a field holds. `any`: it is passed on unread. `map`: texts by names of the users' own. */
+/** A field's type. `any` is passed through unchecked; `map` has strings under user-defined keys. */
 export type Shape = "text" | "number" | "truth" | "texts" | "map" | "any" | ObjectShape | readonly [ObjectShape];
 
 export interface ObjectShape {
@@ -19,8 +19,8 @@ export interface ObjectShape {
 }
 
 /**
- * The object with the names of the shape. `within` is its path, for messages. @throws SyntaxError with the line of a
- * field that the shape does not have, that stands twice, or has another value
+ * Validates a block against a schema, and normalizes its field names. `within` is its path, for messages. @throws
+ * SyntaxError with the line of an unknown, duplicate or mistyped field
  */
 export function shaped({ entries }: HclBody, shape: ObjectShape, within = ""): PlainObject {
   const names = Object.keys(shape);
@@ -61,7 +61,7 @@ function valueOf(same: readonly HclEntry[], shape: Shape, path: string): Plain {
   return objects[0] ?? null;
 }
 
-/** Numbers and truth values may stand in quotes, and texts without them. */
+/** Numbers and booleans may be quoted, and strings unquoted. */
 function scalar(value: HclValue, kind: "text" | "number" | "truth", what: string): Plain {
   if (value === null) return null;
   if (typeof value === "object") throw new SyntaxError(`${what} must be one value`);

@@ -31,7 +31,7 @@ const read = (...pieces) => {
 };
 
 describe("the table of Consul's settings", () => {
-  test("knows every documented name, and no misspelt one", () => {
+  test("has every documented name, and no misspelt one", () => {
     for (const name of NAMES) {
       expect([name, problemOf(() => read(written(name, 1)))]).toEqual([name, expect.not.stringContaining("invalid")]);
       if (/^(?:services?|checks?|watches)$/.test(name)) continue;
@@ -41,7 +41,7 @@ describe("the table of Consul's settings", () => {
     }
   });
 
-  test("names each setting without effect, and refuses each guard by its name with the way out", () => {
+  test("reports each ignored setting, and rejects each unenforceable one with an alternative", () => {
     const tight = { "limits.request_limits.mode": '"enforcing"' };
     for (const [name, fate] of FATES) {
       const path = name.replace("*", "any");
@@ -62,7 +62,7 @@ describe("the table of Consul's settings", () => {
   });
 });
 
-/** Switched on where the setting has a meaning only then. */
+/** Enables the features that some settings depend on. */
 const BASE = `server = true
   data_dir = "/a" bind_addr = "127.0.0.1" ports { https = 8501 serf_lan = 9301 }
   check { name = "c" args = ["/bin/true"] interval = "1s" }
@@ -99,18 +99,18 @@ const SAMPLES = {
 const TRUTHS =
   /^(?:acl.enabled|bootstrap|enable_.*|log_json|non_voting_server|read_replica|ui|ui_config.enabled)$|verify_/;
 
-/** Not settings of the node, but work of the command: the tests of `consul agent` see to them. */
+/** Handled by the command, not the node: the tests of `consul agent` cover them. */
 const BY_THE_COMMAND =
   /^(?:services?|checks?|watches|pid_file|log_file|log_rotate_.*|acl_token|acl.tokens.(?:default|config_.*))$/;
 /** A server stays a member when it stops. */
 const OF_CLIENTS = /^(?:leave_on_terminate|skip_leave_on_interrupt)$/;
-/** Met in any case: between servers there is only TLS 1.3, and a file of authorities goes before a folder. */
+/** Always satisfied: servers use only TLS 1.3 between them, and `ca_file` takes precedence over `ca_path`. */
 const MET = /^tls.internal_rpc.tls_|ca_path$/;
-/** Older names, which count where the newer one is not set, and what the base has set already. */
+/** Legacy names, which apply only if the newer one is unset, and what the base already sets. */
 const OLDER =
   /^(?:ca_file|cert_file|key_file|verify_outgoing|verify_incoming_https|tls.defaults.verify_outgoing|server)$/;
 
-test("each setting that is kept changes what the node is told", () => {
+test("each mapped setting changes the node's configuration", () => {
   const own = [{ name: "eth0", address: "10.0.0.1", bits: 8, isDefault: true }];
   const told = (...pieces) => toKonsul(read(BASE, ...pieces), { isDev: false, isServer: true, own });
   const before = told();
@@ -121,7 +121,7 @@ test("each setting that is kept changes what the node is told", () => {
       .replace("*", "any");
     const value = SAMPLES[name] ?? (TRUTHS.test(name) ? "true" : "7");
     let after;
-    // Some values cannot be kept, and are refused by their name.
+    // Some values are unsupported, and are rejected by name.
     const problem = problemOf(() => (after = told(written(path, value))));
     if (problem !== "") expect(problem).toContain(name.replace(".*", ""));
     expect([name, Bun.deepEquals(after, before)]).toEqual([name, false]);

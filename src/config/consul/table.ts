@@ -3,7 +3,7 @@ import { GUARDS, type Guard } from "./guards.ts";
 import { IDLE } from "./idle.ts";
 import { KEPT } from "./kept.ts";
 
-/** What Konsul does with a setting of Consul. */
+/** How Konsul treats a Consul setting. */
 export type Fate =
   | { readonly kind: "kept"; readonly as: string }
   | { readonly kind: "idle" }

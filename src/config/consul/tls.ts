@@ -1,6 +1,6 @@
 import type { Settings } from "./settings.ts";
 
-/** A part of Consul that TLS protects, and the older names of its own settings. */
+/** The legacy names of each protocol's TLS settings. */
 const OLD_NAMES: Readonly<Record<Side, Readonly<Record<string, string>>>> = {
   internal_rpc: { verify_incoming: "verify_incoming_rpc", verify_server_hostname: "verify_server_hostname" },
   https: { verify_incoming: "verify_incoming_https" },
@@ -8,7 +8,7 @@ const OLD_NAMES: Readonly<Record<Side, Readonly<Record<string, string>>>> = {
 
 type Side = "internal_rpc" | "https";
 
-/** What holds for one side: its own setting, that of `tls.defaults`, or the older name at the top. */
+/** The setting in effect for a protocol: its own, that of `tls.defaults`, or the legacy top-level name. */
 function nameOf(settings: Settings, side: Side, name: string): string {
   const names = [`tls.${side}.${name}`, OLD_NAMES[side][name] ?? "", `tls.defaults.${name}`, name];
   return names.find((one) => settings.has(one)) ?? `tls.${side}.${name}`;
@@ -17,7 +17,7 @@ function nameOf(settings: Settings, side: Side, name: string): string {
 /** Each of these turns TLS between servers on. */
 const REASONS = ["verify_incoming", "verify_outgoing", "verify_server_hostname"];
 
-/** The setting of Consul behind one of Konsul's for TLS; undefined: it is none. */
+/** The Consul setting that a Konsul TLS setting comes from; undefined: the key is not about TLS. */
 export function tlsSource(settings: Settings, key: string): string | undefined {
   if (key === "tls.enabled") return "ports.https";
   if (key === "raft.tls.enabled")
@@ -26,15 +26,15 @@ export function tlsSource(settings: Settings, key: string): string | undefined {
   return name === "" ? undefined : nameOf(settings, peer === undefined ? "https" : "internal_rpc", name);
 }
 
-/** Konsul wants one file of authorities. @throws SettingsError */
+/** Konsul needs a single CA file. @throws SettingsError */
 function authorities(settings: Settings, side: Side): string | undefined {
   const file = settings.text(nameOf(settings, side, "ca_file"));
   const folder = nameOf(settings, side, "ca_path");
   if (file !== undefined || settings.text(folder) === undefined) return file;
-  throw settings.wrong(folder, "is a folder: put its certificates into one file, and name that with ca_file");
+  throw settings.wrong(folder, "is a directory: concatenate its certificates into one file, and set ca_file to it");
 }
 
-/** Consul writes it in small letters everywhere. */
+/** Consul lowercases the datacenter name. */
 export function datacenterOf(settings: Settings): string | undefined {
   return settings.text("datacenter")?.toLowerCase();
 }
@@ -42,8 +42,8 @@ export function datacenterOf(settings: Settings): string | undefined {
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * TLS between servers. As in Consul, `verify_outgoing` turns it on, which `verify_server_hostname` implies, and only
- * `verify_incoming` refuses plain connections. @throws SettingsError
+ * TLS between agents. As in Consul, `verify_outgoing` enables it, which `verify_server_hostname` implies, and only
+ * `verify_incoming` rejects plaintext connections. @throws SettingsError
  */
 export function peerTls(settings: Settings): Values {
   const of = (name: string): string => nameOf(settings, "internal_rpc", name);
@@ -71,12 +71,12 @@ export function apiTls(settings: Settings): Values | undefined {
   if (version === "tlsv1_3" || version === "tls13")
     throw settings.wrong(
       of("tls_min_version"),
-      "cannot be kept: HTTPS takes TLS 1.2 as well. Leave it out, or have a proxy serve HTTPS",
+      "is not supported: HTTPS also accepts TLS 1.2. Remove it, or terminate HTTPS in a proxy",
     );
   if (settings.text(of("tls_cipher_suites")) !== undefined)
     throw settings.wrong(
       of("tls_cipher_suites"),
-      "cannot be kept for HTTPS: leave it out, or have a proxy serve HTTPS",
+      "is not supported for HTTPS: remove it, or terminate HTTPS in a proxy",
     );
   const areClientsChecked = settings.truth(of("verify_incoming")) === true;
   return {

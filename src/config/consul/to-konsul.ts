@@ -7,7 +7,7 @@ import { apiTls, datacenterOf, peerTls } from "./tls.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** These mean the same in Konsul, under the name in `KEPT`. */
+/** These mean the same in Konsul, under the name in `MAPPED`. */
 const SAME = [
   "autopilot.cleanup_dead_servers",
   "autopilot.last_contact_threshold",
@@ -32,9 +32,9 @@ const SAME = [
 
 const LEVELS: Readonly<Record<string, string>> = { trace: "debug", err: "error" };
 
-/** What the settings ask for in Konsul's words. */
+/** Consul's configuration in Konsul's terms. */
 export interface Translated {
-  /** By the keys of a settings file. */
+  /** By the keys of Konsul's configuration file. */
   readonly values: Values;
   /** Undefined: this server has no peer port. */
   readonly peers: PeerAddresses | undefined;
@@ -45,7 +45,7 @@ export interface Role {
   readonly isServer: boolean;
 }
 
-/** @throws SettingsError that names the setting of Consul which cannot be kept */
+/** @throws SettingsError that names the unsupported Consul setting */
 export function toKonsul(
   settings: Settings,
   { own, ...role }: Role & { readonly own: readonly OwnAddress[] },
@@ -60,7 +60,7 @@ export function toKonsul(
     peers,
     values: {
       ...Object.fromEntries(same),
-      // Consul listens on any address without asking, and so does this command.
+      // Consul binds to any address without a safety check, and so does this command.
       insecure: true,
       datacenter: datacenterOf(settings),
       "dns.domain": domainOf(settings),
@@ -80,13 +80,15 @@ export function toKonsul(
   };
 }
 
-/** Konsul answers for the domain "consul" as well, so that the other one of two may be the only one to name. */
+/** Konsul always serves the domain "consul", so only the other of the two domains needs to be configured. */
 function domainOf(settings: Settings): string | undefined {
   const domain = settings.text("domain");
   return domain === undefined || /^consul\.?$/i.test(domain) ? (settings.text("alt_domain") ?? domain) : domain;
 }
 
-/** Pages of other origins may use the API. Other headers would protect the pages that get them. @throws SettingsError */
+/**
+ * CORS headers are supported. Other headers may be security measures, so they are not ignored. @throws SettingsError
+ */
 function originsOf(settings: Settings): readonly string[] | undefined {
   const name = "http_config.response_headers.*";
   const headers = new Map(Object.entries(settings.map(name)).map(([header, value]) => [header.toLowerCase(), value]));
@@ -100,7 +102,7 @@ function originsOf(settings: Settings): readonly string[] | undefined {
 function accessOf(settings: Settings): Values {
   const first = ["acl.tokens.initial_management", "acl.tokens.master", "acl_master_token"];
   return {
-    // Before the group `acl` existed, the name of a data centre turned access control on.
+    // Before the `acl` block existed, `acl_datacenter` enabled ACLs.
     "acl.enabled": settings.truth("acl.enabled") ?? settings.text("acl_datacenter") !== undefined,
     "acl.default_policy": settings.text("acl.default_policy") ?? settings.text("acl_default_policy") ?? "allow",
     "acl.initial_management_token": first.map((name) => settings.text(name)).find((token) => token !== undefined),
@@ -121,7 +123,7 @@ function listeningOf(settings: Settings, own: readonly OwnAddress[]): Values {
     "dns.recursors": hostsIn(settings, "recursors", own),
     "dns.port": Math.max(0, settings.number("ports.dns") ?? DNS_PORT),
   };
-  // As in Consul, 0 is as good as -1.
+  // As in Consul, 0 disables a port, like -1.
   const [http, https] = [httpPort(settings), settings.number("ports.https") ?? -1];
   const tls = https > 0 ? apiTls(settings) : undefined;
   const plain = { host: hostsOf("addresses.http"), port: http };
@@ -133,7 +135,7 @@ function listeningOf(settings: Settings, own: readonly OwnAddress[]): Values {
   return { ...dns, ...tls, host: hostsOf("addresses.https"), port: https, ...both };
 }
 
-/** The peer port, and how the cluster begins. @throws SettingsError */
+/** The peer port and bootstrap settings. @throws SettingsError */
 function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly OwnAddress[]): Translated {
   const factor = settings.number("performance.raft_multiplier") ?? 0;
   if (factor < 0 || factor > 10) throw settings.wrong("performance.raft_multiplier", "must be from 1 to 10");

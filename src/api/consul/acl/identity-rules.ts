@@ -19,8 +19,8 @@ const TEMPLATES: ReadonlyMap<string, (name: string) => readonly string[]> = new 
 ]);
 
 /**
- * The rules that follow from the identities and templated policies in the body of a token. Those of other data centres
- * give no rights here. @throws ConsulError
+ * The rules implied by a token's identities and templated policies. Those scoped to other datacenters grant nothing.
+ * @throws ConsulError
  */
 export function identityRules(fields: Fields, datacenter: string): readonly string[] {
   const countsHere = (one: Fields): boolean => {

@@ -10,9 +10,7 @@ const RESOURCES: Readonly<Record<string, readonly AclResource[]>> = {
 };
 const READING: ReadonlySet<AclCapability> = new Set(["read", "list"]);
 
-/**
- * New rules of Consul as the native API shows them. They decide nothing: `hasNativeRight` does. @throws SyntaxError
- */
+/** Consul's rules as the native API displays them. Display only: `hasPermission` authorizes. @throws SyntaxError */
 export function toNativeRules(text: string): readonly AclRule[] {
   return parseRules(text, true).flatMap(({ resource, name, isPrefix, level }) =>
     (RESOURCES[resource] ?? []).flatMap((native): AclRule[] => {

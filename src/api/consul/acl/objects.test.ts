@@ -3,7 +3,7 @@ import { hashSecret } from "../../../app/index.ts";
 import { createKonsulFsm, encodeCommand, type Command } from "../../../fsm/index.ts";
 import { tokenFields, tokenWith } from "./objects.ts";
 
-test("a token shows its secret where that is kept, never a text that is none of it, and when it really ends", () => {
+test("a token shows its secret only if that is stored, and its real expiry time", () => {
   const fsm = createKonsulFsm();
   const apply = (command: Command) =>
     fsm.apply({ kind: "command", index: fsm.appliedIndex + 1, time: 0, data: encodeCommand(command) });

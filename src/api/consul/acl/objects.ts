@@ -26,7 +26,7 @@ const everything = (level: string): string =>
 
 export const READ_ONLY_RULES = everything("read");
 
-/** A hash that changes with the content, as Consul has it. */
+/** A content hash, like Consul's `Hash` field. */
 function hashOf(value: unknown): string {
   return new Bun.CryptoHasher("sha256").update(JSON.stringify(value)).digest("base64");
 }
@@ -60,13 +60,13 @@ export function policyNamed(acl: AclLook, name: string): Policy | undefined {
   return row === undefined ? BUILT_IN.find((one) => one.name === name) : policyOf(acl, name, row);
 }
 
-/** `look`: where its row is read. */
+/** `look`: the view from which the row is read. */
 export function policyWithId(acl: AclQueries, id: string, look: AclLook = acl): Policy | undefined {
   const name = policyNameOf(acl, id);
   return name === undefined ? BUILT_IN.find((one) => one.id === id) : policyNamed(look, name);
 }
 
-/** A policy that the native API made has no rules in Consul's words. */
+/** A policy created by the native API has no rules in Consul's syntax. */
 function policyOf(acl: AclLook, name: string, row: AclPolicyRow): Policy {
   const detail = policyDetail(acl, name) ?? { id: policyId(acl, name), rules: "", datacenters: [] };
   return policy({ name, ...detail }, row);
@@ -89,7 +89,7 @@ function policy(
   return { id, name, fields };
 }
 
-/** The accessor id in Consul's API, where the anonymous token has another one. */
+/** The accessor ID in Consul's API, where the anonymous token has a different one. */
 function accessorId(accessor: string): string {
   return accessor === ANONYMOUS ? ANONYMOUS_ID : accessor;
 }
@@ -120,13 +120,13 @@ export function tokenWith(acl: AclLook, accessor: string): TokenEntry | undefine
   return row === undefined ? undefined : [accessor, row];
 }
 
-/** Empty: only a hash is kept, as of native tokens. Servers of release 0.2.0 stored texts with some that are none. */
+/** Empty if only a hash is stored, as for native tokens. Release 0.2.0 stored a wrong secret with some tokens. */
 export function secretOf(row: AclTokenRow | undefined, detail: Pick<TokenDetail, "secret"> | undefined): string {
   const secret = detail?.secret ?? "";
   return hashSecret(secret) === row?.secretHash ? secret : "";
 }
 
-/** `showsSecret`: the caller may change access control. */
+/** `showsSecret`: the caller has `acl:write`. */
 export function tokenFields(acl: AclRows, [accessor, row]: TokenEntry, showsSecret: boolean): Json {
   const detail = tokenDetail(acl, accessor);
   const names = [...row.policies, ...(detail?.isReadOnly === true ? [READ_ONLY] : [])];
@@ -155,7 +155,7 @@ function linkOf(acl: AclRows, name: string): Json | undefined {
   return { ID: builtIn?.id ?? policyId(acl, name), Name: name };
 }
 
-/** A list that clients expect to be missing when it has no entries. */
+/** Clients expect an empty list to be omitted. */
 function ifAny(name: string, list: readonly unknown[] = []): Json {
   return list.length === 0 ? {} : { [name]: list };
 }

@@ -10,12 +10,12 @@ export function policyNameOf(acl: AclQueries, id: string): string | undefined {
   return known.nameOf(id);
 }
 
-/** Finds policies by their IDs, as the state knows them by name. A changed policy is looked at alone. */
+/** An index from policy ID to name, since the state is keyed by name. It is updated incrementally. */
 class PolicyIds {
   readonly #acl: AclQueries;
   readonly #nameOf = new Map<string, string>();
   readonly #idOf = new Map<string, string>();
-  /** Names of policies that may have another ID by now. */
+  /** Names of policies whose ID may have changed. */
   #changed: Set<string> | "all" = "all";
 
   constructor(acl: AclQueries) {
@@ -38,7 +38,7 @@ class PolicyIds {
 
   #lookAt(name: string): void {
     const before = this.#idOf.get(name);
-    // A renamed policy has taken its ID along.
+    // A renamed policy keeps its ID.
     if (before !== undefined && this.#nameOf.get(before) === name) this.#nameOf.delete(before);
     this.#idOf.delete(name);
     if (this.#acl.policy(name) === undefined) return;

@@ -4,7 +4,7 @@ import type { Answer } from "../answer.ts";
 import { readList, type Sees } from "../lists.ts";
 import type { Call } from "../route.ts";
 
-/** Answers a list of tokens or policies. */
+/** Serves a list of tokens or policies. */
 export async function readAcl(call: Call, rows: (acl: AclRows, sees: Sees) => Rows<unknown>): Promise<Answer> {
   return readList(call, {
     scope: { all: "acl" },

@@ -2,7 +2,7 @@ import { isObject } from "../../../base/index.ts";
 import { readTar } from "./tar.ts";
 import { STATE, zipped } from "./snapshot-archive.ts";
 
-/** What a snapshot says of itself. */
+/** A snapshot's metadata. */
 export interface ArchiveSummary {
   readonly id: string;
   readonly index: number;
@@ -13,8 +13,8 @@ export interface ArchiveSummary {
 }
 
 /**
- * Reads a snapshot through, and checks it by its own sums. `onState` must read the whole state. @throws RangeError, or
- * another error, if it is damaged
+ * Reads a whole snapshot and verifies its checksums. `onState` must consume the whole state. @throws RangeError, or
+ * another error, if it is corrupt
  */
 export async function readArchive(
   archive: ReadableStream<Uint8Array>,

@@ -16,7 +16,7 @@ export interface SnapshotSummary {
   readonly timeSeconds: number;
 }
 
-/** A backup in the outer form of Consul's snapshots: a gzipped tar with `meta.json`, `state.bin` and `SHA256SUMS`. */
+/** Wraps a backup in Consul's snapshot format: a gzipped tar with `meta.json`, `state.bin` and `SHA256SUMS`. */
 export function toSnapshotArchive(
   backup: ReadableStream<Uint8Array>,
   { index, term, timeSeconds }: SnapshotSummary,
@@ -48,8 +48,8 @@ export function toSnapshotArchive(
 }
 
 /**
- * Reads the backup out of an archive. The restore checks the backup before it replaces anything. If the bytes are no
- * archive, `onDamage` gets the reason, and the stream breaks off as if its client had gone away.
+ * Extracts the backup from an archive; the restore verifies it before replacing anything. If the archive is invalid,
+ * `onDamage` gets the reason, and the stream aborts as if the client had disconnected.
  */
 export function fromSnapshotArchive(
   archive: ReadableStream<Uint8Array>,
@@ -67,7 +67,7 @@ export function fromSnapshotArchive(
   return byteStream(state());
 }
 
-/** The types of the runtime know no bytes that share memory, and streams of bytes have none. */
+/** Copies each chunk, because the runtime's types reject buffers that could be shared memory. */
 export function zipped(
   stream: ReadableStream<Uint8Array>,
   transform: CompressionStream | DecompressionStream,

@@ -1,8 +1,8 @@
 import { utf8 } from "../../../base/index.ts";
 
-/** Header and size of the padding of a tar archive. */
+/** The size of a tar header, and the unit of padding. */
 const BLOCK = 512;
-/** Places and sizes of the fields that are written or read. */
+/** Offsets and sizes of the header fields in use. */
 const FIELDS = { name: [0, 100], mode: [100, 8], size: [124, 12], time: [136, 12], sum: [148, 8] } as const;
 const KIND_AT = 156;
 const MAGIC_AT = 257;
@@ -12,7 +12,7 @@ export interface TarFile {
   readonly bytes: Uint8Array;
 }
 
-/** A file in the form of a tar archive. */
+/** Encodes one file as a tar entry. */
 export function tarEntry({ name, bytes }: TarFile, timeSeconds: number): Uint8Array {
   const entry = new Uint8Array(BLOCK + Math.ceil(bytes.length / BLOCK) * BLOCK);
   const put = (at: number, text: string): void => entry.set(utf8(text), at);
@@ -41,7 +41,7 @@ export interface TarPart {
   readonly bytes: Uint8Array;
 }
 
-/** Reads the files of an archive in pieces, as they arrive. @throws RangeError if the bytes are no archive */
+/** Streams the files of an archive in chunks. @throws RangeError if the input is not a tar archive */
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarPart> {
   let held: Uint8Array = new Uint8Array(0);
   let name = "";
@@ -64,13 +64,13 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
       padding = (BLOCK - (left % BLOCK)) % BLOCK;
     }
   }
-  if (left > 0 || held.length > 0) throw new RangeError("the archive is cut short");
+  if (left > 0 || held.length > 0) throw new RangeError("the archive is truncated");
 }
 
 function sizeOf(header: Uint8Array): number {
   const text = fieldOf(header, "size").trim();
   if (new TextDecoder().decode(header.subarray(MAGIC_AT, MAGIC_AT + 5)) !== "ustar" || !/^[0-7]+$/.test(text)) {
-    throw new RangeError("it is no tar archive");
+    throw new RangeError("it is not a tar archive");
   }
   return Number.parseInt(text, 8);
 }

@@ -27,7 +27,7 @@ export function parseExpression(text: string): Expression {
 const DEPTH_MAX = 100;
 
 interface Operand {
-  /** The value of a quoted text, a number, or a word without quotes. */
+  /** A quoted string, a number, or a bare word. */
   readonly value: string;
   /** Undefined: it can only be a value. */
   readonly selector: readonly string[] | undefined;

@@ -3,7 +3,10 @@ import type { Call } from "../route.ts";
 import { compileFilter, InvalidFilter, type Filter } from "./filter.ts";
 import type { Shape } from "./shape.ts";
 
-/** What `?filter=` wants; every row without it. A filter is never ignored. @throws ConsulError if it cannot be parsed */
+/**
+ * The predicate for `?filter=`; without one, every row matches. A filter is never ignored. @throws ConsulError if it
+ * cannot be parsed
+ */
 export function filterOf({ query }: Call, shape: Shape): Filter {
   const text = query.text("filter");
   if (text === undefined) return () => true;

@@ -33,7 +33,7 @@ const ROW = {
   ],
 };
 
-test("what clients send is understood", () => {
+test("the filters that clients send are supported", () => {
   for (const [filter, isWanted] of [
     ["Node.Node == n1 or Node.Node == baz", true],
     ["Node.Address == `10.0.0.1`", true],
@@ -57,7 +57,7 @@ test("what clients send is understood", () => {
   }
 });
 
-test("a key that a map lacks is no error", () => {
+test("a missing map key is not an error", () => {
   for (const [filter, isWanted] of [
     ["Node.Meta.none == a", false],
     ["Node.Meta.none != a", true],
@@ -75,7 +75,7 @@ test("a key that a map lacks is no error", () => {
   }
 });
 
-test("a selector through a list is true if one element fits, and false without elements", () => {
+test("a selector through a list is true if one element matches, and false without elements", () => {
   const isBad = compileFilter("Checks.Status != passing", SHAPE);
   expect([isBad(ROW), isBad({ ...ROW, Checks: [] }), isBad({ ...ROW, Checks: ROW.Checks.slice(0, 1) })]).toEqual([
     true,
@@ -85,7 +85,7 @@ test("a selector through a list is true if one element fits, and false without e
   expect(compileFilter("Checks is empty", SHAPE)({ Checks: [] })).toBe(true);
 });
 
-test("a filter that is not understood, or does not fit the rows, is refused", () => {
+test("a filter that is invalid, or names unknown fields, is rejected", () => {
   for (const filter of [
     "",
     "Node.Node",
@@ -116,7 +116,7 @@ type Tree =
   | { readonly kind: "not"; readonly inner: Tree }
   | { readonly kind: "is"; readonly name: string; readonly value: string };
 
-test("expressions bind as the grammar says (seed 3)", () => {
+test("operator precedence follows the grammar (seed 3)", () => {
   const prng = createPrng(3);
   const shape = object({ a: text, b: text });
   for (let round = 0; round < 2000; round += 1) {

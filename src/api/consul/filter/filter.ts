@@ -3,15 +3,15 @@ import { parseExpression, type Expression, type Match } from "./expression.ts";
 import { Pattern } from "./pattern.ts";
 import type { Shape } from "./shape.ts";
 
-/** Whether a row of an answer is wanted. */
+/** Whether a row matches. */
 export type Filter = (row: unknown) => boolean;
 
-/** A filter that is not understood, or does not fit the rows. */
+/** A filter that has a syntax error, or does not suit the fields of the rows. */
 export class InvalidFilter extends Error {
   override readonly name = "InvalidFilter";
 }
 
-/** The filter that an expression means for rows of this shape. @throws InvalidFilter */
+/** Compiles a filter expression for rows of this shape. @throws InvalidFilter */
 export function compileFilter(text: string, shape: Shape): Filter {
   try {
     return compile(parseExpression(text), shape);
@@ -78,7 +78,7 @@ function fieldOf(fields: Readonly<Record<string, Shape>>, name: string): Shape |
 
 interface End {
   readonly shape: Shape;
-  /** The value of a user's map, which may lack it. */
+  /** A value in a user-defined map, whose key may be missing. */
   readonly isOfMap: boolean;
   readonly name: string;
 }
@@ -111,14 +111,14 @@ function testOf({ operator, value }: Match, { shape, isOfMap, name }: End): Test
 function meets(value: unknown, steps: readonly Step[], match: Match, test: Test): boolean {
   const [step, ...rest] = steps;
   if (step === undefined) return test(value) !== match.isNegated;
-  // One element that fits is enough, for negated operators as well.
+  // One matching element is enough, also for negated operators.
   if (step.kind === "each") return Array.isArray(value) && value.some((one) => meets(one, rest, match, test));
   const isThere = isObject(value) && Object.hasOwn(value, step.name);
   if (step.kind === "key" && !isThere) return isMetWithoutKey(match);
   return meets(isThere ? value[step.name] : undefined, rest, match, test);
 }
 
-/** A key that a user's map lacks is no error. */
+/** A missing key in a user-defined map is not an error. */
 function isMetWithoutKey({ operator, isNegated }: Match): boolean {
   if (operator === "matches") return true;
   return operator === "is-empty" ? !isNegated : isNegated;

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { createPrng, type Prng } from "../../../base/index.ts";
 import { Pattern } from "./pattern.ts";
 
-test("Pattern finds what the engine's own expressions find (seed 12)", () => {
+test("Pattern matches what the runtime's RegExp matches (seed 12)", () => {
   const prng = createPrng(12);
   const wrong: (readonly [string, string])[] = [];
   for (let round = 0; round < 3000; round += 1) {
@@ -24,14 +24,14 @@ function randomPattern(prng: Prng, depth: number): string {
   return `(?:${part()})${prng.pick(["*", "+", "?", "{2}", "{1,2}", "{0,}", "*?"])}`;
 }
 
-test("Pattern takes no longer for expressions that others go back and forth in", () => {
+test("Pattern does not backtrack catastrophically", () => {
   expect(new Pattern("(a*)*(a|a)+$").isIn(`${"a".repeat(5000)}b`)).toBe(false);
   expect(() => new Pattern("((a{1000}){1000}){1000}")).toThrow("invalid repeat count: `{1000}`");
   expect(() => new Pattern("(((){1000}){1000}){1000}")).toThrow("expression too large");
   expect(() => new Pattern(`${"(".repeat(5000)}${")".repeat(5000)}`)).toThrow("expression nests too deeply");
 });
 
-test("Pattern knows the syntax of RE2", () => {
+test("Pattern supports RE2 syntax", () => {
   for (const [pattern, text, isFound] of [
     ["(?i)WEB", "a web b", true],
     ["(?i:W)eb", "WEB", false],

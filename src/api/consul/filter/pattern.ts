@@ -1,7 +1,7 @@
 import { messageOf } from "../../../base/index.ts";
 import { RE2JS } from "re2js";
 
-/** Regular expressions in RE2's syntax, which take time in proportion to text and pattern: no client can stop the server by one. */
+/** An RE2 regular expression. Matching takes linear time, so a client cannot stall the server with one. */
 export class Pattern {
   readonly #expression: RE2JS;
 
@@ -14,7 +14,7 @@ export class Pattern {
     }
   }
 
-  /** Whether the expression fits anywhere in the text. */
+  /** Whether the expression matches anywhere in the text. */
   isIn(text: string): boolean {
     return this.#expression.test(text);
   }

@@ -1,7 +1,7 @@
 /** The types of a row's fields. They decide which selectors a filter may use, and how values are compared. */
 export type Shape =
   | { readonly kind: "text" | "number" | "truth" | "texts" }
-  /** A user's map, which may have any keys. */
+  /** A user-defined map with arbitrary keys. */
   | { readonly kind: "map"; readonly of: Shape }
   | { readonly kind: "object"; readonly fields: Readonly<Record<string, Shape>> }
   /** A selector goes through the list to its elements. */

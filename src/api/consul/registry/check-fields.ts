@@ -4,11 +4,11 @@ import type { Fields } from "../fields.ts";
 
 const COUNT_MAX = 65_535;
 
-/** The fields with which a check is shown. Clients send them back. */
+/** The fields of a check in responses. Clients send them back. */
 export const SHOWN_FIELDS = `Node CheckID Name Notes Status Output ServiceID ServiceName ServiceTags Type Interval Timeout
   ExposedPort PeerName Definition`;
 
-/** All fields of a check that a server runs. Those of another kind of check have no effect, as in Consul. */
+/** All fields of a check that an agent runs. Those of another check type have no effect, as in Consul. */
 const FIELDS = `${SHOWN_FIELDS} ID Token TTL DeregisterCriticalServiceAfter OutputMaxSize
   SuccessBeforePassing FailuresBeforeWarning FailuresBeforeCritical
   HTTP Header Method Body DisableRedirects TCP TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS
@@ -22,7 +22,7 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
   ["ProxyGRPC", "ProxyGRPC is not supported"],
 ]);
 
-/** @throws ConsulError if the check would be run otherwise than asked */
+/** @throws ConsulError if the check could not be run as specified */
 export function refuseUnknown(fields: Fields): void {
   for (const [field, refusal] of UNSUPPORTED) if (fields.isSet(field)) throw invalid(refusal);
   fields.refuseOthers(`${FIELDS} ${[...UNSUPPORTED.keys()].join(" ")}`);
@@ -33,13 +33,13 @@ export function msOf(fields: Fields, name: string): number {
   const nanoseconds = fields.duration(name) ?? 0;
   const value = fields.value(name);
   if (nanoseconds < 0) throw invalid(`${name} must not be negative`);
-  // Consul's API takes a number for nanoseconds. Nobody means so few of them.
+  // In Consul's API a number is nanoseconds, so a value this small is a mistake.
   if (typeof value === "number" && nanoseconds > 0 && nanoseconds < NANOSECONDS_PER_MS)
     throw invalid(`${name} is ${value} nanoseconds: write "${value}s" for seconds`);
   return Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
 }
 
-/** Reads a number from 0 on; 0 if it is missing. @throws ConsulError */
+/** Reads a non-negative integer; 0 if it is missing. @throws ConsulError */
 export function countOf(fields: Fields, name: string, countMax = COUNT_MAX): number {
   const count = fields.number(name);
   if (count < 0 || count > countMax) throw invalid(`${name} must be from 0 to ${countMax}`);

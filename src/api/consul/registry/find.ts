@@ -4,7 +4,7 @@ import { ConsulError } from "../consul-error.ts";
 import { prepare } from "../reads.ts";
 import type { Call } from "../route.ts";
 
-/** The nodes that may have the id: first the node of the asked server, then the nodes of the other servers. */
+/** The nodes to search for an ID: this agent's node first, then those of the servers. */
 function* places(call: Call): IterableIterator<string> {
   const { context } = call;
   yield localNode(context, call);
@@ -12,14 +12,14 @@ function* places(call: Call): IterableIterator<string> {
     if (node.name !== localNode(context, call)) yield node.name;
 }
 
-/** A service by its id, whichever server it was registered at: any server renews, changes and removes it. */
+/** Finds a service by ID, whichever server it was registered at: any server can renew, update and deregister it. */
 export function findInstance(call: Call, id: string): PlacedInstance | undefined {
   const { registry } = call.context.replica.fsm;
   for (const node of places(call)) {
     const found = registry.instanceOn(node, id);
     if (found !== undefined) return found;
   }
-  // Instances of the native API are on nodes that are named like their address.
+  // Instances of the native API are on nodes named after their address.
   const native = registry.instance(id, id);
   return native?.instance.id === id ? native : undefined;
 }
@@ -51,7 +51,7 @@ export function checkNamed(call: Call, id = call.name): CheckRow {
   );
 }
 
-/** A service of the asked server's own node by its id: in Consul, the routes below `agent/` show this machine alone. */
+/** Finds a service on this agent's node only, as Consul's `agent/` routes do. */
 export function ownInstance(call: Call): PlacedInstance | undefined {
   const { context, name } = call;
   const found = context.replica.fsm.registry.instanceOn(localNode(context, call), name);
@@ -59,8 +59,8 @@ export function ownInstance(call: Call): PlacedInstance | undefined {
 }
 
 /**
- * Looks for a row. If a follower does not find it, it first catches up with the leader and looks again, because another
- * server may have just registered it. @throws ConsulError
+ * Looks up a row. A follower that does not find it catches up with the leader and retries, because another server may
+ * have just registered it. @throws ConsulError
  */
 export async function findOrCatchUp<T>(call: Call, find: () => T): Promise<T> {
   const { replica } = call.context;

@@ -41,7 +41,7 @@ function typeOf(definition: Fields | undefined): string {
 
 const DURATIONS: ReadonlySet<string> = new Set(["interval", "timeout", "deregistercriticalserviceafter"]);
 
-/** Times come back as Go writes them; unset ones are missing, as typed clients take no empty text for a time. */
+/** Durations are returned in Go's format. Unset ones are omitted, because typed clients reject an empty string. */
 function shownDefinition(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return {};
   const shown: Record<string, unknown> = {};

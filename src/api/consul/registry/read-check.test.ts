@@ -30,9 +30,9 @@ describe("a check of Consul's API", () => {
     [{ HTTP: "http://a/", Interval: "1s", Header: { a: ["1\r\nb: 2"] } }, "Header"],
     [{ HTTP: "http://a/", Interval: "1s", Header: { a: [1] } }, "Header"],
     [{ HTTP: "http://a/", Interval: "1s", DisableRedirects: "yes" }, "DisableRedirects"],
-  ])("%j is refused by name", (check, why) => expect(() => read(check)).toThrow(why));
+  ])("%j is rejected by name", (check, why) => expect(() => read(check)).toThrow(why));
 
-  test("is kept as it is asked for", () => {
+  test("is stored as specified", () => {
     const http = { http: "http://a/", interval: 5e9, timeout: "100ms", header: { Host: ["shop"] }, method: "head" };
     expect(read({ ...http, body: "x", disable_redirects: true, output_max_size: 1e6 }).definition).toMatchObject({
       kind: "http",
@@ -42,7 +42,7 @@ describe("a check of Consul's API", () => {
       method: "head",
       body: "x",
       followsRedirects: false,
-      // The most that the registry keeps.
+      // The most that the registry stores.
       outputBytesMax: 65_000,
     });
     const counts = { SuccessBeforePassing: 2, FailuresBeforeWarning: 1, FailuresBeforeCritical: 3 };

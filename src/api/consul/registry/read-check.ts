@@ -9,16 +9,16 @@ const INTERVAL_MS_MIN = 1000;
 const DEREGISTER_MS_MIN = 60_000;
 const TTL_MS_MIN = 1000;
 const OUTPUT_BYTES = 4096;
-/** A row of the registry holds little more. */
+/** A registry row holds little more. */
 const OUTPUT_BYTES_MAX = 65_000;
 const STATUSES = ["passing", "warning", "critical"] as const;
 
-/** What HTTP takes for a method and for the name of a header. */
+/** The syntax of an HTTP method or header name. */
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 
 type Status = (typeof STATUSES)[number];
 
-/** The field that makes the kind, and how it is called. */
+/** The field that selects each check type, the internal kind, and Consul's `Type`. */
 const KINDS: readonly (readonly [field: string, kind: CheckKind, type: string])[] = [
   ["TTL", "ttl", "ttl"],
   ["HTTP", "http", "http"],
@@ -42,14 +42,14 @@ export function statusOf(fields: Fields, name = "Status"): Status | undefined {
   return status;
 }
 
-/** Id, name and service of a check if its own fields do not set them. */
+/** Defaults for a check's ID, name and service. */
 export interface CheckPlace {
   readonly id: string;
   readonly name: string;
   readonly serviceId: string;
 }
 
-/** Reads a check that a server runs, or whose owner reports its status. @throws ConsulError */
+/** Reads a check that an agent runs, or a TTL check. @throws ConsulError */
 export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckPlace): CheckInput {
   refuseUnknown(fields);
   const [kind, type, target] = readKind(fields);
@@ -89,7 +89,7 @@ function readKind(fields: Fields): readonly [CheckKind, type: string, target: st
   const found = kinds[0];
   if (found === undefined) throw invalid("one of TTL, HTTP, TCP, UDP, GRPC, H2PING, Args and AliasService is needed");
   const [field, kind, type] = found;
-  if (new Set(kinds.map(([, one]) => one)).size > 1) throw invalid("it is of several kinds at once");
+  if (new Set(kinds.map(([, one]) => one)).size > 1) throw invalid("it has the fields of more than one check type");
   if (kind === "script" || kind === "ttl") return [kind, type, ""];
   return [kind, type, fields.text(kind === "alias" ? "AliasService" : field)];
 }
@@ -145,7 +145,7 @@ function usesTls(fields: Fields, kind: CheckKind): boolean {
   return kind === "h2ping" && (!fields.has("H2PingUseTLS") || fields.truth("H2PingUseTLS"));
 }
 
-/** A value may stand alone. Each must be one that a request can carry. */
+/** A single value needs no list. Each must be a valid header value. */
 function headersOf(fields: Fields): CheckDefinition["headers"] {
   const value = fields.value("Header") ?? {};
   if (typeof value !== "object" || value === null || Array.isArray(value))

@@ -4,10 +4,7 @@ import { Fields } from "../fields.ts";
 import { readAgentCheck } from "./read-check.ts";
 import { readServices } from "./read-service.ts";
 
-/**
- * The commands that register a service or check on this node as clients describe it to an agent. A text: why every agent
- * would refuse it.
- */
+/** The commands that register an agent service or check definition on this node, or the reason why it is invalid. */
 export function readDeclaration(
   kind: "service" | "check",
   definition: object,
@@ -30,7 +27,7 @@ export function readDeclaration(
   }
 }
 
-/** Why every agent would refuse to register this service or check; undefined: its settings decide. */
+/** Why this service or check definition is invalid on any agent; undefined: it depends on the agent's configuration. */
 export function registrationProblem(kind: "service" | "check", definition: object): string | undefined {
   const read = readDeclaration(kind, definition, "");
   return typeof read === "string" ? read : undefined;

@@ -13,13 +13,13 @@ export type Fields = Readonly<Record<string, unknown>>;
 export interface RegistryList<Row> {
   /** The fields that `?filter=` may name. */
   readonly shape: Shape;
-  /** The rows that may belong to the list, one after the other. */
+  /** The candidate rows, lazily. */
   readonly find: (moment: RegistryMoment) => Iterable<Row>;
-  /** Undefined: the caller does not see the row, or does not ask for it. */
+  /** Undefined: the row is denied by ACLs, or does not match the query. */
   readonly show: (row: Row, moment: RegistryMoment) => Fields | undefined;
 }
 
-/** Answers a list of the registry. */
+/** Serves a list of registry rows. */
 export async function readRegistry<Row>(
   call: Call,
   scope: RegistryScope,
@@ -30,7 +30,7 @@ export async function readRegistry<Row>(
   return readList(call, { scope, text });
 }
 
-/** Answers a list of the asked server's own rows, as an object by the field `id`. */
+/** Serves this agent's own rows, as an object keyed by the field `id`. */
 export async function localRegistry<Row>(
   call: Call,
   list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
@@ -41,12 +41,12 @@ export async function localRegistry<Row>(
   return localList(call, { scope: registryScope.everything, text });
 }
 
-/** The rows with the names that they have in an object. */
+/** Pairs each row with its key. */
 export function* by(id: string, rows: Rows<Fields>): Rows<readonly [string, Fields]> {
   for (const row of rows) yield row === undefined ? undefined : [String(row[id]), row];
 }
 
-/** The rows of a list that the caller sees and asks for, also by `?filter=`. */
+/** The rows that pass ACLs, the query parameters and `?filter=`. */
 export function* registryRows<Row>(
   call: Call,
   moment: RegistryMoment,
@@ -59,7 +59,7 @@ export function* registryRows<Row>(
   }
 }
 
-/** The moment is that of the first step. */
+/** The snapshot is taken in the first step. */
 export function* atMoment(
   { context }: Call,
   text: (moment: RegistryMoment) => Texts<ListMetadata>,

@@ -14,7 +14,7 @@ import { readAgentCheck } from "./read-check.ts";
 const META_PAIRS_MAX = 64;
 const META_KEY = /^(?!consul-)[A-Za-z0-9_-]{1,128}$/;
 const META_VALUE_MAX = 512;
-/** Kept whole and given back, as Konsul does not interpret them. */
+/** Stored and returned unchanged; Konsul does not interpret them. */
 const EXTRA = ["Kind", "Proxy", "Connect", "Ports", "SocketPath", "Locality"] as const;
 
 const FIELDS = `${EXTRA.join(" ")} ID Address Port Tags Meta TaggedAddresses Weights EnableTagOverride
@@ -49,7 +49,7 @@ function weightsOf(fields: Fields): InstanceInput["weights"] {
   return isUnset ? { passing: 1, warning: 1 } : { passing: Math.max(1, passing), warning };
 }
 
-/** `family`: 4 or 6 if the agent also adds the address under its IP version; else 0. */
+/** `family`: 4 or 6 to add the `lan_ipv*` and `wan_ipv*` tagged addresses, as an agent does; otherwise 0. */
 function addressesOf(
   fields: Fields,
   family: number,
@@ -78,13 +78,13 @@ function extraText(fields: Fields): string {
   return Object.keys(extra).length === 0 ? "" : JSON.stringify(extra);
 }
 
-/** Paths of this API have the id, those of the native one the name. @throws ConsulError */
+/** The ID appears in this API's URL paths, and the name in the native API's. @throws ConsulError */
 export function refuseFolders({ id, service }: Pick<InstanceInput, "id" | "service">): void {
   if (isFolderName(id) || isFolderName(service))
-    throw badRequest('Invalid service name or ID: "." and ".." are folders in a path');
+    throw badRequest('Invalid service name or ID: "." and ".." cannot be used in a URL path');
 }
 
-/** A service as clients describe it to an agent or to the catalog. @throws ConsulError */
+/** Reads the service of an agent or catalog registration. @throws ConsulError */
 export function readInstance(fields: Fields, origin: "agent" | "catalog"): InstanceInput {
   const isAgent = origin === "agent";
   fields.refuseOthers(`${FIELDS} ${isAgent ? "Name Token Check Checks" : "Service LocallyRegisteredAsSidecar"}`);
@@ -116,7 +116,7 @@ export interface ReadService {
   readonly checks: readonly CheckInput[];
 }
 
-/** A service that is registered at an agent, and the proxy that is registered beside it, if any. @throws ConsulError */
+/** Reads an agent service, and its sidecar proxy if it has one. @throws ConsulError */
 export function readServices(fields: Fields): readonly ReadService[] {
   const service = readInstance(fields, "agent");
   const own = { service, checks: readServiceChecks(fields, service) };
@@ -145,7 +145,7 @@ function readServiceChecks(fields: Fields, { id, service }: InstanceInput): read
   );
 }
 
-/** A node as the catalog's clients describe it. @throws ConsulError */
+/** Reads the node of a catalog registration. @throws ConsulError */
 export function readNode(fields: Fields, metaField: "Meta" | "NodeMeta"): NodeInput {
   return {
     name: fields.text("Node"),

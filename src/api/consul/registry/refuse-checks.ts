@@ -2,7 +2,7 @@ import type { CheckInput } from "../../../fsm/index.ts";
 import { badRequest } from "../consul-error.ts";
 import type { Call } from "../route.ts";
 
-/** A check that no server would run is refused at once, with the setting that it needs. @throws ConsulError */
+/** Rejects a check that no agent would run, and names the setting that it needs. @throws ConsulError */
 export function refuseChecks({ context }: Call, checks: readonly CheckInput[]): void {
   for (const { definition } of checks) {
     const refusal = context.refuseDefinition(definition);

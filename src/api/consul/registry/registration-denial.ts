@@ -3,7 +3,7 @@ import type { RegistryRegister } from "../../../fsm/index.ts";
 import { Access } from "../access.ts";
 import { rightsOnRows } from "./write-rights.ts";
 
-/** Why the owner of this token may not register these services and checks; undefined: it may. */
+/** Why this token may not register these services and checks; undefined: it may. */
 export async function registrationDenial(
   context: CallerContext,
   secret: string,

@@ -3,7 +3,7 @@ import type { CheckRow, InstanceRow, LocatedInstance, NodeRow, OutputGate } from
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Fields that Konsul does not interpret, as they came. */
+/** The fields that Konsul stores without interpreting them. */
 function extraOf({ extra }: { readonly extra: string }): Json {
   if (extra === "") return {};
   const parsed: unknown = JSON.parse(extra);
@@ -58,7 +58,7 @@ export function agentServiceFields(instance: InstanceRow, datacenter: string, ga
   return { ...commonFields(instance, gate), Datacenter: datacenter, ...extra };
 }
 
-/** A service inside of a node, of `health/service`, and in the results of transactions. */
+/** A service as it appears in a node, in `health/service` and in transaction results. */
 export function serviceFields(instance: InstanceRow, gate: OutputGate): Json {
   return {
     ...commonFields(instance, gate),

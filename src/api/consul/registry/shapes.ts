@@ -1,6 +1,6 @@
 import { list, map, number, object, text, textMap, texts, truth } from "../filter/shape.ts";
 
-/** Which selectors `?filter=` may have, for each kind of row. */
+/** The selectors that `?filter=` accepts for each kind of row. */
 const weights = object({ Passing: number, Warning: number });
 const tagged = map(object({ Address: text, Port: number }));
 

@@ -3,7 +3,7 @@ import type { CheckRow, LocatedInstance } from "../../../fsm/index.ts";
 import type { Sees } from "../lists.ts";
 import type { Call } from "../route.ts";
 
-/** Whether the caller asks for an instance: by `tag` and `node-meta`, which may both be repeated. */
+/** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
 export function asksFor(call: Call): (placed: LocatedInstance) => boolean {
   const tags = call.query.all("tag").filter((tag) => tag !== "");
   const hasMeta = withNodeMeta(call);
@@ -12,7 +12,7 @@ export function asksFor(call: Call): (placed: LocatedInstance) => boolean {
   return ({ instance, node }) => !isElsewhere && tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
 }
 
-/** An instance is seen with its node. */
+/** Reading an instance needs permission for both its service and its node. */
 export function seesInstance(sees: Sees, { instance, node }: LocatedInstance): boolean {
   return (
     sees({ resource: "service", level: "read", name: instance.service }) &&
@@ -20,7 +20,7 @@ export function seesInstance(sees: Sees, { instance, node }: LocatedInstance): b
   );
 }
 
-/** The right for a check: it belongs to its service, or without one to its node. */
+/** The permission for a check: that of its service, or of its node if it has none. */
 export function checkRight(
   { service, node }: Pick<CheckRow, "service" | "node">,
   level: ConsulPermission["level"],
@@ -28,7 +28,7 @@ export function checkRight(
   return service === "" ? { resource: "node", level, name: node } : serviceRight({ service }, level);
 }
 
-/** The right for the service of an instance or check that a request names by its id. */
+/** The permission for the service of an instance or check that a request names by ID. */
 export function serviceRight(
   { service }: { readonly service: string },
   level: ConsulPermission["level"],

@@ -2,7 +2,7 @@ import type { ConsulPermission } from "../../../acl/index.ts";
 import type { NodeInput, RegistryQueries, RegistryRegister } from "../../../fsm/index.ts";
 import { checkRight } from "./visible.ts";
 
-/** The rights that a registration needs. As in Consul, a node that stays as it is needs no right. */
+/** The permissions that a registration needs. As in Consul, an unchanged node needs none. */
 export function rightsToRegister(registry: RegistryQueries, command: RegistryRegister): readonly ConsulPermission[] {
   const { node, skipNodeUpdate } = command;
   return [
@@ -27,7 +27,7 @@ export function rightsOnRows(
   ];
 }
 
-/** A service on a node; one of another name that has the id gives way to it. */
+/** Registering a service also needs permission for the service that currently has its ID. */
 export function rightsOnService(
   registry: RegistryQueries,
   node: string,
@@ -44,8 +44,8 @@ export function rightsOnService(
 }
 
 /**
- * A check that is put on a node or a service; the present owner of its id loses it. `serviceName` counts where the
- * service is new.
+ * Registering a check also needs permission for the current owner of its ID. `serviceName` is used if the service is
+ * new.
  */
 export function rightsOnCheck(
   registry: RegistryQueries,

@@ -26,7 +26,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "acl/policy",
     needs: ["acl", "write"],
-    summary: "Makes a policy",
+    summary: "Creates a policy",
     body: { json: POLICY },
     answer: async (call) => putPolicy(call, undefined),
   },
@@ -50,7 +50,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "acl/policy/{id}",
     needs: ["acl", "write"],
-    summary: "Changes a policy",
+    summary: "Updates a policy",
     body: { json: POLICY },
     answer: async (call) => putPolicy(call, call.name),
   },
@@ -105,7 +105,7 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
   const datacenters = fields.texts("Datacenters");
   if (datacenters.length > 0 && !datacenters.includes(call.context.datacenter))
     throw serverError(
-      `Invalid Policy: it would count in other data centres alone, and there is only ${call.context.datacenter}`,
+      `Invalid Policy: it applies only to other datacenters, and the only one is ${call.context.datacenter}`,
     );
   const rules = fields.text("Rules");
   const detail = { id: id ?? crypto.randomUUID(), rules, datacenters };
@@ -123,13 +123,13 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
 }
 
 interface Named {
-  /** Undefined: the policy is a new one. */
+  /** Undefined: the policy is new. */
   readonly id: string | undefined;
   readonly before: string | undefined;
   readonly given: string;
 }
 
-/** The name that the policy gets. @throws ConsulError */
+/** The policy's name after the write. @throws ConsulError */
 function newName(look: AclLook, { id, before, given }: Named): string {
   if (id !== undefined && before === undefined)
     throw new ConsulError(404, "Cannot find policy to update: ACL not found");

@@ -27,15 +27,15 @@ import type { Call, Route } from "../route.ts";
 import { edit, write } from "../writes.ts";
 
 const TOKEN =
-  "Description, Policies, ServiceIdentities, NodeIdentities, TemplatedPolicies and ExpirationTTL, as far as wanted";
+  "Description, Policies, ServiceIdentities, NodeIdentities, TemplatedPolicies and ExpirationTTL, all optional";
 
 export const TOKEN_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "acl/bootstrap",
     needs: "nothing",
-    summary: "Makes the first token, which may do everything",
-    body: { json: "BootstrapSecret, if the secret is to be this one" },
+    summary: "Creates the bootstrap token, which has all permissions",
+    body: { json: "BootstrapSecret, optional" },
     answer: bootstrap,
   },
   {
@@ -54,7 +54,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "acl/token",
     needs: ["acl", "write"],
-    summary: "Makes a token",
+    summary: "Creates a token",
     body: { json: TOKEN },
     answer: async (call) => putToken(call, undefined),
   },
@@ -70,22 +70,22 @@ export const TOKEN_ROUTES: readonly Route[] = [
     path: "acl/token/{accessor}",
     needs: ["acl", "read"],
     summary: "A token by its accessor ID",
-    query: { ...READ, expanded: "with the whole policies" },
+    query: { ...READ, expanded: "includes the full policies" },
     answer: oneToken,
   },
   {
     method: "PUT",
     path: "acl/token/{accessor}/clone",
     needs: ["acl", "write"],
-    summary: "A new token with the same links",
-    body: { json: "Description, if it is to be another one" },
+    summary: "Clones a token",
+    body: { json: "Description, optional" },
     answer: cloneToken,
   },
   {
     method: "PUT",
     path: "acl/token/{accessor}",
     needs: ["acl", "write"],
-    summary: "Changes a token",
+    summary: "Updates a token",
     body: { json: TOKEN },
     answer: async (call) => putToken(call, accessorOf(call.name)),
   },
@@ -182,7 +182,7 @@ function oneToken(call: Call): Answer | Promise<Answer> {
 function ownToken(call: Call): Answer {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
-  // Only a hash is kept of the secrets of native tokens, but the caller has just shown this one.
+  // Native tokens store only a hash of the secret, but the caller has just presented it.
   const secret = call.caller.secret === undefined ? {} : { SecretID: call.caller.secret };
   return json(
     { ...tokenAnswer(call, accessor), ...secret },
@@ -192,7 +192,7 @@ function ownToken(call: Call): Answer {
   );
 }
 
-/** The names of the policies that a body links, by ID or name. @throws ConsulError */
+/** The policies that a body links to by ID or name. @throws ConsulError */
 function linksOf(acl: AclQueries, look: AclLook, fields: Fields): readonly Policy[] {
   const role = fields.objects("Roles")[0];
   if (role !== undefined) throw serverError(`No such ACL role with name "${role.text("Name") || role.text("ID")}"`);

@@ -8,7 +8,7 @@ import { TOKEN_ROUTES } from "./acl-tokens.ts";
 
 const NEVER = "0001-01-01T00:00:00Z";
 
-/** The answers about features that are left out: clients look at them in passing, and go on when they are empty. */
+/** Responses for unsupported features. Clients query them incidentally, and continue if they are empty. */
 const LEFT_OUT: Readonly<Record<string, unknown>> = {
   "acl/roles": [],
   "acl/auth-methods": [],
@@ -29,12 +29,12 @@ const LEFT_OUT_ROUTES = Object.entries(LEFT_OUT).map(([path, none]): Route => ({
   method: "GET",
   path,
   needs: ["acl", "read"],
-  summary: "Left out: always none",
+  summary: "Not supported: always empty",
   query: READ,
   answer: (call) => read(call, { scope: { all: "acl" }, answer: () => json(none) }),
 }));
 
-/** They all are refused while access control is off. */
+/** All of these are rejected while ACLs are disabled. */
 export const ACL_ROUTES: readonly Route[] = [...TOKEN_ROUTES, ...POLICY_ROUTES, ...LEFT_OUT_ROUTES].map((route) => ({
   ...route,
   atClient: undefined,

@@ -24,7 +24,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     path: "agent/checks",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "The checks of this server's node and its services, by their ids",
+    summary: "The checks of this agent's node and services, by ID",
     query: FILTER,
     answer: list,
   },
@@ -33,8 +33,8 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     path: "agent/check/register",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "Registers a check of a service, or of this server's node",
-    body: { json: "the check: Name, its kind such as HTTP, TCP or TTL, and ServiceID if it is of a service" },
+    summary: "Registers a check of a service, or of this agent's node",
+    body: { json: "the check: Name, a type such as HTTP, TCP or TTL, and ServiceID for a service check" },
     answer: register,
   },
   {
@@ -42,7 +42,7 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     path: "agent/check/deregister/{id}",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "Removes a check",
+    summary: "Deregisters a check",
     answer: async (call) => {
       const check = await findOrCatchUp(call, () => checkNamed(call));
       call.access.demand(checkRight(check, "write"));
@@ -85,7 +85,7 @@ function reportRoute(method: Method, word: string, status: CheckStatus): Route {
 }
 
 async function report(call: Call, status: CheckStatus, text: string): Promise<Answer> {
-  // Old clients report by GET, but an image in a page of another origin must not.
+  // Old clients report by GET, but a cross-origin image request must not.
   const site = call.method === "GET" ? (call.request.headers.get("sec-fetch-site") ?? "none") : "none";
   if (!["none", "same-origin"].includes(site)) throw new ConsulError(403, "Permission denied");
   const check = await findOrCatchUp(call, () => checkNamed(call));
@@ -103,7 +103,7 @@ async function report(call: Call, status: CheckStatus, text: string): Promise<An
   );
 }
 
-/** At most so many bytes of the output, and how many there were. */
+/** Truncates the output to `bytesMax`, and appends its original size. */
 function shortened(output: string, bytesMax: number): string {
   const size = Buffer.byteLength(output);
   return size <= bytesMax ? output : `${firstBytes(output, bytesMax)} ... (captured ${bytesMax} of ${size} bytes)`;

@@ -19,7 +19,7 @@ export const AGENT_HEALTH_ROUTES: readonly Route[] = [
     path: "agent/health/service/id/{id}",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "The health of a service of this server's node by its id, also as the status of the answer",
+    summary: "The health of a local service by ID, also as the HTTP status",
     query: FORMAT,
     answer: healthOfOne,
   },
@@ -28,7 +28,7 @@ export const AGENT_HEALTH_ROUTES: readonly Route[] = [
     path: "agent/health/service/name/{name}",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "The health of a service's instances on this server's node; the status of the answer is that of the worst",
+    summary: "The health of a service's local instances; the HTTP status is that of the worst",
     query: FORMAT,
     answer: healthOfAll,
   },
@@ -62,7 +62,7 @@ async function healthOfAll(call: Call): Promise<Answer> {
       found.add(healthOf(placed));
       return healthFields(call, placed, gate);
     });
-    // As text, the rows only tell the status.
+    // In text format the rows only contribute their status.
     for (const piece of listText(rows)) yield isText ? undefined : piece;
     const worst = ORDER.find((health) => found.has(health));
     if (isText) yield worst ?? "critical";

@@ -26,7 +26,7 @@ import { rightsOnRows } from "../registry/write-rights.ts";
 import type { Call, Route } from "../route.ts";
 import { write } from "../writes.ts";
 
-const MAINTENANCE = { enable: "true to take it out, false to put it back in", reason: "a text for people" };
+const MAINTENANCE = { enable: "true to enable maintenance mode, false to disable it", reason: "a note for operators" };
 
 export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
@@ -34,8 +34,8 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     path: "agent/service/register",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "Registers a service with its checks at this server; any server renews and removes it",
-    query: { "replace-existing-checks": "removes the checks that the body does not have" },
+    summary: "Registers a service with its checks on this agent",
+    query: { "replace-existing-checks": "removes the checks that are not in the body" },
     body: { json: "the service: Name, ID, Address, Port, Tags, Meta, Check or Checks" },
     answer: register,
   },
@@ -43,7 +43,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "agent/service/deregister/{id}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "Deregisters a service and its checks",
     summary: "Removes a service and its checks",
     answer: deregister,
   },
@@ -52,7 +52,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     path: "agent/service/maintenance/{id}",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "Takes a service out, or back in, by a check that is critical",
+    summary: "Enables or disables maintenance mode for a service, which adds a critical check",
     query: MAINTENANCE,
     answer: async (call) => {
       const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
@@ -69,7 +69,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     path: "agent/maintenance",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "Takes this server's node out, or back in, by a check that is critical",
+    summary: "Enables or disables maintenance mode for this agent's node, which adds a critical check",
     query: MAINTENANCE,
     answer: async (call) => {
       const nodeName = localNode(call.context, call);
@@ -82,7 +82,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     path: "agent/services",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "The services of this server's node, by their ids",
+    summary: "The services of this agent's node, by ID",
     query: FILTER,
     answer: async (call) =>
       localRegistry(
@@ -103,8 +103,8 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     path: "agent/service/{id}",
     atClient: "local",
     needs: "asked-by-handler",
-    summary: "A service of this server's node by its id",
-    query: { hash: "waits while the service has this ContentHash", wait: "longest wait, 5m by default" },
+    summary: "A service of this agent's node, by ID",
+    query: { hash: "waits while the service has this ContentHash", wait: "maximum wait, 5m by default" },
     answer: oneService,
   },
 ];
@@ -115,7 +115,7 @@ async function register(call: Call): Promise<Answer> {
   const read = readServices(fields);
   const flag = query.has("replace-existing-checks") ? (query.text("replace-existing-checks") ?? "true") : "false";
   const commands = read.map((one, at) => commandFor(call, { ...one, replaceChecks: at === 0 && flag === "true" }));
-  // All rights come before the first write. They include those on the services whose ids would be taken over.
+  // All permissions are checked before the first write, including those for services whose IDs would be taken over.
   for (const command of commands)
     for (const right of rightsOnRows(context.replica.fsm.registry, command)) access.demand(right);
   refuseChecks(
@@ -139,8 +139,8 @@ function commandFor(call: Call, registered: Registered): RegistryRegister {
 }
 
 /**
- * The node for a service: the node of the asked server. But if the same service with the same address is registered
- * through another server already, it stays there, because clients may reach all servers behind one address.
+ * The node for a service: this agent's node. But if the same service with the same address is already registered
+ * through another server, it stays there, because clients may reach all servers through one load balancer.
  */
 function placeOf(call: Call, { id, service, address, port }: InstanceInput): string {
   const known = findInstance(call, id)?.instance;

@@ -20,7 +20,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: "asked-by-handler",
-    summary: "This server: its name, data centre and version",
+    summary: "This agent's name, datacenter and version",
     answer: self,
   },
   {
@@ -29,8 +29,8 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "cache",
     isAboutServers: true,
     needs: "asked-by-handler",
-    summary: "All servers and machines of the cluster",
-    query: { ...FILTER, wan: "with the data centre behind each name" },
+    summary: "All servers and client agents",
+    query: { ...FILTER, wan: "appends the datacenter to each name" },
     answer: members,
   },
   {
@@ -59,7 +59,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["agent", "write"],
-    summary: "This server leaves the cluster and stops",
+    summary: "Gracefully leaves the cluster and shuts down",
     answer: leave,
   },
   {
@@ -68,7 +68,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["agent", "write"],
-    summary: "This server reads its settings again",
+    summary: "Reloads the configuration",
     answer: async ({ context }) => {
       const problem = await context.reload();
       if (problem !== undefined) throw serverError(`Error reloading: ${problem}`);
@@ -81,7 +81,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["agent", "read"],
-    summary: "Some figures of this process",
+    summary: "Basic metrics of this agent",
     query: { format: "prometheus: all metrics, as text" },
     answer: metrics,
   },
@@ -91,7 +91,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "The machine of this server",
+    summary: "Information about this agent's host",
     answer: host,
   },
   {
@@ -100,7 +100,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["agent", "read"],
-    summary: "The release of Consul whose API is spoken",
+    summary: "The Consul version whose API is implemented",
     answer: () => json({ SHA: COMMIT, BuildDate: "0001-01-01T00:00:00Z", HumanVersion: CONSUL_VERSION, FIPS: "" }),
   },
   {
@@ -108,17 +108,17 @@ export const AGENT_ROUTES: readonly Route[] = [
     path: "agent/token/{kind}",
     atClient: "process",
     needs: ["agent", "write"],
-    summary: "Takes a token for the agent's own work, which needs none here; others are refused",
+    summary: "Sets an agent token. The agent and replication tokens are accepted but not needed; other kinds are rejected",
     body: { json: "Token" },
     answer: takeToken,
   },
 ];
 
-const OF_NOBODY = "DNS and requests without a token have the rights of the anonymous token: give that one the policies";
+const OF_NOBODY = "DNS and requests without a token have the permissions of the anonymous token: attach the policies to that token";
 const OF_RECOVERY = "There is no recovery token: use one with a policy for agents";
-const OF_FILES = "Name the token of services in files in the agent's settings";
+const OF_FILES = "Set the token for services from files in the agent's configuration";
 
-/** Why a token would have no effect, by its current and its older name. Empty: the agent needs none for this. */
+/** Why a token would have no effect, by its current and legacy name. Empty: it is accepted, as the agent needs none. */
 const TOKENS: ReadonlyMap<string, string> = new Map([
   ["agent", ""],
   ["acl_agent_token", ""],
@@ -147,7 +147,7 @@ function ownAddress({ context }: Call): string {
   return core.membership.members.get(own)?.address ?? "";
 }
 
-/** The network coordinate of a node that has measured none. Monitors that ping nodes compute with it. */
+/** The initial network coordinate of a node. Monitors that ping nodes compute with it. */
 const UNMEASURED = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
 
 function self(call: Call): Answer {
@@ -166,7 +166,7 @@ function self(call: Call): Answer {
       Revision: COMMIT,
       Version: CONSUL_VERSION,
       BuildDate: "0001-01-01T00:00:00Z",
-      // Patroni takes this when its own TTL is refused.
+      // Patroni falls back to this when its own TTL is rejected.
       SessionTTLMin: 10_000_000_000,
     },
     DebugConfig: {
@@ -185,7 +185,7 @@ function self(call: Call): Answer {
   });
 }
 
-/** What `consul info` prints. All values are texts. */
+/** What `consul info` prints. All values are strings. */
 function stats({ context }: Call): Readonly<Record<string, Readonly<Record<string, string>>>> {
   const { core } = context.replica.status();
   const leader = context.replica.leader();
@@ -211,7 +211,7 @@ function stats({ context }: Call): Readonly<Record<string, Readonly<Record<strin
 async function leave(call: Call): Promise<Answer> {
   const { core, self: own } = call.context.replica.status();
   const isAlone = core.membership.voters.length === 1 && core.membership.voters[0] === own;
-  // The last server has nothing to leave. Scripts stop it by this command, and start it again with its data.
+  // The last server cannot leave. Scripts use this route to stop it, and restart it with its data.
   if (isAlone) call.context.stopNode();
   else await operate(leaveCluster(call.context, call));
   return EMPTY;
@@ -220,7 +220,7 @@ async function leave(call: Call): Promise<Answer> {
 async function forceLeave(call: ServerCall): Promise<Answer> {
   const found = memberNamed(call, call.name);
   if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
-  // In Consul, a server that is alive joins again at once. Here it would lose its place.
+  // In Consul, a live server rejoins at once. Here it would lose its membership.
   if (found.isAlive) return EMPTY;
   if (found.server !== undefined) await removeMember(call.context, call, found.server.id);
   else {

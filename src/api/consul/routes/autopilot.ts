@@ -17,7 +17,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     path: "operator/autopilot/configuration",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "Autopilot's settings",
+    summary: "The autopilot configuration",
     query: CONSISTENCY,
     answer: async (call) => {
       await prepare(call, consistencyOf(call));
@@ -29,9 +29,9 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     path: "operator/autopilot/configuration",
     isAboutServers: true,
     needs: ["operator", "write"],
-    summary: "Sets autopilot's settings",
-    query: { cas: "only if the settings have this ModifyIndex" },
-    body: { json: "the settings, as GET shows them" },
+    summary: "Updates the autopilot configuration",
+    query: { cas: "only if the configuration has this ModifyIndex" },
+    body: { json: "the configuration, as GET returns it" },
     answer: async (call) => {
       const body = await readBytes(call.request, 8192);
       return atLeader(call, async () => putSettings(call, fieldsOf(body)), body);
@@ -50,12 +50,12 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     path: "operator/autopilot/state",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "The servers as autopilot sees them",
+    summary: "The autopilot state of all servers",
     answer: async (call) => atLeader(call, async () => state(call)),
   },
 ];
 
-/** The least that can be set. */
+/** The minimum of `LastContactThreshold`. */
 const CONTACT_NANOSECONDS_MIN = 100e6;
 const UNSET_INDEX = 1;
 
@@ -77,13 +77,13 @@ function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> 
 }
 
 /**
- * Changes the settings. Clients send every field, and unset ones as `null`, 0 or an empty text. So an unset time does
- * not change.
+ * Updates the configuration. Clients send every field, unset ones as `null`, 0 or "", so an unset duration is left
+ * unchanged.
  */
 async function putSettings(call: ServerCall, given: Fields): Promise<Answer> {
   const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
   if (known === 0) return json(false);
-  // Settings that were never changed are shown with this index.
+  // A configuration that was never changed has this index.
   const isUnset = known === UNSET_INDEX && call.context.replica.fsm.settingsRow("autopilot") === undefined;
   const contact = given.duration("LastContactThreshold") ?? 0;
   const stable = given.duration("ServerStabilizationTime") ?? 0;
@@ -138,7 +138,7 @@ function state(call: ServerCall): Answer {
   });
 }
 
-/** A server that was not heard for longer has failed. */
+/** A server without contact for longer than this counts as failed. */
 const ALIVE_MS = 10_000;
 
 interface SeenServer {

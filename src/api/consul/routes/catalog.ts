@@ -24,15 +24,15 @@ export const CATALOG_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "catalog/register",
     needs: "asked-by-handler",
-    summary: "Registers a node, a service on it, and checks, whose status is what the caller says",
-    body: { json: "Node and Address, with a Service and Checks as far as wanted" },
+    summary: "Registers a node, optionally with a service and checks. The caller sets the status of the checks",
+    body: { json: "Node and Address; optionally Service and Checks" },
     answer: register,
   },
   {
     method: "PUT",
     path: "catalog/deregister",
     needs: "asked-by-handler",
-    summary: "Removes a service, a check, or a node with all that stands on it",
+    summary: "Deregisters a service, a check, or a node with all its services and checks",
     body: { json: "Node, and with it a ServiceID or a CheckID" },
     answer: deregister,
   },
@@ -70,7 +70,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     atClient: "cache",
     needs: "asked-by-handler",
     unnamed: "Missing node name",
-    summary: "A node with its services by their ids",
+    summary: "A node with its services, by ID",
     query: INSTANCES,
     answer: (call) => onNode(call, { absent: null, list: (rows) => objectText(by("ID", rows)) }),
   },
@@ -86,7 +86,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
   },
 ];
 
-/** Clients name the data centre in these bodies, not in the query. @throws ConsulError */
+/** Clients put the datacenter in these bodies, not in the query. @throws ConsulError */
 async function readForHere({ request, context }: Call): Promise<Fields> {
   const fields = await readFields(request);
   if ((fields.text("Datacenter") || context.datacenter) === context.datacenter) return fields;
@@ -110,7 +110,7 @@ async function register(call: Call): Promise<Answer> {
   const checks = [...(check === undefined ? [] : [check]), ...fields.objects("Checks")].map(readCatalogCheck);
   const command = registration(node, { ...(service === undefined ? {} : { service }), checks, skipNodeUpdate });
   const rights = rightsToRegister(context.replica.fsm.registry, command);
-  // A node that is there already, as it is.
+  // The node already exists unchanged.
   if (rights.length === 0) caller.open();
   for (const right of rights) access.demand(right);
   const result = await write(call, command);
@@ -162,7 +162,7 @@ async function services(call: Call): Promise<Answer> {
   });
 }
 
-/** The instances of a service come one after the other. */
+/** Relies on the instances being sorted by service. */
 function* tagsByService(
   call: Call,
   sees: Sees,
@@ -191,12 +191,12 @@ function* tagsByService(
 type TagsOfService = readonly [name: string, tags: readonly string[]];
 
 interface OnNode {
-  /** The answer if there is no such node. */
+  /** The response if the node does not exist. */
   readonly absent: unknown;
   readonly list: (rows: Rows<Row>) => Texts;
 }
 
-/** The node is named by its name or its id. */
+/** The path has the node's name or ID. */
 async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
   const { registry } = call.context.replica.fsm;
   const nameNow = (): string => (registry.node(call.name) ?? registry.nodeWithId(call.name))?.name ?? call.name;

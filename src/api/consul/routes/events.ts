@@ -11,7 +11,7 @@ import { readUntil } from "../reads.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
-/** A handler that starts begins behind this event, or it would do old work once more. */
+/** A new watch handler starts after this event, so that it does not repeat old work. */
 const LAST_OLD_EVENT = "X-Konsul-Last-Old-Event";
 
 export const EVENT_ROUTES: readonly Route[] = [
@@ -19,11 +19,11 @@ export const EVENT_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "event/fire/{name}",
     needs: ["event", "write"],
-    summary: "Sends an event to all that watch for its name",
+    summary: "Fires a user event",
     query: {
-      node: "for nodes whose names fit this expression",
-      service: "for nodes with a service that fits this expression",
-      tag: "with service: and with a tag that fits this expression",
+      node: "only for nodes whose name matches this regular expression",
+      service: "only for nodes with a service that matches this regular expression",
+      tag: "with service: only if one of its tags matches this regular expression",
     },
     body: { bytes: "the payload" },
     answer: fire,
@@ -85,8 +85,8 @@ async function list(call: ServerCall): Promise<Answer> {
 }
 
 /**
- * The index of the events, computed from the id of the last one as Consul's clients do it. These indexes have no order,
- * so a wait ends when the index differs.
+ * The index of an event list, derived from the last event's ID as Consul's clients do it. These indexes are unordered,
+ * so a blocking query returns when the index differs.
  */
 function indexOf(events: readonly UserEvent[]): bigint {
   const digits = events.at(-1)?.id.replaceAll("-", "");

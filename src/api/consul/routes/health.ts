@@ -21,7 +21,7 @@ export const HEALTH_ROUTES: readonly Route[] = [
     needs: "asked-by-handler",
     unnamed: "Missing service name",
     summary: "The instances of a service with their nodes and checks",
-    query: { ...INSTANCES, passing: "only instances that pass" },
+    query: { ...INSTANCES, passing: "only passing instances" },
     answer: service,
   },
   {

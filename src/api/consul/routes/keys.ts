@@ -20,10 +20,10 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: "A key, or the keys that begin with the path",
     query: {
       ...READ,
-      raw: "the bytes of the value alone",
+      raw: "returns only the raw value",
       recurse: "all keys that begin with the path",
       keys: "only the names of the keys that begin with the path",
-      separator: "with keys: cuts the names behind the next separator, as folders",
+      separator: "with keys: lists names only up to the next separator",
     },
     answer: (call) => {
       if (call.query.has("keys")) return readNames(call);
@@ -34,9 +34,9 @@ export const KEY_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "kv/{key}",
     needs: ["key", "write"],
-    summary: "Writes a key, and locks or unlocks it",
+    summary: "Writes a key, and optionally acquires or releases its lock",
     query: {
-      flags: "a number of 64 bits for the client's own use",
+      flags: "an unsigned 64-bit number for the client's own use",
       cas: "only if the key has this ModifyIndex; 0: only if it is absent",
       acquire: "locks the key with this session",
       release: "unlocks the key with this session",
@@ -56,7 +56,7 @@ export const KEY_ROUTES: readonly Route[] = [
 
 const NONE: Answer = { status: 404, body: { text: "" } };
 
-/** Consul's fields have no place for a TTL or lease. */
+/** Consul's format has no field for a TTL or lease. */
 const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
 
 const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
@@ -104,7 +104,7 @@ async function readNames(call: ServerCall): Promise<Answer> {
   });
 }
 
-/** Answers a list of the keys below the path. */
+/** Serves a list of the keys with the path as prefix. */
 async function readKeys(
   call: ServerCall,
   none: Answer | undefined,
@@ -136,7 +136,7 @@ async function writeKey(call: ServerCall): Promise<Answer> {
   return json(isDone);
 }
 
-/** What the state machine does, and how metrics count it. */
+/** The state machine's verb, and the metric label. */
 const VERBS = {
   plain: ["set", "put"],
   cas: ["cas", "put"],
@@ -175,14 +175,14 @@ async function deleteTree(call: ServerCall): Promise<Answer> {
   }
 }
 
-/** Whether the operation was done. @throws ConsulError for a session that is gone */
+/** Whether the operation succeeded. @throws ConsulError if the session does not exist */
 async function change(call: Call, operation: KeyOperation): Promise<boolean> {
   const refused = operation.verb === "lock" ? fullSession(call.context.replica.fsm.sessions, operation) : undefined;
   if (refused !== undefined) throw serverError(refused);
   const result = await write(call, { kind: "txn", operations: [operation] });
   if (result.kind === "txn-done") return true;
   if (result.kind !== "txn-failed") throw unexpected(result);
-  // Patroni looks for these words at the very beginning.
+  // Patroni matches this prefix.
   if (result.errors[0]?.reason === "no-session") throw serverError(`invalid session "${operation.session}"`);
   return false;
 }
@@ -199,7 +199,7 @@ function keyOf(name: string): Uint8Array {
   return utf8(name);
 }
 
-/** The key of a write. Its limits do not apply to reading and deleting. @throws ConsulError */
+/** Validates the key of a write. These limits do not apply to reads and deletes. @throws ConsulError */
 function writtenKeyOf({ name, context }: Call): Uint8Array {
   const key = keyOf(name);
   if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');

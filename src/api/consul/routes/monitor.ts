@@ -13,8 +13,8 @@ export const MONITOR_ROUTES: readonly Route[] = [
     atClient: "process",
     isAboutServers: true,
     needs: ["agent", "read"],
-    summary: "The log lines of this server from now on",
-    query: { loglevel: "trace, debug, info, warn or error; info by default", logjson: "lines of JSON" },
+    summary: "Streams this agent's log",
+    query: { loglevel: "trace, debug, info, warn or error; info by default", logjson: "JSON lines" },
     answer: monitor,
   },
 ];
@@ -28,7 +28,7 @@ const LEVELS: ReadonlyMap<string, LogReader["level"]> = new Map([
   ["error", "error"],
 ]);
 
-/** Text fields that never name a key or a service. */
+/** String fields that never name a key or a service. */
 const WITHOUT_DATA = new Set([
   "actor",
   "address",
@@ -43,7 +43,7 @@ const WITHOUT_DATA = new Set([
 
 /** A reader that is slower than the log misses lines. */
 const LINES_MAX = 1000;
-/** The server closes a connection that is silent for some minutes. */
+/** The server closes a connection that is idle for some minutes. */
 const SILENCE_MS_MAX = 60_000;
 
 function monitor(call: Call): Answer {
@@ -58,7 +58,7 @@ function monitor(call: Call): Answer {
   };
 }
 
-/** The rights to the log may be taken away while it is read. */
+/** The permission to read the log may be revoked during the stream. */
 function isDenied({ caller }: Call): boolean {
   try {
     return caller.denial() !== undefined;
@@ -99,7 +99,7 @@ async function* linesOf(
   const redact = (fields: LogFields): LogFields => (showsData ? fields : withoutData(fields));
   const { say, stop } = context.logger.follow({ level, format, write, redact });
   try {
-    // Clients wait for the head of the answer, which leaves with its first byte.
+    // Clients wait for the response headers, which are sent with the first byte.
     say("The lines of the log follow");
     while (!request.signal.aborted) {
       if (isDenied(call)) return;

@@ -16,10 +16,10 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     path: "operator/raft/configuration",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "The servers, as Raft knows them",
-    query: { stale: "the server that is asked answers, which may know no last index but its own" },
+    summary: "The Raft configuration",
+    query: { stale: "served by the receiving server, which may know only its own last index" },
     answer: (call) => {
-      // Only the leader knows how far the others are. Without one, people still want to see the servers.
+      // Only the leader knows each follower's progress. Without a leader, operators still need to see the servers.
       const isOwn = call.query.has("stale") || call.context.replica.status().core.leader === undefined;
       return isOwn ? raftConfiguration(call) : atLeader(call, async () => raftConfiguration(call));
     },
@@ -29,7 +29,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     path: "operator/usage",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "How many nodes, services and instances there are",
+    summary: "Counts of nodes, services and instances",
     query: READ,
     answer: usage,
   },
@@ -38,8 +38,8 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     path: "operator/raft/peer",
     isAboutServers: true,
     needs: ["operator", "write"],
-    summary: "Removes the server with this id or address",
-    query: { id: "of the server", address: "IP:port of the server, in place of its id" },
+    summary: "Removes a server by ID or address",
+    query: { id: "the server's ID", address: "the server's IP:port, instead of its ID" },
     answer: async (call) => atLeader(call, async () => removePeer(call)),
   },
   {
@@ -47,8 +47,8 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     path: "operator/raft/transfer-leader",
     isAboutServers: true,
     needs: ["operator", "write"],
-    summary: "Another server leads from now on",
-    query: { id: "of the server that is to lead; without it, any" },
+    summary: "Transfers leadership to another server",
+    query: { id: "the ID of the new leader; any voter by default" },
     answer: async (call) => atLeader(call, async () => transferLeader(call)),
   },
 ];

@@ -18,15 +18,15 @@ export const SESSION_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "session/create",
     needs: "asked-by-handler",
-    summary: "Makes a session, which may hold locks",
-    body: { json: "Name, Node, TTL, Behavior, LockDelay, NodeChecks and ServiceChecks, as far as wanted" },
+    summary: "Creates a session, which can hold locks",
+    body: { json: "Name, Node, TTL, Behavior, LockDelay, NodeChecks and ServiceChecks, all optional" },
     answer: createSession,
   },
   {
     method: "PUT",
     path: "session/destroy/{id}",
     needs: "asked-by-handler",
-    summary: "Ends a session and gives its locks back",
+    summary: "Destroys a session and releases its locks",
     answer: destroySession,
   },
   {
@@ -34,7 +34,7 @@ export const SESSION_ROUTES: readonly Route[] = [
     path: "session/renew/{id}",
     effect: "heartbeat",
     needs: "asked-by-handler",
-    summary: "Starts the TTL of a session anew",
+    summary: "Renews a session's TTL",
     answer: async (call) => atLeader(call, async () => renewSession(call)),
   },
   {
@@ -68,11 +68,11 @@ const LOCK_DELAY_MS_MAX = 60_000;
 const TTL_MS_MIN = 10_000;
 const TTL_MS_MAX = 86_400_000;
 /**
- * A session ends this many TTLs after its last renewal, as in Consul. Clients count on it: Patroni asks for half the
- * time in which its primary gives up, so a shorter life would allow two primaries.
+ * A session expires this many TTLs after its last renewal, as in Consul. Clients rely on it: Patroni requests half the
+ * time after which its primary steps down, so a shorter lifetime would allow two primaries.
  */
 const TTLS_TO_LIVE = 2;
-/** A number below this is meant as seconds, though a duration is a number of nanoseconds. */
+/** A `LockDelay` below this is in seconds, although durations are otherwise nanoseconds. */
 const SECONDS_MAX = 1000;
 
 async function createSession(call: Call): Promise<Answer> {
@@ -194,7 +194,7 @@ function bindingOf(body: Fields, ownNode: string): SessionBinding {
   };
 }
 
-/** @throws ConsulError in the words that clients look for */
+/** @throws ConsulError with the messages that clients match */
 function termsOf(body: Fields): SessionTerms {
   const behavior = body.text("Behavior") || "release";
   if (behavior !== "release" && behavior !== "delete") throw serverError(`Invalid Behavior setting '${behavior}'`);

@@ -10,9 +10,9 @@ export const STATUS_ROUTES: readonly Route[] = [
     atClient: "cache",
     isAboutServers: true,
     needs: "nothing",
-    summary: "The address of the server that leads; empty without one",
+    summary: "The leader's address; empty if there is none",
     answer: ({ context: { replica } }) => {
-      // A server that was removed remembers a leader, and probes take its address for a sign of health.
+      // A removed server still remembers a leader, and probes would take that as a sign of health.
       const leader = replica.refusal() === undefined ? replica.leader() : undefined;
       return json(leader === undefined ? "" : peerAddress(leader));
     },
@@ -30,7 +30,7 @@ export const STATUS_ROUTES: readonly Route[] = [
     method: "GET",
     path: "catalog/datacenters",
     atClient: "cache",
-    needs: "nothing",
+    needs: "The names of all datacenters",
     summary: "The names of all data centres",
     answer: ({ context }: Call) => json([context.datacenter]),
   },

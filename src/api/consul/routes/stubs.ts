@@ -4,14 +4,14 @@ import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
 import type { Call, Route } from "../route.ts";
 
-/** No key has this name, so a read of nothing has an index, and waits as long as its client likes. */
+/** No key has this name, so an empty read gets an index and can block for the full wait. */
 const NOTHING = { key: Uint8Array.of(0) };
 
-/** Lists of features that are left out: clients look at them in passing, and go on when they are empty. */
+/** Lists of unsupported features. Clients query them incidentally, and continue if they are empty. */
 const EMPTY_LISTS = {
   "catalog/connect/{service}": "Instances of a service in the mesh",
   "catalog/gateway-services/{gateway}": "Services behind a gateway",
-  "config/{kind}": "Settings of the mesh",
+  "config/{kind}": "Configuration entries of the mesh",
   "connect/intentions": "Which services may reach each other in the mesh",
   "coordinate/nodes": "Network coordinates of nodes",
   "health/connect/{service}": "Healthy instances of a service in the mesh",
@@ -19,14 +19,14 @@ const EMPTY_LISTS = {
   query: "Prepared queries",
 } as const;
 
-/** Programs that start a server by Consul's own test tools wait for a root certificate. */
+/** Consul's test utilities wait for a root certificate after starting a server. */
 const ROOTS = {
   ActiveRootID: "none",
   TrustDomain: "00000000-0000-0000-0000-000000000000.consul",
   Roots: [{ ID: "none", Name: "The mesh is left out", RootCert: "", Active: true }],
 };
 
-/** Fixed answers: without them clients would break, though they need nothing of it. */
+/** Fixed responses for routes that clients call without needing the result. */
 export const STUB_ROUTES: readonly Route[] = [
   ...Object.entries(EMPTY_LISTS).map(([path, what]): Route => ({
     method: "GET",
@@ -34,7 +34,7 @@ export const STUB_ROUTES: readonly Route[] = [
     // Clients poll these beside the catalog, so they must not fail where the catalog does not.
     ...(/^(?:catalog|health)\//.test(path) ? { atClient: "cache" } : {}),
     needs: "nothing",
-    summary: `${what}: always none`,
+    summary: `${what}: always empty`,
     query: READ,
     answer: emptyList,
   })),
@@ -42,14 +42,14 @@ export const STUB_ROUTES: readonly Route[] = [
     method: "GET",
     path: "coordinate/datacenters",
     needs: "nothing",
-    summary: "Network coordinates of data centres: always none",
+    summary: "Network coordinates of datacenters: always empty",
     answer: ({ context }) => json([{ Datacenter: context.datacenter, AreaID: "wan", Coordinates: [] }]),
   },
   {
     method: "PUT",
     path: "coordinate/update",
     needs: "nothing",
-    summary: "Takes the coordinates of a node, and forgets them",
+    summary: "Accepts and discards a node's coordinates",
     body: { json: "the coordinates" },
     answer: () => ({ body: { text: "" } }),
   },
@@ -57,14 +57,14 @@ export const STUB_ROUTES: readonly Route[] = [
     method: "GET",
     path,
     needs: "nothing",
-    summary: "The root certificates of the mesh: one that is empty",
+    summary: "The root certificates of the mesh: one empty placeholder",
     query: READ,
     answer: (call) => read(call, { scope: NOTHING, answer: () => json(ROOTS) }),
   })),
 ];
 
 function emptyList(call: Call): Answer | Promise<Answer> {
-  // One entry of the settings of the mesh, which a name with a slash asks for.
+  // A name with a slash requests a single configuration entry.
   if (call.name.includes("/")) throw new ConsulError(404, "404 page not found");
   return read(call, { scope: NOTHING, answer: () => json([]) });
 }

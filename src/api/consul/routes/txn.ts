@@ -92,7 +92,7 @@ function readOperation(call: Call, fields: Fields): RequestedOperation | string 
   throw badRequest("Failed to parse body: each operation must have one of KV, Node, Service and Check");
 }
 
-/** Undefined: the caller may do it. */
+/** Why the operation is denied or rejected; undefined: it is allowed. */
 function refusalOf({ access, context }: Call, { operation, rights }: RequestedOperation): string | undefined {
   const missing = rights.find((right) => !access.allows(right));
   if (missing !== undefined) return access.denial(missing);
@@ -105,7 +105,7 @@ function changesNothing(operation: TxnOperation): boolean {
 }
 
 function rolledBack({ caller }: Call, errors: readonly Failure[]): Answer {
-  // Each operation that can be done was judged.
+  // Every valid operation has been authorized.
   caller.open();
   return json({ Results: null, Errors: errors }, { status: 409 });
 }

@@ -7,7 +7,7 @@ import {
   type TxnOperation,
 } from "../../../fsm/index.ts";
 
-/** Why an operation failed, in the words of Consul: its clients compare them. */
+/** Why an operation failed, in Consul's wording, which clients match. */
 export function failureText(operation: TxnOperation, error: TxnError): string {
   return isOnKey(operation) ? onKey(operation, error) : onRegistry(operation, error);
 }

@@ -35,7 +35,7 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
     index: fields.index("Index"),
     session: fields.text("Session"),
   };
-  // The result of a read tree leaves out the keys that the caller may not see.
+  // The result of `get-tree` is filtered by ACLs instead.
   if (verb === "get-tree") return { operation, rights: [] };
   return { operation, rights: [{ resource: "key", level: READING.has(verb) ? "read" : "write", name, isPrefix }] };
 }

@@ -1,7 +1,7 @@
 import { COMMAND_LIMITS, isOnKey, type KvQueries, type TxnOperation } from "../../../fsm/index.ts";
 import { ConsulError } from "../consul-error.ts";
 
-/** All that a transaction reads is copied into one answer, and on every server if it also writes. */
+/** Everything that a transaction reads is copied into one response, and on every server if it also writes. */
 const FOUND_BYTES_MAX = 64 * 1024 * 1024;
 
 /** @throws ConsulError */
@@ -13,7 +13,7 @@ export function refuseLargeRead(kv: KvQueries, operations: readonly TxnOperation
     for (const value of verb === "get-tree" ? valuesUnder(kv, key) : [kv.get(key)?.value]) {
       size += value?.length ?? 0;
       rows += 1;
-      // The state machine refuses so many by itself.
+      // The state machine rejects this many rows itself.
       if (rows > COMMAND_LIMITS.deletePrefixMax) return;
       if (size > FOUND_BYTES_MAX)
         throw new ConsulError(413, `Transaction is too large: it reads more than ${FOUND_BYTES_MAX} bytes of values`);

@@ -15,7 +15,7 @@ import { rightsOnCheck, rightsOnService } from "../registry/write-rights.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
 
-/** The object of an operation. */
+/** The target of an operation, and the permissions for it. */
 interface Read {
   readonly place: Pick<RegistryOperation, "node" | "serviceId" | "checkId" | "registration">;
   readonly rights: readonly ConsulPermission[];

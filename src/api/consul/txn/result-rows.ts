@@ -6,7 +6,7 @@ import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { checkRight } from "../registry/visible.ts";
 import type { Call } from "../route.ts";
 
-/** The results of a transaction, without rows that the caller may not see. */
+/** The results of a transaction, filtered by ACLs. */
 export function resultRows(
   call: Call,
   operations: readonly TxnOperation[],
@@ -25,7 +25,7 @@ function rightOf(row: TxnRow): ConsulPermission {
   return { resource: "service", level: "read", name: row.instance.service };
 }
 
-/** Lists and maps without entries are `null` or missing here: a test of the Go client compares exactly. */
+/** Empty lists and maps are `null` or omitted here: a test of the Go client compares them exactly. */
 function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: string, gate: OutputGate): unknown {
   if ("node" in row) return { Node: nodeFields(row.node, datacenter) };
   if ("check" in row) return { Check: { ...checkFields(row.check, row.tags, gate), ServiceTags: orNull(row.tags) } };
@@ -39,7 +39,7 @@ function fieldsOf(row: TxnRow, operation: TxnOperation | undefined, datacenter: 
     return { KV: { LockIndex: 0, Key: name, Flags: 0, Value: null, CreateIndex: 0, ModifyIndex: 0 } };
   }
   const fields = keyFields(name, row.row, gate);
-  // Only the verbs that read give the value.
+  // Only read verbs return the value.
   return { KV: operation?.verb.startsWith("get") === true ? fields : { ...fields, Value: null } };
 }
 

@@ -3,22 +3,24 @@ import type { Registration } from "../../../config/consul/index.ts";
 import type { OwnApi } from "./own-api.ts";
 
 const ASK_AGAIN_MS = 200;
-/** Tokens of services are often made later than the servers. */
+/** Tokens for services are often created after the servers start. */
 const REFUSED_AGAIN_MS = 60_000;
 
-/** What the files of this machine say of its services and checks. */
+/** The services and checks in this agent's configuration files. */
 export interface OwnServices {
   readonly registrations: readonly Registration[];
-  /** Registers those that name no token of their own; undefined: the first token of the cluster does. */
+  /** For definitions without a token; undefined: the bootstrap token is used. */
   readonly token: string | undefined;
 }
 
-/** Registers the services and checks of settings files at this agent, and removes those that have gone from the files. */
+/**
+ * Registers the services and checks of configuration files on this agent, and deregisters those removed from the files.
+ */
 export class FileServices {
   readonly #api: OwnApi;
   /** The path that deregisters each, with its token. */
   readonly #known = new Map<string, string>();
-  /** What the files say by now. */
+  /** The latest definitions. */
   #wanted: OwnServices | undefined;
   #again: Timer | undefined;
 
@@ -26,7 +28,7 @@ export class FileServices {
     this.#api = api;
   }
 
-  /** Returns why some were refused; undefined: none was. A later call ends the work of an earlier one. */
+  /** Returns the errors of rejected registrations, if any. A later call cancels an earlier one. */
   async apply(services: OwnServices): Promise<string | undefined> {
     clearTimeout(this.#again);
     this.#wanted = services;
@@ -42,7 +44,7 @@ export class FileServices {
       const token = given.token ?? services.token ?? this.#api.firstToken;
       const path = `${kind}/deregister/${encodeURIComponent(id)}`;
       gone.delete(path);
-      // It may be registered even if the answer never comes.
+      // It may be registered even if the response is lost.
       this.#known.set(path, token);
       await put(`${kind}/register`, token, { at, body: JSON.stringify(body) });
     }
@@ -54,7 +56,7 @@ export class FileServices {
     return refusals.join("\n");
   }
 
-  /** The agent may not listen yet, or wait for its cluster. Returns the reason if it refused. */
+  /** Retries while the agent is not listening or has no cluster. Returns the reason of a rejection. */
   async #put(
     services: OwnServices,
     { path, token, body = "" }: { readonly path: string; readonly token: string; readonly body?: string | undefined },
@@ -69,7 +71,7 @@ export class FileServices {
       }).catch(() => undefined);
       if (answer?.ok === true || answer?.status === 404) return undefined;
       const refused = answer === undefined || answer.status >= 500 ? undefined : await answer.text();
-      // The cluster makes its first token a moment after its start.
+      // The cluster creates its bootstrap token shortly after it starts.
       if (refused !== undefined && !refused.startsWith("ACL system must be bootstrapped")) return refused;
       await Bun.sleep(ASK_AGAIN_MS);
     }

@@ -5,21 +5,21 @@ import type { FileWatch, HttpHandler } from "./watch-definitions.ts";
 import { newsOf, runHandler, type News } from "../watched.ts";
 import type { OwnApi } from "./own-api.ts";
 
-/** Rights are often given later than the servers start. */
+/** Permissions are often granted after the servers start. */
 const REFUSED_AGAIN_MS = 10_000;
 const SHOWN = 200;
 
-/** Runs the handlers of the settings files' watches. */
+/** Runs the watches of configuration files. */
 export class FileWatches {
   readonly #api: OwnApi;
-  /** Ends each watch, by its key. */
+  /** Stops each watch, by its key. */
   #running: ReadonlyMap<string, () => void> = new Map();
 
   constructor(api: OwnApi) {
     this.#api = api;
   }
 
-  /** Begins the new watches and ends those that have gone. `token` asks for those that name none. */
+  /** Starts new watches and stops removed ones. `token` is for those without their own. */
   apply(watches: readonly FileWatch[], token: string | undefined): void {
     const known = this.#running;
     this.#running = new Map(
@@ -77,7 +77,7 @@ async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, h
   }
 }
 
-/** @throws Error if the handler does not take the news */
+/** @throws Error if the HTTP handler fails */
 async function post(
   { url, method, headers, timeoutMs, isCertificateChecked }: HttpHandler,
   { data, index }: News,
@@ -89,5 +89,5 @@ async function post(
     signal: AbortSignal.timeout(timeoutMs),
     tls: { rejectUnauthorized: isCertificateChecked },
   });
-  if (!answer.ok) throw new Error(`${url} answered ${answer.status}: ${(await answer.text()).slice(0, SHOWN)}`);
+  if (!answer.ok) throw new Error(`${url} returned ${answer.status}: ${(await answer.text()).slice(0, SHOWN)}`);
 }

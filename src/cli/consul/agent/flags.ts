@@ -3,7 +3,7 @@ import { text, texts, truth, type Flag, type Flags } from "../declaration.ts";
 import type { Words } from "../words.ts";
 import type { Settings } from "../../../config/consul/index.ts";
 
-/** Flags of `consul agent`, and the setting that each one is. */
+/** Flags of `consul agent`, and the setting that each one sets. */
 const TEXTS: Readonly<Record<string, string>> = {
   advertise: "advertise_addr",
   "advertise-wan": "advertise_addr_wan",
@@ -78,23 +78,23 @@ const declared = (flags: Readonly<Record<string, string>>, of: (help: string) =>
 
 /** All flags of `consul agent`. */
 export const FLAGS: Flags = {
-  dev: truth("a server for trying things out, which keeps all data in memory"),
-  "config-file": texts("a settings file in HCL or JSON, or a folder"),
-  "config-dir": texts("a folder, of which all files that end in .hcl or .json are read"),
-  "config-format": text("hcl or json: all files of a folder are read, whatever their names"),
-  hcl: texts("settings in HCL"),
-  "node-meta": texts("KEY:VALUE, which the API shows with this node"),
+  dev: truth("development mode: a single server that keeps all data in memory"),
+  "config-file": texts("a configuration file in HCL or JSON, or a directory"),
+  "config-dir": texts("a directory whose .hcl and .json files are read"),
+  "config-format": text("hcl or json: reads all files of a directory, whatever their extension"),
+  hcl: texts("configuration in HCL"),
+  "node-meta": texts("KEY:VALUE, metadata of this node"),
   ...declared(TEXTS, text),
   ...declared(TRUTHS, truth),
   ...declared(LISTS, texts),
 };
 
-/** The command line of `consul agent` as its reader takes it: file and folder flags are one, as their order counts. */
+/** Rewrites `-config-dir` to `-config-file`, because the order across both flags matters. */
 export function inOrder(argv: readonly string[]): readonly string[] {
   return argv.map((word) => word.replace(/^--?config-dir(?==|$)/, "-config-file"));
 }
 
-/** Takes over the flags that are settings. @throws UsageError */
+/** Applies the flags that are settings. @throws UsageError */
 export function addFlags(settings: Settings, words: Words): void {
   for (const [flag, name] of Object.entries(TEXTS)) {
     const value = words.one(flag);

@@ -3,8 +3,8 @@ import { CommandFailed } from "../../index.ts";
 import type { GossipPort } from "../../../config/consul/index.ts";
 
 /**
- * Passes connections at Consul's port for gossip on to the peer port, as servers name that port in `retry_join`. Only a
- * port that the settings name must be free. @throws CommandFailed
+ * Proxies Consul's gossip port to the peer port, because servers name the gossip port in `retry_join`. Failing to
+ * listen is an error only if the port is configured explicitly. @throws CommandFailed
  */
 export async function openGossipPort({ host, port, to, isNamed }: GossipPort): Promise<void> {
   if (port <= 0 || (port === to.port && host === to.host)) return;

@@ -8,15 +8,15 @@ import { problem } from "../output.ts";
 const DAY_MS = 86_400_000;
 
 export interface LogFileLimits {
-  /** The file is set aside at this size. 0: at any. */
+  /** Rotate at this size; 0: no limit. */
   readonly bytesMax: number;
-  /** The file is set aside at this age. */
+  /** Rotate at this age. */
   readonly ageMsMax: number;
-  /** Number of files set aside that are kept. 0: all; below 0: none. */
+  /** Rotated files to keep. 0: all; negative: none. */
   readonly oldMax: number;
 }
 
-/** The file that the settings want the log to be copied to; undefined: none. @throws CommandFailed */
+/** The configured `log_file`; undefined: none. @throws CommandFailed */
 export function logFileOf(settings: Settings): LogFile | undefined {
   const path = settings.text("log_file");
   if (path === undefined) return undefined;
@@ -30,8 +30,8 @@ export function logFileOf(settings: Settings): LogFile | undefined {
 }
 
 /**
- * A copy of the log. A file that is full or old is set aside under a name with the time, as by Consul. Each line opens the
- * file anew, so another program may move it, too.
+ * A copy of the log, rotated to timestamped names as by Consul. The file is reopened for each line, so an external tool
+ * may rotate it too.
  */
 export class LogFile {
   readonly #path: string;
@@ -62,7 +62,7 @@ export class LogFile {
       this.#bytes += Buffer.byteLength(text);
       this.#isFailing = false;
     } catch (cause) {
-      // The log goes on elsewhere, so a full disk must not end the agent.
+      // The log also goes to standard output, so a full disk must not stop the agent.
       if (!this.#isFailing) problem(`==> log_file: ${messageOf(cause)}`);
       this.#isFailing = true;
     }
@@ -72,7 +72,7 @@ export class LogFile {
     appendFileSync(this.#path, "", { mode: 0o640 });
     const { size, birthtimeMs } = statSync(this.#path);
     this.#bytes = size;
-    // Some file systems do not know when a file was made.
+    // Some file systems do not record the creation time.
     this.#since = birthtimeMs === 0 ? Date.now() : birthtimeMs;
   }
 
@@ -81,7 +81,7 @@ export class LogFile {
     const ending = extname(this.#path);
     const start = `${basename(this.#path, ending)}-`;
     this.#count += 1;
-    // Nanoseconds in Consul, whose names sort by age.
+    // Consul uses nanoseconds, so that names sort by age.
     const time = `${Date.now()}${String(this.#count % 1e6).padStart(6, "0")}`;
     renameSync(this.#path, join(folder, `${start}${time}${ending === "" ? ".log" : ending}`));
     const { oldMax } = this.#limits;

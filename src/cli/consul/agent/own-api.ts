@@ -7,10 +7,10 @@ const EVERYWHERE: ReadonlyMap<string, string> = new Map([
   ["::", "::1"],
 ]);
 
-/** The API of this very agent, for the work that its settings files ask for. */
+/** This agent's own HTTP API, used to register the services and run the watches of its configuration files. */
 export class OwnApi {
   readonly url: string;
-  /** The token that the cluster makes at its start; empty: none. */
+  /** The initial management token; empty: none. */
   readonly firstToken: string;
   readonly tls: Bun.TLSOptions;
 

@@ -41,7 +41,7 @@ describe("roles and defaults of Consul", () => {
     expect(plan("", 'server = "true" bind_addr = "10.0.0.1"').config.raft.isEnabled).toBe(true);
   });
 
-  test("every server has a peer port; one begins only if it is told to, or with as many as are expected", () => {
+  test("every server has a peer port, and bootstraps only with bootstrap or bootstrap_expect", () => {
     const begins = ({ isEnabled, isBootstrap, bootstrapExpect }) => [isEnabled, isBootstrap, bootstrapExpect];
     expect(begins(raft(""))).toEqual([true, false, 0]);
     expect(begins(raft("-retry-join=10.0.0.2"))).toEqual([true, false, 0]);
@@ -55,7 +55,7 @@ describe("roles and defaults of Consul", () => {
     expect(() => raft("-bootstrap-expect=9")).toThrow("-bootstrap-expect: bootstrap_expect must be from 0 to 7");
   });
 
-  test("addresses in retry_join are hosts, or have the port for gossip or the peer port", () => {
+  test("addresses in retry_join are hosts, or have the gossip port or the peer port", () => {
     const joins = (flags) => raft(flags).joinAddresses;
     expect(joins("-retry-join=10.0.0.2 -join=a.example")).toEqual(["10.0.0.2:8300", "a.example:8300"]);
     expect(joins("-server-port=9 -retry-join=10.0.0.2:8301 -retry-join=[::1]:8301")).toEqual(["10.0.0.2:9", "[::1]:9"]);
@@ -69,7 +69,7 @@ describe("roles and defaults of Consul", () => {
     expect(() => joins("-retry-join=a:b:c")).toThrow("must hold HOST or HOST:PORT");
   });
 
-  test("the port for gossip is passed on to the peer port, on the address of serf_lan", () => {
+  test("the gossip port is proxied to the peer port, on the address of serf_lan", () => {
     const { gossip } = plan(`${SERVER} -serf-lan-bind=10.0.0.2`).peers;
     expect(gossip).toEqual({ host: "10.0.0.2", port: 8301, to: { host: "10.0.0.1", port: 8300 }, isNamed: false });
   });
@@ -90,14 +90,14 @@ describe("roles and defaults of Consul", () => {
     });
     expect(() => at('addresses { http = "unix:///run/consul.sock" }')).toThrow("addresses.http names a Unix socket");
     for (const port of [0, -1]) expect(() => at(`ports { http = ${port} }`)).toThrow("ports.http cannot be off");
-    // Consul starts so, too, and its port takes no connection.
+    // Consul starts too in this case, and its port accepts no connections.
     expect(at("ports { https = 8501 }")).toEqual(at());
     expect(plan("-dev", "ports { https = 8501 }").notes).toEqual([
       "-hcl line 1: ports.https is off, as HTTPS needs cert_file and key_file",
     ]);
   });
 
-  test("an empty text, list or group is as good as nothing", () => {
+  test("an empty string, list or block counts as unset", () => {
     const empty = [
       "node_meta = {}",
       "recursors = []",
@@ -108,7 +108,7 @@ describe("roles and defaults of Consul", () => {
     expect(plan("-dev", ...empty).config).toEqual(plan("-dev").config);
   });
 
-  test("DNS answers for the domains of the settings, and from a fresh state if they want it", () => {
+  test("DNS serves the configured domains, and from fresh state if configured", () => {
     const dns = (text) => plan("-dev", text).config.dns;
     expect(dns('alt_domain = "corp"').domain).toBe("corp");
     expect(dns('domain = "consul." alt_domain = "corp"').domain).toBe("corp");
@@ -119,7 +119,7 @@ describe("roles and defaults of Consul", () => {
     expect(plan("-dev", 'datacenter = "DC1"').config.datacenter).toBe("dc1");
   });
 
-  test("access control is on in every way to say so", () => {
+  test("every form of enabling ACLs works", () => {
     const acl = (...pieces) => plan("-dev", ...pieces).config.acl;
     expect(acl().isEnabled).toBe(false);
     const ways = [
@@ -133,7 +133,7 @@ describe("roles and defaults of Consul", () => {
   });
 });
 
-test("a name that stands twice is refused with its line, and blocks and lists of several files are joined", () => {
+test("a duplicate key is rejected with its line, and blocks and lists of several files are merged", () => {
   for (const [text, why] of [
     ['{"service": {"name": "a"},\n"service": {"name": "b"}}', "line 2: service stands twice"],
     ['acl { default_policy = "deny" }\nacl { default_policy = "allow" }', "line 2: acl.default_policy stands twice"],
@@ -173,9 +173,9 @@ describe("services and checks of files", () => {
       'service "a": -hcl line 1: service "a" has the same id',
     ],
     ['check { name = "c" args = ["a"] interval = "1s" }', "needs enable_local_script_checks = true"],
-  ])("%p is refused: %s", (text, why) => expect(() => plan("-dev", text)).toThrow(why));
+  ])("%p is rejected: %s", (text, why) => expect(() => plan("-dev", text)).toThrow(why));
 
-  test("a check may have an id alone, and a single definition may stand in a list", () => {
+  test("a check may have only an ID, and a single definition may be in a list", () => {
     const { registrations } = plan("-dev", '{"check": [{"id": "c", "ttl": "1s"}], "service": [{"name": "s"}]}');
     expect(registrations.map(({ body }) => body)).toEqual([{ name: "s" }, { id: "c", name: "c", ttl: "1s" }]);
   });
@@ -191,7 +191,7 @@ describe("TLS", () => {
   const FILES = `ca_file = "${import.meta.path}" cert_file = "${import.meta.path}" key_file = "${import.meta.path}"`;
   const tls = (...pieces) => raft("", ...pieces).tls;
 
-  test("between servers is on with verify_outgoing or verify_incoming, in every spelling, and only the second refuses plain peers", () => {
+  test("between servers is on with verify_outgoing or verify_incoming, in every spelling, and only the second rejects plain peers", () => {
     expect(tls(`tls { defaults { ${FILES} } }`).isEnabled).toBe(false);
     for (const way of [
       `tls { defaults { ${FILES} verify_incoming = true } }`,
@@ -206,14 +206,14 @@ describe("TLS", () => {
     expect(tls(off).isEnabled).toBe(false);
   });
 
-  test("verify_server_hostname wants the name of a server of this data centre", () => {
+  test("verify_server_hostname requires the name of a server of this datacenter", () => {
     const named = tls(
       `datacenter = "east" domain = "corp." ${FILES} verify_outgoing = true verify_server_hostname = true`,
     );
     expect(named).toMatchObject({ isNameChecked: true, peerName: "server.east.corp" });
   });
 
-  test("missing files are named in Consul's words", () => {
+  test("missing files are reported under Consul's setting names", () => {
     expect(() => tls("verify_outgoing = true")).toThrow(
       "tls.internal_rpc.ca_file is missing: verify_outgoing needs it",
     );

@@ -16,7 +16,7 @@ import {
 import { readSettings } from "./read.ts";
 import { watchesOf, type FileWatch } from "./watch-definitions.ts";
 
-/** All that files and flags say of an agent. */
+/** An agent's complete configuration, from files and flags. */
 export interface Plan {
   readonly settings: Settings;
   readonly config: Config;
@@ -24,19 +24,19 @@ export interface Plan {
   readonly peers: PeerAddresses | undefined;
   readonly registrations: readonly Registration[];
   readonly watches: readonly FileWatch[];
-  /** What the user should know, in sentences. */
+  /** Warnings for the user. */
   readonly notes: readonly string[];
 }
 
 export interface PlanOptions {
   readonly problemOf: RegistrationProblem;
-  /** Other files and flags may be added, so what they can still say is only a note. */
+  /** More files and flags may follow, so a missing setting is only a warning. */
   readonly isPart?: boolean;
 }
 
 /**
- * Reads files and flags as the agent does at its start and at a reload, and as `consul validate` does. @throws
- * SettingsError with the file, line and setting of what the agent would refuse
+ * Reads files and flags, for startup, reload and `consul validate`. @throws SettingsError with the file, line and
+ * setting of a mistake
  */
 export function planOf(words: Words, { problemOf, isPart = false }: PlanOptions): Plan {
   const isDev = words.has("dev");

@@ -11,13 +11,13 @@ import { addFlags } from "./flags.ts";
 
 export interface Read {
   readonly settings: Settings;
-  /** What the user should know, in sentences. */
+  /** Warnings for the user. */
   readonly notes: readonly string[];
 }
 
 /**
- * Reads the files and flags of an agent. @throws SettingsError for a setting that is misspelt, or that protects something
- * which Konsul cannot protect
+ * Reads the files and flags of an agent. @throws SettingsError for an unknown setting, or a security setting that
+ * Konsul cannot enforce
  */
 export function readSettings(words: Words): Read {
   const settings = new Settings();

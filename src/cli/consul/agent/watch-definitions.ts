@@ -31,16 +31,16 @@ const SHAPE = {
   },
 } as const satisfies ObjectShape;
 
-/** A watch of the settings files, and what is done with its news. */
+/** A watch from a configuration file, with its handler. */
 export interface FileWatch {
   readonly watch: Watch;
-  /** Asks for the data; undefined: the file names none. */
+  /** Undefined: the file has none. */
   readonly token: string | undefined;
   readonly query: Readonly<Record<string, string>>;
   readonly handler: Handler;
-  /** For people: where it stands. */
+  /** Its file and line, for messages. */
   readonly at: string;
-  /** Two watches with the same one are the same. */
+  /** Equal for identical watches. */
   readonly key: string;
 }
 
@@ -100,7 +100,7 @@ function handlerOf(read: PlainObject): Handler {
   if (kind === "http") return httpHandler(read["http_handler_config"]);
   if (kind !== "script") throw new UsageError(`handler type '${kind}' not recognized: script or http`);
   if ((script === undefined) === (args.length === 0))
-    throw new UsageError("needs either args, the words of a command, or handler, a line for a shell");
+    throw new UsageError("needs either args (a command and its arguments) or handler (a shell command line)");
   return { kind, line: script === undefined ? args : byShell(script) };
 }
 
