@@ -1,10 +1,16 @@
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
-import { readDeclaration, registrationProblem } from "../api/consul/index.ts";
+import { readDefinition, registrationProblem } from "../api/consul/index.ts";
 import { readRegistration } from "../api/native/index.ts";
 import { ApiError, type ServiceDefaults } from "../app/index.ts";
 import { isObject, messageOf, parseHcl } from "../base/index.ts";
-import { registrationsOf, Settings, SettingsError, settingsFiles, type Registration } from "../config/consul/index.ts";
+import {
+  registrationsOf,
+  Settings,
+  SettingsError,
+  findConfigFiles,
+  type Registration,
+} from "../config/consul/index.ts";
 import { readTextFile } from "../config/index.ts";
 import {
   createKonsulFsm,
@@ -39,7 +45,7 @@ const OF_CONSUL = /^(?:services?|checks?)$/i;
  * file and the mistake
  */
 export async function readDeclared(paths: readonly string[], options: DeclaringOptions): Promise<Declared> {
-  const { files, skipped } = settingsFiles(paths, false);
+  const { files, skipped } = findConfigFiles(paths, false);
   const settings = new Settings();
   const own: { readonly file: string; readonly body: object }[] = [];
   for (const file of [...files, ...skipped.filter((name) => /\.ya?ml$/.test(name))]) {
@@ -71,7 +77,7 @@ interface Found {
 
 function ofConsul({ registrations, token }: ConsulServices, node: string): readonly Found[] {
   return registrations.flatMap(({ kind, body, at, ...given }) => {
-    const read = readDeclaration(kind, body, node);
+    const read = readDefinition(kind, body, node);
     if (typeof read === "string") throw new SettingsError(`${at}: ${read}`);
     return read.map((command) => ({ at, command, isHere: false, token: given.token ?? token }));
   });

@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from "bun:test";
-import { newsOf, watchOf } from "../../src/cli/consul/watched.ts";
-import { readWords } from "../../src/cli/consul/words.ts";
+import { watchUpdates, watchOf } from "../../src/cli/consul/watch-types.ts";
+import { parseArgs } from "../../src/cli/consul/args.ts";
 import { until } from "../until.ts";
 import { startAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
@@ -143,8 +143,8 @@ test("a server that starts again shows its events, and a handler that starts wit
   const second = await startAgent(settings);
   expect((await second.call("GET /v1/event/list")).body).toMatchObject([{ Payload: btoa("old") }]);
   expect((await second.call("PUT /v1/event/fire/other", "")).status).toBe(200);
-  const watch = watchOf(readWords(["-type=event", "-name=deploy"], { type: "text", name: "text" }));
-  const news = newsOf(watch, async (path, query) => {
+  const watch = watchOf(parseArgs(["-type=event", "-name=deploy"], { type: "string", name: "string" }));
+  const news = watchUpdates(watch, async (path, query) => {
     const { body, headers } = await second.call(`GET /v1/${path}?${new URLSearchParams({ ...query })}`);
     return { value: body, headers };
   });

@@ -2,10 +2,10 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { SettingsError } from "../../src/config/consul/index.ts";
-import { absence } from "../../src/cli/consul/absent.ts";
-import { readLine } from "../../src/cli/consul/declaration.ts";
+import { unsupportedCommand } from "../../src/cli/consul/unsupported.ts";
+import { parseCommandLine } from "../../src/cli/consul/declaration.ts";
 import { COMMANDS, runConsul } from "../../src/cli/consul/run.ts";
-import { AGENT_FLAGS } from "../../src/cli/consul/asking.ts";
+import { HTTP_FLAGS } from "../../src/cli/consul/api-command.ts";
 import { CommandFailed } from "../../src/cli/errors.ts";
 import { startAgent, stopAgents, temporaryFolder } from "../api/agent.ts";
 import { CONSUL_FLAGS, LEFT_OUT } from "./consul-flags.ts";
@@ -45,7 +45,7 @@ test("each flag of each command of Consul is declared", () => {
 
 test("a command of Consul that Konsul lacks says so in one sentence, with another way if there is one", async () => {
   for (const name of LEFT_OUT) {
-    const absent = absence(name.split(" "));
+    const absent = unsupportedCommand(name.split(" "));
     expect([name, name.startsWith(absent?.name ?? "-")]).toEqual([name, true]);
     const [code, out, problems] = await consul(...name.split(" "), "-flag", "word");
     expect([name, code, out, problems.split("\n").length]).toEqual([name, 1, "", 2]);
@@ -60,20 +60,22 @@ test("each declared flag is asked for by the code of its command", async () => {
   const tried = new Map<string, Set<string>>();
   for (const [name = "", ...argv] of [[...MONITOR, atRefusing], ...LINES]) {
     const command = commandOf(name) ?? expect.unreachable(name);
-    const words = readLine(command, argv);
+    const words = parseCommandLine(command, argv);
     await captured(async () =>
       Promise.resolve(command.run(words)).catch((cause: unknown) => {
         if (cause instanceof CommandFailed || cause instanceof SettingsError) return 1;
         throw cause;
       }),
     );
-    expect([name, words.unasked]).toEqual([name, []]);
+    expect([name, words.unused]).toEqual([name, []]);
     const flags = argv.flatMap((word) => /^-([\w-]+)/.exec(word)?.[1] ?? []);
     tried.set(name, new Set([...(tried.get(name) ?? []), ...flags]));
   }
   const untried = COMMANDS.filter(({ name }) => name !== "agent").flatMap(({ name, flags }) =>
     Object.entries(flags)
-      .filter(([flag, { idle, refused }]) => idle === undefined && refused === undefined && !(flag in AGENT_FLAGS))
+      .filter(
+        ([flag, { ignored, rejected }]) => ignored === undefined && rejected === undefined && !(flag in HTTP_FLAGS),
+      )
       .filter(([flag]) => tried.get(name)?.has(flag) !== true)
       .map(([flag]) => `${name} -${flag}`),
   );
@@ -81,13 +83,13 @@ test("each declared flag is asked for by the code of its command", async () => {
 });
 
 test("a flag without effect is named, and one that guards or filters is refused", async () => {
-  for (const { name, flags, takes } of COMMANDS) {
-    for (const [flag, { kind, idle, refused }] of Object.entries(flags)) {
-      if (idle === undefined && refused === undefined) continue;
-      const argv = [kind === "truth" ? `-${flag}` : `-${flag}=1`, atRefusing];
-      const [code, , problems] = await consul(...name.split(" "), ...argv, ...(takes === "" ? [] : ["word"]));
-      expect([name, flag, code, problems]).toEqual([name, flag, 1, expect.stringContaining(idle ?? refused ?? "")]);
-      expect(problems).toContain(idle === undefined ? "is refused" : "has no effect");
+  for (const { name, flags, usage } of COMMANDS) {
+    for (const [flag, { kind, ignored, rejected }] of Object.entries(flags)) {
+      if (ignored === undefined && rejected === undefined) continue;
+      const argv = [kind === "boolean" ? `-${flag}` : `-${flag}=1`, atRefusing];
+      const [code, , problems] = await consul(...name.split(" "), ...argv, ...(usage === "" ? [] : ["word"]));
+      expect([name, flag, code, problems]).toEqual([name, flag, 1, expect.stringContaining(ignored ?? rejected ?? "")]);
+      expect(problems).toContain(ignored === undefined ? "is rejected" : "has no effect");
     }
   }
 });

@@ -82,7 +82,7 @@ test("words that would have another effect than the wanted one are refused by na
   save("port.hcl", 'service { name = "web" address = "10.0.0.1:80" }');
   const at = `-http-addr=${process.env["CONSUL_HTTP_ADDR"]}`;
   for (const [line, problem] of [
-    [`${at} kv get a`, `${at} stands before the command`],
+    [`${at} kv get a`, `${at} must follow the command`],
     ["-autocomplete-install", "see konsul completion"],
     ["tls cert renew server.pem", "consul tls cert create"],
     ["watch -type=service -service=web -state=passing true", "Invalid parameters: state"],

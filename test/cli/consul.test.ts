@@ -246,5 +246,5 @@ test("an agent registers the services of its files with their tokens, also if th
     agent.kill("SIGINT");
   }
   expect(await agent.exited).toBe(0);
-  expect(await new Response(agent.stderr).text()).toContain("have the rights of the anonymous token");
+  expect(await new Response(agent.stderr).text()).toContain("have the permissions of the anonymous token");
 });

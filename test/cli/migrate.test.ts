@@ -59,7 +59,7 @@ afterAll(stopAgents);
 test("keys, services, policies and tokens come over, and old tokens work", async () => {
   const { code, out, problems } = await move();
   expect([code, problems]).toEqual([0, expect.stringContaining('1 keys are only in Konsul: "own"')]);
-  expect(problems).toContain("The data centre is home in Consul and dc1 in Konsul");
+  expect(problems).toContain("The datacenter is home in Consul and dc1 in Konsul");
   // Each cluster has a first token, and an anonymous one.
   expect(JSON.parse(out)).toMatchObject({ written: 101, same: 0, services: 2, policies: 1, tokens: 3 });
   const token = "c1b2a3d4-0000-4000-8000-000000000001";

@@ -6,13 +6,13 @@ import { ConsulError } from "./consul-error.ts";
 import { Query } from "./query.ts";
 
 /** A fixed set of permissions. */
-export interface Rights {
+export interface Permissions {
   /** Equal only for equal permissions, so it can be a cache key. */
   readonly name: string;
-  readonly allows: (right: ConsulPermission) => boolean;
+  readonly allows: (permission: ConsulPermission) => boolean;
 }
 
-const ALL_RIGHTS: Rights = { name: "", allows: () => true };
+const ALL_PERMISSIONS: Permissions = { name: "", allows: () => true };
 
 /** Authorizes a caller by Consul's ACL rules. */
 export class Access {
@@ -31,23 +31,23 @@ export class Access {
   }
 
   /** @throws Failure */
-  demand(right: ConsulPermission): void {
+  authorize(permission: ConsulPermission): void {
     const decide = (identity: AclIdentity): void => {
-      if (!this.#rightsOf(identity).allows(right)) throw new ConsulError(403, this.denial(right));
+      if (!this.#permissionsOf(identity).allows(permission)) throw new ConsulError(403, this.denial(permission));
     };
-    this.#caller.grant({ decide, isOfCluster: isOfCluster(right) });
+    this.#caller.grant({ decide, isOfCluster: isOfCluster(permission) });
   }
 
   /** For filtering: a denied row is silently omitted from a list. @throws Failure for a bad token */
-  allows(right: ConsulPermission): boolean {
-    return this.rights(right).allows(right);
+  allows(permission: ConsulPermission): boolean {
+    return this.permissions(permission).allows(permission);
   }
 
   /** The caller's current permissions. @throws Failure for a bad token */
-  rights(asked?: ConsulPermission): Rights {
+  permissions(wanted?: ConsulPermission): Permissions {
     this.#caller.open();
-    if (this.#caller.isOff) return ALL_RIGHTS;
-    return this.#rightsOf(this.#caller.judged(asked !== undefined && isOfCluster(asked)));
+    if (this.#caller.isOff) return ALL_PERMISSIONS;
+    return this.#permissionsOf(this.#caller.judged(wanted !== undefined && isOfCluster(wanted)));
   }
 
   /** Records that ACLs filtered a list. */
@@ -56,12 +56,12 @@ export class Access {
   }
 
   /** The rows that the caller may read. @throws Failure for a bad token */
-  visible<Row>(rows: readonly Row[], rightOf: (row: Row) => ConsulPermission): readonly Row[] {
+  visible<Row>(rows: readonly Row[], permissionOf: (row: Row) => ConsulPermission): readonly Row[] {
     this.#caller.open();
     const [first] = rows;
     if (this.#caller.isOff || first === undefined) return rows;
-    const rights = this.rights(rightOf(first));
-    const seen = rows.filter((row) => rights.allows(rightOf(row)));
+    const permissions = this.permissions(permissionOf(first));
+    const seen = rows.filter((row) => permissions.allows(permissionOf(row)));
     if (seen.length < rows.length) this.noteFiltered();
     return seen;
   }
@@ -77,14 +77,15 @@ export class Access {
     return `Permission denied: token with AccessorID '${this.#caller.accessor ?? ""}' ${lacks}${on}`;
   }
 
-  #rightsOf(identity: TokenPolicies): Rights {
+  #permissionsOf(identity: TokenPolicies): Permissions {
     const { access, replica } = this.#context;
     const rules = tokenRulesOf(replica.fsm.acl).of(identity);
     return {
       get name() {
         return rules.name;
       },
-      allows: (right) => rules.decide(right, toNeed(right), access.isAllowedByDefault && right.resource !== "acl"),
+      allows: (permission) =>
+        rules.decide(permission, toNeed(permission), access.isAllowedByDefault && permission.resource !== "acl"),
     };
   }
 }
@@ -98,6 +99,6 @@ export function secretOf({ headers }: ApiRequest, { search }: RequestUrl): strin
   return token === "anonymous" ? undefined : (token ?? undefined);
 }
 
-function isOfCluster(right: ConsulPermission): boolean {
-  return toNeed(right).resource === "cluster";
+function isOfCluster(permission: ConsulPermission): boolean {
+  return toNeed(permission).resource === "cluster";
 }

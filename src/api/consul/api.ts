@@ -1,15 +1,15 @@
 import { OutputGate, type KvRow } from "../../fsm/index.ts";
 import type { Api, Placement, Shown } from "../http/index.ts";
 import { secretOf } from "./access.ts";
-import { json } from "./answer.ts";
 import { describe } from "./describe.ts";
-import { joinAddress } from "./join-address.ts";
+import { errorResponse } from "./error-response.ts";
 import { keyFields } from "./key-fields.ts";
-import { refuse } from "./refuse.ts";
+import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Route } from "./route.ts";
 import { CONSUL_ROUTES } from "./routes.ts";
 import { runRoute } from "./run-route.ts";
+import { joinAddress } from "./servers.ts";
 
 const PREFIX = "/v1/";
 /** The parameters that make a read a blocking query. */
@@ -29,7 +29,7 @@ export const CONSUL_API: Api = {
     }
   },
   secretOf,
-  refuse,
+  refuse: errorResponse,
   memberNamedBy: ({ method }, pathname, ownAddress) => {
     const [, host] = (method === "PUT" ? JOIN.exec(pathname) : undefined) ?? [];
     return host === undefined ? undefined : joinAddress(unescaped(host), ownAddress);

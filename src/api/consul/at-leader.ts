@@ -1,5 +1,5 @@
 import { ApiError, atLeader as forward, AUDIT_HEADER, isDenial, isWithoutLeader } from "../../app/index.ts";
-import type { Answer } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import { serverError } from "./consul-error.ts";
 import type { Call } from "./route.ts";
 
@@ -11,19 +11,19 @@ const NO_LEADER = "No cluster leader";
  * Handles a request on the leader, forwarding it if necessary: only the leader tracks session renewals and server
  * health. `body` is the request body.
  */
-export async function atLeader(call: Call, answer: () => Promise<Answer>, body?: Uint8Array): Promise<Answer> {
+export async function atLeader(call: Call, handle: () => Promise<Reply>, body?: Uint8Array): Promise<Reply> {
   const { context, caller } = call;
   const result = forward(context, call, {
     here: async () => {
       if (context.replica.leadingTerm() === undefined) throw serverError(NO_LEADER);
-      return answer();
+      return handle();
     },
     request: () => {
-      refuseOlderLeader(call);
+      rejectOlderLeader(call);
       return { body };
     },
     isNotLeader: ({ status, body: text }) => status === 500 && new TextDecoder().decode(text) === NO_LEADER,
-    read: ({ status, headers, body: bytes }): Answer => {
+    read: ({ status, headers, body: bytes }): Reply => {
       // The leader has checked the caller's permissions.
       caller.open();
       const type = headers.find(([name]) => name === "content-type")?.[1] ?? "text/plain";
@@ -34,19 +34,19 @@ export async function atLeader(call: Call, answer: () => Promise<Answer>, body?:
       };
     },
   });
-  return operate(result);
+  return operatorAction(result);
 }
 
 /** @throws ConsulError if the leader's release lacks Consul's API: its responses would be misinterpreted */
-export function refuseOlderLeader({ context }: Call): void {
-  const refusal = context.replica.notLeaderRefusal();
-  if (refusal.kind !== "not-leader" || refusal.leader.commandVersion >= API_SINCE) return;
-  const { id, version } = refusal.leader;
+export function rejectOlderLeader({ context }: Call): void {
+  const rejection = context.replica.notLeaderRefusal();
+  if (rejection.kind !== "not-leader" || rejection.leader.commandVersion >= API_SINCE) return;
+  const { id, version } = rejection.leader;
   throw serverError(`The leader ${id} runs release ${version}, which does not have Consul's API: upgrade it first`);
 }
 
 /** As in Consul, every failure of an operator action is a 500 with the reason. */
-export async function operate<T>(action: Promise<T>): Promise<T> {
+export async function operatorAction<T>(action: Promise<T>): Promise<T> {
   return action.catch((cause: unknown) => {
     throw cause instanceof ApiError && !isDenial(cause) && !isWithoutLeader(cause) ? serverError(cause.message) : cause;
   });

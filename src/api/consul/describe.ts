@@ -1,12 +1,12 @@
 import { parameter, type Described } from "../http/index.ts";
-import { EVERYWHERE } from "./parameters.ts";
+import { COMMON } from "./parameters.ts";
 import type { Needs, Route } from "./route.ts";
 
 /** A route's entry in the OpenAPI document. */
 export function describe({ needs, summary, query, body }: Route): Described {
   return {
     summary,
-    query: Object.entries({ ...query, ...EVERYWHERE }).map(([name, text]) => parameter(name, "string", text)),
+    query: Object.entries({ ...query, ...COMMON }).map(([name, text]) => parameter(name, "string", text)),
     ...(body === undefined ? {} : { body: describeBody(body) }),
     responses: { 200: "done", ...denialOf(needs) },
   };
@@ -22,5 +22,7 @@ function describeBody(body: NonNullable<Route["body"]>): NonNullable<Described["
 
 function denialOf(needs: Needs): Described["responses"] {
   if (needs === "nothing") return {};
-  return { 403: `the token does not have ${needs === "asked-by-handler" ? "the required permission" : needs.join(":")}` };
+  return {
+    403: `the token does not have ${needs === "checked-by-handler" ? "the required permission" : needs.join(":")}`,
+  };
 }

@@ -4,7 +4,7 @@ import { badRequest, type ConsulError } from "./consul-error.ts";
 /** Only `default` exists of each. */
 const SCOPES = ["Namespace", "Partition"] as const;
 /** Fields that any object may have. Clients send the indexes back. */
-const EVERYWHERE = `${SCOPES.join(" ")} EnterpriseMeta CreateIndex ModifyIndex`;
+const COMMON_FIELDS = `${SCOPES.join(" ")} EnterpriseMeta CreateIndex ModifyIndex`;
 
 /**
  * A JSON object in a request body. Field names match in any letter case and in snake case, and `null` counts as
@@ -36,8 +36,8 @@ export class Fields {
   }
 
   /** Rejects set fields that are not among these space-separated names. @throws ConsulError */
-  refuseOthers(names: string): void {
-    const known = new Set(`${names} ${EVERYWHERE}`.split(/\s+/).map(foldName));
+  rejectUnknown(names: string): void {
+    const known = new Set(`${names} ${COMMON_FIELDS}`.split(/\s+/).map(foldName));
     const other = Object.keys(this.#object).find((name) => !known.has(foldName(name)) && this.isSet(name));
     if (other !== undefined) throw badRequest(`Request decode failed: json: unknown field ${JSON.stringify(other)}`);
     for (const scope of SCOPES)
@@ -58,48 +58,48 @@ export class Fields {
   /** A missing string is empty. @throws ConsulError */
   text(name: string): string {
     const value = this.value(name) ?? "";
-    return whole(name, value, "a string");
+    return wellFormed(name, value, "a string");
   }
 
   /** @throws ConsulError */
-  truth(name: string): boolean {
+  boolean(name: string): boolean {
     const value = this.value(name) ?? false;
-    if (typeof value !== "boolean") throw wrong(name, "a boolean", value);
+    if (typeof value !== "boolean") throw typeError(name, "a boolean", value);
     return value;
   }
 
   /** A missing number is 0. @throws ConsulError */
   number(name: string): number {
     const value = this.value(name) ?? 0;
-    if (typeof value !== "number" || !Number.isInteger(value)) throw wrong(name, "a whole number", value);
+    if (typeof value !== "number" || !Number.isInteger(value)) throw typeError(name, "a whole number", value);
     return value;
   }
 
   /** An exact unsigned 64-bit integer. @throws ConsulError */
-  number64(name: string): bigint {
+  uint64(name: string): bigint {
     const value = this.value(name) ?? 0;
     // The parser keeps a number that a double cannot represent as a string of digits.
     const isNumber = typeof value === "number" && Number.isInteger(value);
-    if (!isNumber && !(typeof value === "string" && /^\d{1,20}$/.test(value))) throw wrong(name, "a number", value);
+    if (!isNumber && !(typeof value === "string" && /^\d{1,20}$/.test(value))) throw typeError(name, "a number", value);
     const exact = BigInt(value);
-    if (exact < 0n || exact > 0xffff_ffff_ffff_ffffn) throw wrong(name, "a number from 0 to 2^64-1", value);
+    if (exact < 0n || exact > 0xffff_ffff_ffff_ffffn) throw typeError(name, "a number from 0 to 2^64-1", value);
     return exact;
   }
 
   /** Like `uint64`, clamped to the highest possible log index. @throws ConsulError */
   index(name: string): LogIndex {
-    return Math.min(Number(this.number64(name)), Number.MAX_SAFE_INTEGER);
+    return Math.min(Number(this.uint64(name)), Number.MAX_SAFE_INTEGER);
   }
 
   /** @throws ConsulError */
-  texts(name: string): readonly string[] {
-    return this.list(name).map((value) => whole(name, value, "a list of strings"));
+  strings(name: string): readonly string[] {
+    return this.list(name).map((value) => wellFormed(name, value, "a list of strings"));
   }
 
   /** A missing list is empty. @throws ConsulError */
   list(name: string): readonly unknown[] {
     const value = this.value(name) ?? [];
-    if (!Array.isArray(value)) throw wrong(name, "a list", value);
+    if (!Array.isArray(value)) throw typeError(name, "a list", value);
     return value;
   }
 
@@ -107,7 +107,7 @@ export class Fields {
   objects(name: string): readonly Fields[] {
     return this.list(name).map((value) => {
       const fields = Fields.of(value);
-      if (fields === undefined) throw wrong(name, "a list of objects", value);
+      if (fields === undefined) throw typeError(name, "a list of objects", value);
       return fields;
     });
   }
@@ -117,17 +117,17 @@ export class Fields {
     const value = this.value(name);
     if (value === undefined) return undefined;
     const fields = Fields.of(value);
-    if (fields === undefined) throw wrong(name, "an object", value);
+    if (fields === undefined) throw typeError(name, "an object", value);
     return fields;
   }
 
   /** A user-defined map, with its keys unchanged. @throws ConsulError */
-  textMap(name: string): Readonly<Record<string, string>> {
+  stringMap(name: string): Readonly<Record<string, string>> {
     const value = this.value(name) ?? {};
-    if (typeof value !== "object" || value === null || Array.isArray(value)) throw wrong(name, "an object", value);
+    if (typeof value !== "object" || value === null || Array.isArray(value)) throw typeError(name, "an object", value);
     const pairs = Object.entries(value).map(
       ([key, text]: [string, unknown]) =>
-        [whole(name, key, "a string"), whole(`${name}.${key}`, text, "a string")] as const,
+        [wellFormed(name, key, "a string"), wellFormed(`${name}.${key}`, text, "a string")] as const,
     );
     return Object.fromEntries(pairs);
   }
@@ -135,7 +135,7 @@ export class Fields {
   /** Decodes base64; missing, `null` and `""` are empty. @throws ConsulError */
   bytes(name: string): Uint8Array {
     const text = this.text(name);
-    if (!isBase64(text)) throw wrong(name, "base64", text);
+    if (!isBase64(text)) throw typeError(name, "base64", text);
     return new Uint8Array(Buffer.from(text, "base64"));
   }
 
@@ -161,13 +161,13 @@ function isUnset(value: unknown): boolean {
  * A well-formed string: a lone surrogate from a JSON escape would be stored as a different character. @throws
  * ConsulError
  */
-function whole(name: string, value: unknown, wanted: string): string {
-  if (typeof value !== "string") throw wrong(name, wanted, value);
-  if (!value.isWellFormed()) throw badRequest(`Request decode failed: ${name} has half a character (a lone surrogate)`);
+function wellFormed(name: string, value: unknown, wanted: string): string {
+  if (typeof value !== "string") throw typeError(name, wanted, value);
+  if (!value.isWellFormed()) throw badRequest(`Request decode failed: ${name} contains a lone surrogate`);
   return value;
 }
 
-function wrong(name: string, wanted: string, value: unknown): ConsulError {
+function typeError(name: string, wanted: string, value: unknown): ConsulError {
   const found = value === null ? "null" : Array.isArray(value) ? "a list" : typeof value;
   return badRequest(`Request decode failed: ${name} must be ${wanted}, not ${found}`);
 }

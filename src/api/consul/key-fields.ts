@@ -1,6 +1,5 @@
 import { exactNumber } from "../../base/index.ts";
 import { lockCount, type KvRow, type OutputGate } from "../../fsm/index.ts";
-import { base64 } from "./base64.ts";
 
 /** A key in Consul's JSON form. */
 export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<Record<string, unknown>> {
@@ -14,4 +13,9 @@ export function keyFields(name: string, row: KvRow, gate: OutputGate): Readonly<
     ModifyIndex: modifyIndex,
   };
   return (lock?.session ?? "") === "" ? fields : { ...fields, Session: lock?.session };
+}
+
+/** Consul encodes an empty value as `null`. */
+export function base64(bytes: Uint8Array): string | null {
+  return bytes.length === 0 ? null : bytes.toBase64();
 }

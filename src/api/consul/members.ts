@@ -1,14 +1,13 @@
 import { COMMIT, CONSUL_VERSION, listText, type Rows } from "../../base/index.ts";
 import { registryScope, SERF_HEALTH, type NodeRow } from "../../fsm/index.ts";
 import { serverNodeNames } from "../../replica/index.ts";
-import type { Answer } from "./answer.ts";
-import { filterOf } from "./filter/filter-rows.ts";
-import { map, number, object, text } from "./filter/shape.ts";
-import { joinPort } from "./join-address.ts";
-import { localList, type Sees } from "./lists.ts";
-import { atMoment } from "./registry/read-registry.ts";
+import { filterOf } from "./filter/filter.ts";
+import { map, number, object, string } from "./filter/shape.ts";
+import { localList, type Allows } from "./lists.ts";
+import { withSnapshot } from "./registry/read-registry.ts";
+import type { Reply } from "./reply.ts";
 import type { Call } from "./route.ts";
-import { peerAddress, type Server } from "./servers.ts";
+import { joinPort, peerAddress, type Server } from "./servers.ts";
 
 /** A server or a client agent. */
 interface Member {
@@ -19,23 +18,23 @@ interface Member {
 }
 
 /** Serves the list of all members. */
-export async function members(call: Call): Promise<Answer> {
-  const fits = filterOf(call, MEMBER);
-  const show = (sees: Sees, { name, fields }: Member): object | undefined => {
-    if (!sees({ resource: "node", level: "read", name })) return undefined;
+export async function members(call: Call): Promise<Reply> {
+  const passesFilter = filterOf(call, MEMBER);
+  const show = (allows: Allows, { name, fields }: Member): object | undefined => {
+    if (!allows({ resource: "node", level: "read", name })) return undefined;
     const shown = call.query.has("wan") ? { ...fields, Name: `${name}.${call.context.datacenter}` } : fields;
-    return fits(shown) ? shown : undefined;
+    return passesFilter(shown) ? shown : undefined;
   };
   return localList(call, {
     scope: registryScope.everything,
     // Raft membership changes without a write to the registry.
     isOfNow: true,
-    text: (sees) =>
-      atMoment(call, (moment) => {
+    text: (allows) =>
+      withSnapshot(call, (snapshot) => {
         const rows = function* (): Rows<object> {
-          for (const server of servers(call)) yield show(sees, server);
-          for (const node of moment.nodes())
-            yield node.kind === "machine" ? show(sees, memberOf(call, node)) : undefined;
+          for (const server of servers(call)) yield show(allows, server);
+          for (const node of snapshot.nodes())
+            yield node.kind === "machine" ? show(allows, memberOf(call, node)) : undefined;
         };
         return listText(rows());
       }),
@@ -66,7 +65,7 @@ function servers(call: Call): readonly Member[] {
 /** Consul's member status codes. */
 const STATUS = { alive: 1, failed: 4 } as const;
 
-const MEMBER = object({ Name: text, Addr: text, Port: number, Status: number, Tags: map(text) });
+const MEMBER = object({ Name: string, Addr: string, Port: number, Status: number, Tags: map(string) });
 
 const VERSIONS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 };
 /** Consul's gossip port. */

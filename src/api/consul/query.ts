@@ -32,26 +32,26 @@ export class Query {
   }
 
   /** For the few flags whose value matters. Undefined: missing. @throws ConsulError */
-  truth(name: string): boolean | undefined {
+  boolean(name: string): boolean | undefined {
     const value = this.#parameters?.get(name) ?? undefined;
     if (value === undefined) return undefined;
-    const truth = value === "" ? true : truthOf(value);
-    if (truth === undefined) throw badRequest(`Invalid value for ?${name}`);
-    return truth;
+    const parsed = value === "" ? true : truthOf(value);
+    if (parsed === undefined) throw badRequest(`Invalid value for ?${name}`);
+    return parsed;
   }
 
-  /** An unsigned 64-bit integer. @throws the error of `refuse` for any other value */
-  number(name: string, refuse: (text: string) => ConsulError): bigint | undefined {
+  /** An unsigned 64-bit integer. @throws the error of `toError` for any other value */
+  number(name: string, toError: (text: string) => ConsulError): bigint | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const value = /^\d{1,20}$/.test(text) ? BigInt(text) : U64_MAX + 1n;
-    if (value > U64_MAX) throw refuse(text);
+    if (value > U64_MAX) throw toError(text);
     return value;
   }
 
   /** Like `number`, clamped to the highest possible log index. */
-  index(name: string, refuse: (text: string) => ConsulError): LogIndex | undefined {
-    const value = this.number(name, refuse);
+  index(name: string, toError: (text: string) => ConsulError): LogIndex | undefined {
+    const value = this.number(name, toError);
     return value === undefined ? undefined : Math.min(Number(value), Number.MAX_SAFE_INTEGER);
   }
 }

@@ -1,7 +1,7 @@
 import { retryWithoutLeader, untilReadable } from "../../app/index.ts";
 import { NANOSECONDS_PER_MS, parseGoDuration, type LogIndex } from "../../base/index.ts";
 import type { MarkedScope, StateScope } from "../../fsm/index.ts";
-import type { Answer, SeenState } from "./answer.ts";
+import type { Reply, QueryMeta } from "./reply.ts";
 import { badRequest } from "./consul-error.ts";
 import type { Call } from "./route.ts";
 
@@ -11,48 +11,48 @@ const WAIT_MS_MAX = 600_000;
 const JITTER = 1 / 16;
 
 /** A read of replicated state. */
-export interface Look {
+export interface ReadQuery {
   /**
    * The part of the state on which the response depends. Its last change is the index of the read. It must cover the
    * whole response and little else, because each change wakes all blocking queries on it.
    */
   readonly scope: MarkedScope;
   /** Called once the state is fresh enough. An asynchronous result must reflect the state at the time of the call. */
-  readonly answer: () => Answer | Promise<Answer>;
+  readonly handle: () => Reply | Promise<Reply>;
 }
 
 /** Serves a read at the requested consistency, as a blocking query if `index` is given. */
-export function read(call: Call, look: Look): Answer | Promise<Answer> {
+export function read(call: Call, query: ReadQuery): Reply | Promise<Reply> {
   const { fsm } = call.context.replica;
   const consistency = consistencyOf(call);
-  const answer = (): Answer | Promise<Answer> => {
+  const serve = (): Reply | Promise<Reply> => {
     call.caller.confirm();
-    const state = { index: fsm.indexOf(look.scope), consistency };
-    const found = look.answer();
+    const state = { index: fsm.indexOf(query.scope), consistency };
+    const found = query.handle();
     return found instanceof Promise ? found.then((late) => ({ ...late, state })) : { ...found, state };
   };
-  const known = knownIndexOf(call);
-  const isNews = (): boolean => fsm.indexOf(look.scope) > known || isForeign(call, known);
-  const ready = known === 0 ? prepare(call, consistency) : readUntil(call, look.scope, isNews);
-  return ready === undefined ? answer() : ready.then(answer);
+  const known = minIndexOf(call);
+  const hasChanged = (): boolean => fsm.indexOf(query.scope) > known || isFutureIndex(call, known);
+  const ready = known === 0 ? awaitConsistency(call, consistency) : readUntil(call, query.scope, hasChanged);
+  return ready === undefined ? serve() : ready.then(serve);
 }
 
 /** Waits until the local state is fresh enough for this consistency mode. Undefined: it already is. */
-export function prepare(call: Call, consistency = consistencyOf(call)): undefined | Promise<undefined> {
+export function awaitConsistency(call: Call, consistency = consistencyOf(call)): undefined | Promise<undefined> {
   const { replica, clock } = call.context;
   if (isLocal(call, consistency) && replica.canReadAtOnce()) return undefined;
   return retryWithoutLeader(clock, async () => untilReadable(replica, { isConsistent: !isLocal(call, consistency) }));
 }
 
 /** Whether the read can be served without contacting the leader. */
-function isLocal(call: Call, consistency: SeenState["consistency"]): boolean {
+function isLocal(call: Call, consistency: QueryMeta["consistency"]): boolean {
   const { replica } = call.context;
   if (consistency === "leader") return replica.isSettledLeader();
   return consistency === "stale" && replica.freshness().lastContactMs <= maxStaleOf(call);
 }
 
 /** The client's `?index=`; 0: none. */
-export function knownIndexOf({ query }: Call): LogIndex {
+export function minIndexOf({ query }: Call): LogIndex {
   return query.index("index", () => badRequest("Invalid index")) ?? 0;
 }
 
@@ -60,7 +60,7 @@ export function knownIndexOf({ query }: Call): LogIndex {
  * Whether the index is ahead of this cluster: it comes from another cluster, or from before a recovery. The response
  * then returns at once, with the real index.
  */
-export function isForeign(call: Call, known: LogIndex): boolean {
+export function isFutureIndex(call: Call, known: LogIndex): boolean {
   return known > call.context.replica.fsm.stateIndex && consistencyOf(call) !== "stale";
 }
 
@@ -69,21 +69,21 @@ export async function readUntil(
   call: Call,
   scope: StateScope,
   holds: () => boolean,
-): Promise<SeenState["consistency"]> {
+): Promise<QueryMeta["consistency"]> {
   const consistency = consistencyOf(call);
-  const end = endOf(call);
-  await prepare(call, consistency);
-  while (!holds() && !isOver(call, end)) await nextChange(call, scope, end);
+  const end = deadlineOf(call);
+  await awaitConsistency(call, consistency);
+  while (!holds() && !isExpired(call, end)) await nextChange(call, scope, end);
   return consistency;
 }
 
 /** The deadline of a blocking query. */
-export function endOf(call: Call): number {
+export function deadlineOf(call: Call): number {
   const { clock, random } = call.context;
   return clock.now() + waitOf(call) * (1 + random() * JITTER);
 }
 
-export function isOver({ context, request }: Call, end: number): boolean {
+export function isExpired({ context, request }: Call, end: number): boolean {
   return context.clock.now() >= end || request.signal.aborted;
 }
 
@@ -93,7 +93,7 @@ export async function nextChange(call: Call, scope: StateScope, end: number): Pr
   const { signal } = call.request;
   const blocking = { scope, index: replica.fsm.stateIndex, waitMs: end - clock.now() };
   await untilReadable(replica, { isConsistent: false, signal, blocking });
-  await prepare(call);
+  await awaitConsistency(call);
 }
 
 function waitOf({ query }: Call): number {
@@ -103,7 +103,7 @@ function waitOf({ query }: Call): number {
   return wait === 0 ? WAIT_MS : Math.min(wait / NANOSECONDS_PER_MS, WAIT_MS_MAX);
 }
 
-export function consistencyOf({ query }: Call): SeenState["consistency"] {
+export function consistencyOf({ query }: Call): QueryMeta["consistency"] {
   if (query.isEmpty) return "leader";
   const isStale = query.has("stale") || query.has("max_stale");
   if (!query.has("consistent")) return isStale ? "stale" : "leader";

@@ -22,17 +22,17 @@ export class ReceivedEvents {
       const event = stored.at(-1);
       if (event === undefined) return;
       const known = stored.flatMap(({ id }) => {
-        const wasMeant = this.#received.get(id);
-        return wasMeant === undefined ? [] : [[id, wasMeant] as const];
+        const didMatch = this.#received.get(id);
+        return didMatch === undefined ? [] : [[id, didMatch] as const];
       });
-      this.#received = new Map([...known, [event.id, this.#isMeant(event)]]);
+      this.#received = new Map([...known, [event.id, this.#matches(event)]]);
     });
     fsm.onRestored(() => (this.#received = new Map()));
   }
 
   /** The oldest first. */
   list(): readonly UserEvent[] {
-    return this.#replica.fsm.events.list().filter((event) => this.#received.get(event.id) ?? this.#isMeant(event));
+    return this.#replica.fsm.events.list().filter((event) => this.#received.get(event.id) ?? this.#matches(event));
   }
 
   /** From before this server's start, or from a backup: a watch handler that starts now must not run for it. */
@@ -40,23 +40,24 @@ export class ReceivedEvents {
     return !this.#received.has(id);
   }
 
-  #isMeant({ node, service, tag }: UserEvent): boolean {
+  #matches({ node, service, tag }: UserEvent): boolean {
     const name = this.#nodeName();
-    if (!fits(node, name)) return false;
+    if (!matchesExpression(node, name)) return false;
     if (service === "") return true;
     return this.#replica.fsm.registry
       .instancesOn(name)
       .some(
         ({ instance }) =>
-          fits(service, instance.service) && (tag === "" || instance.tags.some((one) => fits(tag, one))),
+          matchesExpression(service, instance.service) &&
+          (tag === "" || instance.tags.some((one) => matchesExpression(tag, one))),
       );
   }
 }
 
 /** Older releases stored invalid expressions too; these match nothing. */
-function fits(expression: string, text: string): boolean {
+function matchesExpression(expression: string, text: string): boolean {
   try {
-    return expression === "" || new Pattern(expression).isIn(text);
+    return expression === "" || new Pattern(expression).matches(text);
   } catch (cause) {
     if (cause instanceof SyntaxError) return false;
     throw cause;

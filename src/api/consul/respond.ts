@@ -1,7 +1,7 @@
 import type { ApiRequest, Context } from "../../app/index.ts";
 import type { Freshness } from "../../replica/index.ts";
 import { CommonHeaders } from "../http/index.ts";
-import type { Answer } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import type { Query } from "./query.ts";
 
 /** Smaller responses gain nothing from compression. */
@@ -9,7 +9,7 @@ export const GZIP_BYTES_MIN = 1024;
 export const PLAIN_TEXT = "text/plain; charset=utf-8";
 
 /** The parts of a request that determine the format of its response. */
-export interface Answered {
+export interface ResponseContext {
   readonly request: ApiRequest;
   readonly requestId: string;
   /** Missing: no query parameters apply. */
@@ -26,8 +26,8 @@ const OF_STATE = new CommonHeaders(OF_ALL);
 OF_STATE.write("X-Consul-Query-Backend", "blocking-query");
 
 /** Builds the response, with the headers that Consul's clients read. */
-export function respond(answer: Answer, { request, requestId, query, isFiltered, context }: Answered): Response {
-  const { body, state, status = 200 } = answer;
+export function respond(reply: Reply, { request, requestId, query, isFiltered, context }: ResponseContext): Response {
+  const { body, state, status = 200 } = reply;
   const [content, type] = contentOf(body, query?.has("pretty") === true);
   const common = state === undefined || context === undefined ? PLAIN : ofState(state, context.replica.freshness());
   const isAllowed = context?.access.isEnabled !== true || context.access.isAllowedByDefault;
@@ -48,12 +48,12 @@ export function respond(answer: Answer, { request, requestId, query, isFiltered,
     headers.set("Age", "0");
   }
   if (isFiltered === true) headers.set("X-Consul-Results-Filtered-By-Acls", "true");
-  for (const name in answer.headers) headers.set(name, answer.headers[name] ?? "");
+  for (const name in reply.headers) headers.set(name, reply.headers[name] ?? "");
   return response;
 }
 
 function ofState(
-  { index, consistency }: NonNullable<Answer["state"]>,
+  { index, consistency }: NonNullable<Reply["state"]>,
   { hasLeader, lastContactMs }: Freshness,
 ): CommonHeaders {
   if (index !== undefined) OF_STATE.write("X-Consul-Index", String(index));
@@ -65,7 +65,7 @@ function ofState(
 
 /** The bytes of the body, and the content type if it is not JSON. */
 function contentOf(
-  body: Answer["body"],
+  body: Reply["body"],
   isPretty: boolean,
 ): readonly [string | Uint8Array<ArrayBuffer> | ReadableStream<Uint8Array>, string?] {
   if ("json" in body) return [isPretty ? `${JSON.stringify(body.json, null, 4)}\n` : JSON.stringify(body.json)];

@@ -2,8 +2,8 @@ import type { Level, Resource } from "../../acl/index.ts";
 import type { Context, RequestContext, ServerContext } from "../../app/index.ts";
 import type { AtClient, RouteTraits } from "../http/index.ts";
 import type { Access } from "./access.ts";
-import type { Answer } from "./answer.ts";
-import type { ParameterTexts } from "./parameters.ts";
+import type { Reply } from "./reply.ts";
+import type { ParameterDescriptions } from "./parameters.ts";
 import type { Query } from "./query.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
@@ -12,13 +12,13 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  * The permission that a caller needs: none, or one on the name in the path. With `checked-by-handler`, the handler
  * calls `call.access`, because the permission depends on the body or on each row of the response.
  */
-export type Needs = "nothing" | readonly [Resource, Level] | "asked-by-handler";
+export type Needs = "nothing" | readonly [Resource, Level] | "checked-by-handler";
 
 /** The complete declaration of one route. A handler that a client agent runs cannot use the parts of a server. */
 export type Route = RouteOptions &
   (
-    | { readonly atClient: AtClient; readonly answer: (call: Call) => Answer | Promise<Answer> }
-    | { readonly atClient?: undefined; readonly answer: (call: ServerCall) => Answer | Promise<Answer> }
+    | { readonly atClient: AtClient; readonly handle: (call: Call) => Reply | Promise<Reply> }
+    | { readonly atClient?: undefined; readonly handle: (call: ServerCall) => Reply | Promise<Reply> }
   );
 
 export interface RouteOptions extends Pick<RouteTraits, "effect" | "takesLong"> {
@@ -30,13 +30,13 @@ export interface RouteOptions extends Pick<RouteTraits, "effect" | "takesLong"> 
   readonly path: string;
   readonly needs: Needs;
   /** The error for an empty name in the path; missing: the handler accepts one. */
-  readonly unnamed?: string;
+  readonly missingNameError?: string;
   /** The route does not use the replicated state, so a node that cannot trust its state still serves it. */
   readonly isAboutServers?: true;
   /** For the OpenAPI document, like `query` and `body`. */
   readonly summary: string;
   /** The query parameters, besides those of every route. Any other parameter is ignored. */
-  readonly query?: ParameterTexts;
+  readonly query?: ParameterDescriptions;
   /** Describes the body; missing: the route takes none. */
   readonly body?: { readonly json: string } | { readonly bytes: string };
 }

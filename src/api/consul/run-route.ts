@@ -1,7 +1,7 @@
 import { isServer, localNode, refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
 import type { AtClient } from "../http/index.ts";
 import { Access } from "./access.ts";
-import type { Answer } from "./answer.ts";
+import type { Reply } from "./reply.ts";
 import { badRequest, serverError } from "./consul-error.ts";
 import { Query } from "./query.ts";
 import { respond } from "./respond.ts";
@@ -9,7 +9,7 @@ import type { Call, RouteOptions } from "./route.ts";
 
 type Route<C extends Context> = RouteOptions & {
   readonly atClient?: AtClient | undefined;
-  readonly answer: (call: Call<C>) => Answer | Promise<Answer>;
+  readonly handle: (call: Call<C>) => Reply | Promise<Reply>;
 };
 
 /** Runs a route, synchronously if it need not wait. @throws Failure (or rejects with one) */
@@ -26,11 +26,11 @@ export function runRoute<C extends Context>(
   if (route.isAboutServers !== true) refuseIfUntrusted(context.replica);
   const call: Call<C> = { ...incoming, context, query, access, name: decodeName(rawName) };
   checkScope(call);
-  if (call.name === "" && route.unnamed !== undefined) throw badRequest(route.unnamed);
-  const made = (answer: Answer): Response =>
-    respond(answer, { request, requestId, context, query, isFiltered: access.isFiltered });
-  const answer = caller.whenKnown(() => answerNow(route, call));
-  return answer instanceof Promise ? answer.then(made) : made(answer);
+  if (call.name === "" && route.missingNameError !== undefined) throw badRequest(route.missingNameError);
+  const made = (reply: Reply): Response =>
+    respond(reply, { request, requestId, context, query, isFiltered: access.isFiltered });
+  const reply = caller.whenKnown(() => authorizeAndHandle(route, call));
+  return reply instanceof Promise ? reply.then(made) : made(reply);
 }
 
 /** There is one datacenter, one namespace and one partition. @throws ConsulError */
@@ -61,19 +61,23 @@ function decodeName(raw: string): string {
   } catch {
     throw badRequest("The path must be percent-encoded UTF-8");
   }
-  // eslint-disable-next-line no-control-regex -- these are what is refused
+  // eslint-disable-next-line no-control-regex -- these are what is rejected
   if (/[\u0000-\u001f\u007f]/.test(name)) throw badRequest("The path must not have control characters");
   return name;
 }
 
-function answerNow<C extends Context>({ needs, answer }: Route<C>, call: Call<C>): Answer | Promise<Answer> {
+function authorizeAndHandle<C extends Context>({ needs, handle }: Route<C>, call: Call<C>): Reply | Promise<Reply> {
   const { access, caller, context, name } = call;
   if (needs === "nothing") caller.open();
-  else if (needs !== "asked-by-handler") {
+  else if (needs !== "checked-by-handler") {
     const [resource, level] = needs;
     // These permissions have no name. The agent permission uses the agent's name, whatever the path contains.
     const isNameless = resource === "acl" || resource === "operator";
-    access.demand({ resource, level, name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name });
+    access.authorize({
+      resource,
+      level,
+      name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name,
+    });
   }
-  return answer(call);
+  return handle(call);
 }

@@ -17,17 +17,17 @@ import type { Call } from "./route.ts";
 export async function write<C extends Command>(call: Call, command: C): Promise<ResultOf<C>> {
   const endsLeases = command.kind === "txn" && call.context.replica.clusterVersion() >= ENDS_LEASES_SINCE;
   const written = endsLeases ? { ...command, endsLeases } : command;
-  return attempt(call, async () => writeOnce(call.context, call, written, termsOf(call)));
+  return attempt(call, async () => writeOnce(call.context, call, written, optionsOf(call)));
 }
 
 /** Edits tokens and policies based on their current state; see `editAcl`. @throws Failure */
-export async function edit(call: Call, compute: ComputeAcl): Promise<AclResult> {
+export async function writeAclEdit(call: Call, compute: ComputeAcl): Promise<AclResult> {
   return attempt(call, async () =>
-    editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, termsOf(call))),
+    editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, optionsOf(call))),
   );
 }
 
-function termsOf(call: Call): WriteOptions {
+function optionsOf(call: Call): WriteOptions {
   return { ...withoutIdempotency(call.context, call), forwards: true };
 }
 

@@ -1,18 +1,17 @@
 import { isObject } from "../../base/index.ts";
-import { truth } from "./declaration.ts";
-import { wantsJson } from "./format.ts";
+import type { Args } from "./args.ts";
+import { boolean, wantsJson } from "./declaration.ts";
 import { out } from "./output.ts";
-import type { Words } from "./words.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-export const META = truth("with hash and indexes");
+export const META = boolean("with hash and indexes");
 
 /** Prints a result as text or JSON. @throws UsageError */
-export function show(words: Words, value: unknown, textOf: (hasMeta: boolean) => string): void {
+export function show(args: Args, value: unknown, textOf: (hasMeta: boolean) => string): void {
   // JSON always includes the metadata.
-  const hasMeta = words.has("meta");
-  out(wantsJson(words) ? JSON.stringify(value, undefined, 4) : textOf(hasMeta));
+  const hasMeta = args.has("meta");
+  out(wantsJson(args) ? JSON.stringify(value, undefined, 4) : textOf(hasMeta));
 }
 
 function shown(value: unknown): string {

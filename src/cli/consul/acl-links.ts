@@ -2,27 +2,27 @@ import { isObject } from "../../base/index.ts";
 import { type ConsulClient, UsageError } from "../index.ts";
 import { policyId } from "./acl-find.ts";
 import type { Fields } from "./acl-format.ts";
-import { refused, text, texts, truth, type Flags } from "./declaration.ts";
+import { rejected, string, strings, boolean, type Flags } from "./declaration.ts";
 import { readPlainFile } from "../../config/consul/index.ts";
-import type { Words } from "./words.ts";
+import type { Args } from "./args.ts";
 
 const NO_ROLES = "Konsul has no roles: name policies";
 const IDENTITY = "SERVICE or SERVICE:DATACENTER,…: grants the permissions that this service needs";
 
 /** Flags that grant permissions to a token. */
 export const LINK_FLAGS: Flags = {
-  "policy-id": texts("the ID of a policy, or a unique prefix"),
-  "policy-name": texts("the name of a policy"),
-  "service-identity": texts(IDENTITY),
-  "node-identity": texts("NODE:DATACENTER: grants the permissions that this node needs"),
-  "role-id": refused(texts("a role"), NO_ROLES),
-  "role-name": refused(texts("a role"), NO_ROLES),
-  var: texts("NAME:VALUE: a variable of the templated policy"),
+  "policy-id": strings("the ID of a policy, or a unique prefix"),
+  "policy-name": strings("the name of a policy"),
+  "service-identity": strings(IDENTITY),
+  "node-identity": strings("NODE:DATACENTER: grants the permissions that this node needs"),
+  "role-id": rejected(strings("a role"), NO_ROLES),
+  "role-name": rejected(strings("a role"), NO_ROLES),
+  var: strings("NAME:VALUE: a variable of the templated policy"),
 };
 
 export const TEMPLATE_FLAGS: Flags = {
-  "templated-policy": text("the name of a templated policy, such as builtin/service"),
-  "templated-policy-file": text("a file with templated policies and their variables"),
+  "templated-policy": string("the name of a templated policy, such as builtin/service"),
+  "templated-policy-file": string("a file with templated policies and their variables"),
 };
 
 const linkNames = Object.keys(LINK_FLAGS).filter((name) => name !== "var");
@@ -37,14 +37,14 @@ export const CHANGE_FLAGS: Flags = {
       [`append-${name}`, { ...flag, help: `${flag.help}; keeps the existing ones` }],
     ]),
   ),
-  "merge-policies": truth("deprecated: use -append-policy-id and -append-policy-name"),
-  "merge-service-identities": truth("deprecated: use -append-service-identity"),
-  "merge-node-identities": truth("deprecated: use -append-node-identity"),
-  "merge-roles": refused(truth("deprecated: use -append-role-id"), NO_ROLES),
+  "merge-policies": boolean("deprecated: use -append-policy-id and -append-policy-name"),
+  "merge-service-identities": boolean("deprecated: use -append-service-identity"),
+  "merge-node-identities": boolean("deprecated: use -append-node-identity"),
+  "merge-roles": rejected(boolean("deprecated: use -append-role-id"), NO_ROLES),
 };
 
 function added(name: string): Flags[string] {
-  const { [name]: flag = text("") } = LINK_FLAGS;
+  const { [name]: flag = string("") } = LINK_FLAGS;
   return { ...flag, help: `${flag.help}; keeps the existing ones` };
 }
 
@@ -56,7 +56,7 @@ interface Links {
   readonly merge: string;
   /** Identifies a link, to find duplicates. */
   readonly key: (link: Fields) => string;
-  readonly read: (words: Words, client: ConsulClient, before: string) => Promise<readonly Fields[]>;
+  readonly read: (args: Args, client: ConsulClient, before: string) => Promise<readonly Fields[]>;
 }
 
 const KINDS: readonly Links[] = [
@@ -66,9 +66,9 @@ const KINDS: readonly Links[] = [
     merge: "merge-policies",
     // The agent removes duplicate policies by name and ID.
     key: JSON.stringify,
-    read: async (words, client, before) => [
-      ...words.all(`${before}policy-name`).map((Name) => ({ Name })),
-      ...(await Promise.all(words.all(`${before}policy-id`).map(async (id) => ({ ID: await policyId(client, id) })))),
+    read: async (args, client, before) => [
+      ...args.all(`${before}policy-name`).map((Name) => ({ Name })),
+      ...(await Promise.all(args.all(`${before}policy-id`).map(async (id) => ({ ID: await policyId(client, id) })))),
     ],
   },
   {
@@ -76,14 +76,14 @@ const KINDS: readonly Links[] = [
     flags: ["service-identity"],
     merge: "merge-service-identities",
     key: ({ ServiceName }) => String(ServiceName),
-    read: async (words, _, before) => words.all(`${before}service-identity`).map(serviceIdentity),
+    read: async (args, _, before) => args.all(`${before}service-identity`).map(serviceIdentity),
   },
   {
     field: "NodeIdentities",
     flags: ["node-identity"],
     merge: "merge-node-identities",
     key: ({ NodeName, Datacenter }) => `${String(NodeName)}:${String(Datacenter)}`,
-    read: async (words, _, before) => words.all(`${before}node-identity`).map(nodeIdentity),
+    read: async (args, _, before) => args.all(`${before}node-identity`).map(nodeIdentity),
   },
 ];
 
@@ -103,10 +103,10 @@ function nodeIdentity(written: string): Fields {
 }
 
 /** The templated policies that the flags name. @throws UsageError, CommandFailed */
-function templatesIn(words: Words, before: string): readonly Fields[] {
-  const name = words.one(`${before}templated-policy`) ?? "";
-  const file = words.one(`${before}templated-policy-file`) ?? "";
-  const variables = (name === "" ? [] : words.all("var")).map((pair) => {
+function templatesIn(args: Args, before: string): readonly Fields[] {
+  const name = args.one(`${before}templated-policy`) ?? "";
+  const file = args.one(`${before}templated-policy-file`) ?? "";
+  const variables = (name === "" ? [] : args.all("var")).map((pair) => {
     const [variable = "", value, more] = pair.split(":");
     if (value === undefined || more !== undefined) throw new UsageError(`-var must be NAME:VALUE, not ${pair}`);
     // The API capitalizes variable names.
@@ -127,11 +127,9 @@ function templatesOf(file: string): readonly Fields[] {
 }
 
 /** The links of a new token. @throws UsageError, CommandFailed */
-export async function newLinks(words: Words, client: ConsulClient): Promise<Fields> {
-  const found = await Promise.all(
-    KINDS.map(async ({ field, read }) => [field, await read(words, client, "")] as const),
-  );
-  const links = [...found, ["TemplatedPolicies", templatesIn(words, "")] as const].filter(([, all]) => all.length > 0);
+export async function newLinks(args: Args, client: ConsulClient): Promise<Fields> {
+  const found = await Promise.all(KINDS.map(async ({ field, read }) => [field, await read(args, client, "")] as const));
+  const links = [...found, ["TemplatedPolicies", templatesIn(args, "")] as const].filter(([, all]) => all.length > 0);
   if (links.length === 0)
     throw new UsageError(
       "Cannot create a token without -policy-name, -policy-id, -service-identity, -node-identity, -templated-policy or -templated-policy-file",
@@ -140,17 +138,17 @@ export async function newLinks(words: Words, client: ConsulClient): Promise<Fiel
 }
 
 /** A token's links after an update; kinds that no flag names are unchanged. @throws UsageError, CommandFailed */
-export async function changedLinks(words: Words, client: ConsulClient, token: Fields): Promise<Fields> {
+export async function changedLinks(args: Args, client: ConsulClient, token: Fields): Promise<Fields> {
   const changed = await Promise.all(
     KINDS.map(async ({ field, flags, merge, key, read }) => {
-      const [own, more] = [await read(words, client, ""), await read(words, client, "append-")];
+      const [own, more] = [await read(args, client, ""), await read(args, client, "append-")];
       if (own.length > 0 && more.length > 0)
         throw new UsageError(`Cannot combine -${flags.join(" or -")} with -append-${flags.join(" or -append-")}`);
-      const areKept = own.length === 0 || words.has(merge);
+      const areKept = own.length === 0 || args.has(merge);
       return [field, areKept ? joined(token[field], [...own, ...more], key) : own] as const;
     }),
   );
-  const [own, more] = [templatesIn(words, "replace-"), templatesIn(words, "append-")];
+  const [own, more] = [templatesIn(args, "replace-"), templatesIn(args, "append-")];
   if (own.length > 0 && more.length > 0)
     throw new UsageError("Cannot combine -replace-templated-policy with -append-templated-policy");
   const templates = own.length > 0 ? own : joined(token["TemplatedPolicies"], more, JSON.stringify);

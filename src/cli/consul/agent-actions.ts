@@ -1,56 +1,56 @@
 import { messageOf } from "../../base/index.ts";
 import type { ConsulClient } from "../index.ts";
 import { CommandFailed, UsageError } from "../index.ts";
-import { idle, text, truth, type Command } from "./declaration.ts";
-import { out, problem } from "./output.ts";
-import { ownAgent } from "./own-agent.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { ignored, string, boolean, type Command } from "./declaration.ts";
+import { out, printError } from "./output.ts";
+import { localAgent } from "./local-agent.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
 /** Commands that act on one agent. */
 export const AGENT_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "force-leave",
     summary: "Removes a failed node from the cluster",
-    takes: "NODE",
+    usage: "NODE",
     flags: {
-      prune: idle(truth("removes the node immediately"), "it is always removed immediately"),
-      wan: idle(truth("only from the WAN pool"), "there is one datacenter"),
+      prune: ignored(boolean("removes the node immediately"), "it is always removed immediately"),
+      wan: ignored(boolean("only from the WAN pool"), "there is one datacenter"),
     },
     run: forceLeave,
   }),
-  asking({
+  apiCommand({
     name: "info",
     summary: "Prints the agent's statistics",
     run: info,
   }),
-  asking({
+  apiCommand({
     name: "join",
     summary: "Lets the servers at these addresses join the cluster",
-    takes: "ADDRESS...",
-    flags: { wan: idle(truth("joins another datacenter"), "there is one datacenter") },
+    usage: "ADDRESS...",
+    flags: { wan: ignored(boolean("joins another datacenter"), "there is one datacenter") },
     run: join,
   }),
-  asking({
+  apiCommand({
     name: "leave",
     summary: "Gracefully leaves the cluster and shuts down the local agent",
-    run: async (client, words) => {
-      const { node } = await ownAgent(words, client, "consul leave");
-      problem(`Node ${node} leaves the cluster and stops`);
+    run: async (client, args) => {
+      const { node } = await localAgent(args, client, "consul leave");
+      printError(`Node ${node} leaves the cluster and stops`);
       await client.done("agent/leave");
       out("Graceful leave complete");
     },
   }),
-  asking({
+  apiCommand({
     name: "monitor",
     summary: "Streams the agent's log",
     flags: {
-      "log-level": text("trace, debug, info, warn or error; info by default"),
-      "log-json": truth("JSON lines"),
+      "log-level": string("trace, debug, info, warn or error; info by default"),
+      "log-json": boolean("JSON lines"),
     },
     run: monitor,
   }),
-  asking({
+  apiCommand({
     name: "reload",
     summary: "Reloads the local agent's configuration",
     run: reload,
@@ -59,8 +59,8 @@ export const AGENT_COMMANDS: readonly Command[] = [
 
 const ALIVE = 1;
 
-async function forceLeave(client: ConsulClient, words: Words): Promise<void> {
-  const [node = ""] = words.positions;
+async function forceLeave(client: ConsulClient, args: Args): Promise<void> {
+  const [node = ""] = args.positionals;
   await client.done(`agent/force-leave/${encodeURIComponent(node)}`);
   // For a live node the request succeeds without removing it.
   const members = await client.json<readonly { readonly Name: string; readonly Status: number }[]>("agent/members");
@@ -70,8 +70,8 @@ async function forceLeave(client: ConsulClient, words: Words): Promise<void> {
     );
 }
 
-async function reload(client: ConsulClient, words: Words): Promise<void> {
-  await ownAgent(words, client, "consul reload");
+async function reload(client: ConsulClient, args: Args): Promise<void> {
+  await localAgent(args, client, "consul reload");
   await client.done("agent/reload");
   out("Configuration reload triggered");
 }
@@ -91,24 +91,24 @@ function sorted<T>(values: Readonly<Record<string, T>>): readonly (readonly [str
 }
 
 /** One successful join is enough, since the addresses belong to one cluster. */
-async function join(client: ConsulClient, words: Words): Promise<void> {
+async function join(client: ConsulClient, args: Args): Promise<void> {
   let joined = 0;
-  for (const address of words.positions) {
+  for (const address of args.positionals) {
     try {
       await client.done(`agent/join/${encodeURIComponent(address)}`);
       joined += 1;
     } catch (cause) {
-      problem(`Error joining address '${address}': ${messageOf(cause)}`);
+      printError(`Error joining address '${address}': ${messageOf(cause)}`);
     }
   }
   if (joined === 0) throw new UsageError("Failed to join any nodes.");
   out(`Successfully joined cluster by contacting ${joined} nodes.`);
 }
 
-async function monitor(client: ConsulClient, words: Words): Promise<number> {
+async function monitor(client: ConsulClient, args: Args): Promise<number> {
   const query = {
-    loglevel: words.one("log-level") ?? "info",
-    ...(words.has("log-json") ? { logjson: "" } : {}),
+    loglevel: args.one("log-level") ?? "info",
+    ...(args.has("log-json") ? { logjson: "" } : {}),
   };
   // An interrupt is the usual end.
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(0));
@@ -119,6 +119,6 @@ async function monitor(client: ConsulClient, words: Words): Promise<number> {
   } catch {
     // Reported below.
   }
-  problem("Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
+  printError("Remote side ended the monitor! This usually means that the remote side has exited or crashed.");
   return 1;
 }

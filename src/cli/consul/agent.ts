@@ -1,17 +1,17 @@
 import { err, ok, type Result, messageOf } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
-import { FileServices, type OwnServices } from "./agent/file-services.ts";
+import { FileServices, type FileDefinitions } from "./agent/file-services.ts";
 import { FileWatches } from "./agent/file-watches.ts";
 import { openGossipPort } from "./agent/gossip-port.ts";
 import { logFileOf } from "./agent/log-file.ts";
-import { OwnApi } from "./agent/own-api.ts";
-import { keepPidFile } from "./agent/pid-file.ts";
+import { LocalApi } from "./agent/local-api.ts";
+import { writePidFile } from "./agent/pid-file.ts";
 import type { Command } from "./declaration.ts";
-import { problem } from "./output.ts";
-import { FLAGS, inOrder } from "./agent/flags.ts";
+import { printError } from "./output.ts";
+import { FLAGS, mergeConfigFlags } from "./agent/flags.ts";
 import { planOf, type Plan } from "./agent/plan.ts";
 import type { Settings } from "../../config/consul/index.ts";
-import type { Words } from "./words.ts";
+import type { Args } from "./args.ts";
 
 /** How long a reload waits until services are registered. */
 const REGISTERED_MS_MAX = 5_000;
@@ -20,28 +20,28 @@ const WITHOUT_LEADER = "the services of the files wait for a leader of the clust
 export const AGENT_COMMAND: Command = {
   name: "agent",
   summary: "Runs an agent with Consul's flags and configuration files",
-  takes: "",
+  usage: "",
   flags: FLAGS,
-  prepare: inOrder,
+  prepare: mergeConfigFlags,
   run: agent,
 };
 
-async function agent(words: Words): Promise<number> {
+async function agent(args: Args): Promise<number> {
   const { registrationProblem: problemOf, runAgent } = await import("../../agent/index.ts");
-  const plan = planOf(words, { problemOf });
+  const plan = planOf(args, { problemOf });
   const { config, settings, peers } = plan;
   const logFile = logFileOf(settings);
-  for (const note of plan.notes) {
-    problem(`==> ${note}`);
+  for (const note of plan.warnings) {
+    printError(`==> ${note}`);
     logFile?.write(`==> ${note}`);
   }
   if (peers !== undefined) await openGossipPort(peers.gossip);
   const pidFile = settings.text("pid_file");
-  if (pidFile !== undefined) keepPidFile(pidFile);
-  const api = new OwnApi(config);
+  if (pidFile !== undefined) writePidFile(pidFile);
+  const api = new LocalApi(config);
   const [services, watches] = [new FileServices(api), new FileWatches(api)];
   let registered: Promise<string | undefined>;
-  let own: OwnServices;
+  let own: FileDefinitions;
   const apply = (now: Plan): void => {
     own = { registrations: now.registrations, token: fileToken(now.settings) };
     // A client agent syncs its own services.
@@ -51,7 +51,7 @@ async function agent(words: Words): Promise<number> {
   apply(plan);
   const readAgain = (): Result<Config, string> => {
     try {
-      const now = planOf(words, { problemOf });
+      const now = planOf(args, { problemOf });
       apply(now);
       return ok(now.config);
     } catch (cause) {
@@ -59,7 +59,7 @@ async function agent(words: Words): Promise<number> {
     }
   };
   return runAgent(config, {
-    isDev: words.has("dev"),
+    isDev: args.has("dev"),
     readSettings: readAgain,
     afterReload: async () => Promise.race([registered, Bun.sleep(REGISTERED_MS_MAX).then(() => WITHOUT_LEADER)]),
     consulServices: () => own,

@@ -1,28 +1,36 @@
-import type { ConsulClient } from "../index.ts";
-import { CommandFailed } from "../index.ts";
-import { duration, number, refused, text, truth, type Command, type Flag } from "./declaration.ts";
-import { FORMAT, wantsJson } from "./format.ts";
+import { CommandFailed, type ConsulClient } from "../index.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
+import {
+  boolean,
+  duration,
+  FORMAT,
+  number,
+  rejected,
+  string,
+  wantsJson,
+  type Command,
+  type Flag,
+} from "./declaration.ts";
 import { out } from "./output.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
 
 const NO_ENTERPRISE = "Konsul has nothing like this feature of Consul Enterprise";
 
 /** The settings, each with its flag. */
 const SETTINGS: Readonly<Record<string, readonly [name: string, flag: Flag]>> = {
-  CleanupDeadServers: ["cleanup-dead-servers", truth("whether dead servers are removed: =true or =false")],
+  CleanupDeadServers: ["cleanup-dead-servers", boolean("whether dead servers are removed: =true or =false")],
   LastContactThreshold: ["last-contact-threshold", duration("time without contact after which a server is unhealthy")],
   MaxTrailingLogs: ["max-trailing-logs", number("log entries by which a healthy server may lag")],
   MinQuorum: ["min-quorum", number("dead servers are removed only while more than this are left")],
   ServerStabilizationTime: ["server-stabilization-time", duration("how long a new server is healthy before it votes")],
-  RedundancyZoneTag: ["redundancy-zone-tag", refused(text("metadata that names a zone"), NO_ENTERPRISE)],
-  DisableUpgradeMigration: ["disable-upgrade-migration", refused(truth("no migration"), NO_ENTERPRISE)],
-  UpgradeVersionTag: ["upgrade-version-tag", refused(text("metadata that names a version"), NO_ENTERPRISE)],
+  RedundancyZoneTag: ["redundancy-zone-tag", rejected(string("metadata that names a zone"), NO_ENTERPRISE)],
+  DisableUpgradeMigration: ["disable-upgrade-migration", rejected(boolean("no migration"), NO_ENTERPRISE)],
+  UpgradeVersionTag: ["upgrade-version-tag", rejected(string("metadata that names a version"), NO_ENTERPRISE)],
 };
 const PATH = "operator/autopilot/configuration";
 
 export const AUTOPILOT_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "operator autopilot get-config",
     summary: "Shows the autopilot configuration",
     run: async (client) => {
@@ -30,13 +38,13 @@ export const AUTOPILOT_COMMANDS: readonly Command[] = [
       for (const name of Object.keys(SETTINGS)) out(`${name} = ${now[name] === "" ? '""' : String(now[name])}`);
     },
   }),
-  asking({
+  apiCommand({
     name: "operator autopilot set-config",
     summary: "Updates the autopilot configuration; omitted settings are unchanged",
     flags: Object.fromEntries(Object.values(SETTINGS)),
     run: change,
   }),
-  asking({
+  apiCommand({
     name: "operator autopilot state",
     summary: "Shows the autopilot state of all servers",
     flags: { format: FORMAT },
@@ -44,11 +52,11 @@ export const AUTOPILOT_COMMANDS: readonly Command[] = [
   }),
 ];
 
-async function change(client: ConsulClient, words: Words): Promise<void> {
+async function change(client: ConsulClient, args: Args): Promise<void> {
   const changes = Object.entries(SETTINGS).flatMap(([name, [flag, { kind }]]) => {
-    const given = words.one(flag);
+    const given = args.one(flag);
     if (given === undefined) return [];
-    return [[name, kind === "truth" ? words.has(flag) : kind === "number" ? Number(given) : given] as const];
+    return [[name, kind === "boolean" ? args.has(flag) : kind === "number" ? Number(given) : given] as const];
   });
   const now = await client.json<Readonly<Record<string, unknown>>>(PATH);
   const isDone = await client.json<unknown>(PATH, {
@@ -83,8 +91,8 @@ const SERVER_FIELDS: readonly (readonly [label: string, field: string])[] = [
   ["Last Index", "LastIndex"],
 ];
 
-async function state(client: ConsulClient, words: Words): Promise<void> {
-  const isJson = wantsJson(words);
+async function state(client: ConsulClient, args: Args): Promise<void> {
+  const isJson = wantsJson(args);
   const found = await client.json<State>("operator/autopilot/state");
   if (isJson) return out(JSON.stringify(found, undefined, 4));
   out(

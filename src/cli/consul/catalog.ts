@@ -1,49 +1,49 @@
 import type { ConsulClient } from "../index.ts";
 import { UsageError } from "../index.ts";
-import { idle, text, texts, truth, type Command } from "./declaration.ts";
-import { givenText } from "./given.ts";
-import { columns, out, problem } from "./output.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { ignored, string, strings, boolean, type Command } from "./declaration.ts";
+import { argumentText } from "./argument-data.ts";
+import { columns, out, printError } from "./output.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
-const NODE_META = texts("KEY=VALUE: only nodes with this metadata");
+const NODE_META = strings("KEY=VALUE: only nodes with this metadata");
 
 export const CATALOG_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "catalog datacenters",
     summary: "Lists the datacenter",
     run: async (client) => {
       out((await client.json<readonly string[]>("catalog/datacenters")).join("\n"));
     },
   }),
-  asking({
+  apiCommand({
     name: "catalog nodes",
     summary: "Lists the nodes",
     flags: {
-      service: text("only nodes with this service"),
-      filter: text("a filter expression; @FILE, or - for standard input"),
+      service: string("only nodes with this service"),
+      filter: string("a filter expression; @FILE, or - for standard input"),
       "node-meta": NODE_META,
-      detailed: truth("with full IDs, tagged addresses and metadata"),
-      near: idle(text("sorts by distance from this node"), "Konsul has no network coordinates"),
+      detailed: boolean("with full IDs, tagged addresses and metadata"),
+      near: ignored(string("sorts by distance from this node"), "Konsul has no network coordinates"),
     },
     run: nodes,
   }),
-  asking({
+  apiCommand({
     name: "catalog services",
     summary: "Lists the service names",
     flags: {
-      node: text("only services of this node, by its name or ID"),
+      node: string("only services of this node, by its name or ID"),
       "node-meta": NODE_META,
-      tags: truth("with the tags of each"),
-      filter: text("a filter expression"),
+      tags: boolean("with the tags of each"),
+      filter: string("a filter expression"),
     },
     run: services,
   }),
 ];
 
 /** @throws UsageError */
-function metaOf(words: Words): { readonly "node-meta": readonly string[] } {
-  const pairs = words.all("node-meta").map((pair) => {
+function metaOf(args: Args): { readonly "node-meta": readonly string[] } {
+  const pairs = args.all("node-meta").map((pair) => {
     const at = pair.indexOf("=");
     if (at < 1) throw new UsageError(`-node-meta must be KEY=VALUE, not ${pair}`);
     return `${pair.slice(0, at)}:${pair.slice(at + 1)}`;
@@ -51,8 +51,8 @@ function metaOf(words: Words): { readonly "node-meta": readonly string[] } {
   return { "node-meta": pairs };
 }
 
-function filterOf(words: Words): Readonly<Record<string, string>> {
-  const filter = givenText(words.one("filter") ?? "");
+function filterOf(args: Args): Readonly<Record<string, string>> {
+  const filter = argumentText(args.one("filter") ?? "");
   return filter === "" ? {} : { filter };
 }
 
@@ -67,11 +67,11 @@ interface Node {
   readonly NodeMeta?: Readonly<Record<string, string>> | null;
 }
 
-async function nodes(client: ConsulClient, words: Words): Promise<void> {
-  const service = words.one("service") ?? "";
+async function nodes(client: ConsulClient, args: Args): Promise<void> {
+  const service = args.one("service") ?? "";
   const path = service === "" ? "catalog/nodes" : `catalog/service/${encodeURIComponent(service)}`;
-  const query = { ...metaOf(words), ...filterOf(words) };
-  const isDetailed = words.has("detailed");
+  const query = { ...metaOf(args), ...filterOf(args) };
+  const isDetailed = args.has("detailed");
   const found = await client.json<readonly Node[]>(path, { query });
   if (found.length === 0) return nothing("nodes");
   const rows = found.map(({ Node: name, ID, Address, Datacenter, TaggedAddresses, Meta, NodeMeta }) => [
@@ -85,7 +85,7 @@ async function nodes(client: ConsulClient, words: Words): Promise<void> {
 }
 
 function nothing(what: string): void {
-  problem(`No ${what} match the given query - try expanding your search.`);
+  printError(`No ${what} match the given query - try expanding your search.`);
 }
 
 function pairsOf(map: Readonly<Record<string, string>> | null | undefined): string {
@@ -100,9 +100,9 @@ interface NodeServices {
   readonly Services: Readonly<Record<string, { readonly Service: string; readonly Tags: readonly string[] | null }>>;
 }
 
-async function services(client: ConsulClient, words: Words): Promise<void> {
-  const [node, hasTags] = [words.one("node") ?? "", words.has("tags")];
-  const query = { ...metaOf(words), ...filterOf(words) };
+async function services(client: ConsulClient, args: Args): Promise<void> {
+  const [node, hasTags] = [args.one("node") ?? "", args.has("tags")];
+  const query = { ...metaOf(args), ...filterOf(args) };
   const tags = new Map<string, readonly string[]>();
   if (node === "") {
     const all = await client.json<Readonly<Record<string, readonly string[]>>>("catalog/services", { query });
@@ -110,7 +110,7 @@ async function services(client: ConsulClient, words: Words): Promise<void> {
   } else {
     const found = await client.json<NodeServices | null>(`catalog/node/${encodeURIComponent(node)}`, { query });
     const meta = pairsOf(found?.Node.Meta).split(", ");
-    const isMeant = words.all("node-meta").every((pair) => meta.includes(pair));
+    const isMeant = args.all("node-meta").every((pair) => meta.includes(pair));
     for (const { Service, Tags } of Object.values((isMeant && found?.Services) || {}))
       tags.set(Service, [...(tags.get(Service) ?? []), ...(Tags ?? [])]);
   }

@@ -2,22 +2,22 @@ import { existsSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { parseDuration } from "../../base/index.ts";
 import { CommandFailed, fileTimestamp, Unreachable, UsageError, writeBundle, type ConsulClient } from "../index.ts";
-import { asking } from "./asking.ts";
-import { duration, idle, text, texts, truth, type Command } from "./declaration.ts";
-import { out, problem } from "./output.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import { duration, ignored, string, strings, boolean, type Command } from "./declaration.ts";
+import { out, printError } from "./output.ts";
+import type { Args } from "./args.ts";
 
 export const DEBUG_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "debug",
     summary: "Captures a debug archive from an agent for some minutes; an interrupt ends it early",
     flags: {
-      capture: texts("only agent, host, members, metrics or logs"),
+      capture: strings("only agent, host, members, metrics or logs"),
       duration: duration("how long metrics and log lines are recorded; 5m by default"),
       interval: duration("time between two captures of the metrics; 30s by default"),
-      output: text("the name of the archive without its extension; consul-debug-TIME by default"),
-      archive: truth("=false writes a directory instead of the archive"),
-      since: idle(text("how old log lines may be"), "the log is recorded from now on"),
+      output: string("the name of the archive without its extension; consul-debug-TIME by default"),
+      archive: boolean("=false writes a directory instead of the archive"),
+      since: ignored(string("how old log lines may be"), "the log is recorded from now on"),
     },
     run: debug,
   }),
@@ -31,11 +31,11 @@ const ONCE: Readonly<Record<string, string>> = {
 };
 const TARGETS = [...Object.keys(ONCE), "metrics", "logs"];
 
-async function debug(client: ConsulClient, words: Words): Promise<void> {
-  const targets = targetsOf(words);
-  const [durationMs, intervalMs] = [timeOf(words, "duration", "5m"), timeOf(words, "interval", "30s")];
-  const isArchive = words.one("archive") === undefined || words.has("archive");
-  const file = `${words.one("output") ?? `consul-debug-${fileTimestamp()}`}${isArchive ? ".tar.gz" : ""}`;
+async function debug(client: ConsulClient, args: Args): Promise<void> {
+  const targets = targetsOf(args);
+  const [durationMs, intervalMs] = [timeOf(args, "duration", "5m"), timeOf(args, "interval", "30s")];
+  const isArchive = args.one("archive") === undefined || args.has("archive");
+  const file = `${args.one("output") ?? `consul-debug-${fileTimestamp()}`}${isArchive ? ".tar.gz" : ""}`;
   if (existsSync(file)) throw new CommandFailed(`${file} already exists: name another one with -output`);
   const files = new Map<string, string>();
   for (const [target, path] of Object.entries(ONCE))
@@ -59,16 +59,16 @@ async function debug(client: ConsulClient, words: Words): Promise<void> {
 }
 
 /** @throws UsageError */
-function targetsOf(words: Words): readonly string[] {
-  const wanted = words.all("capture");
+function targetsOf(args: Args): readonly string[] {
+  const wanted = args.all("capture");
   const unknown = wanted.find((target) => !TARGETS.includes(target));
   if (unknown === "pprof") throw new UsageError("-capture=pprof is for programs in Go: use konsul debug --profile");
   if (unknown !== undefined) throw new UsageError(`-capture takes ${TARGETS.join(", ")}, not ${unknown}`);
   return wanted.length === 0 ? TARGETS : wanted;
 }
 
-function timeOf(words: Words, flag: string, standard: string): number {
-  const ms = parseDuration(words.one(flag) ?? standard) ?? 0;
+function timeOf(args: Args, flag: string, fallback: string): number {
+  const ms = parseDuration(args.one(flag) ?? fallback) ?? 0;
   if (ms <= 0) throw new UsageError(`-${flag} must be longer than 0`);
   return ms;
 }
@@ -79,7 +79,7 @@ async function attempt(target: string, record: () => Promise<void>): Promise<voi
     await record();
   } catch (cause) {
     if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
-    problem(`${target}: ${cause.message}`);
+    printError(`${target}: ${cause.message}`);
   }
 }
 

@@ -1,30 +1,30 @@
 import type { ConsulClient } from "../index.ts";
 import { UsageError } from "../index.ts";
-import { text, type Command } from "./declaration.ts";
+import { string, type Command } from "./declaration.ts";
 import { out } from "./output.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
 export const EVENT_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "event",
     summary: "Fires a user event",
-    takes: "[PAYLOAD]",
+    usage: "[PAYLOAD]",
     flags: {
-      name: text("the name of the event"),
-      node: text("a regular expression: only for agents whose node name matches"),
-      service: text("a regular expression: only for agents with a service that matches"),
-      tag: text("with -service: a regular expression for the tags of the service"),
+      name: string("the name of the event"),
+      node: string("a regular expression: only for agents whose node name matches"),
+      service: string("a regular expression: only for agents with a service that matches"),
+      tag: string("with -service: a regular expression for the tags of the service"),
     },
     run: fire,
   }),
 ];
 
-async function fire(client: ConsulClient, words: Words): Promise<void> {
-  const name = words.one("name") ?? "";
+async function fire(client: ConsulClient, args: Args): Promise<void> {
+  const name = args.one("name") ?? "";
   if (name === "") throw new UsageError("Event name must be specified: -name=NAME");
   const filters = ["node", "service", "tag"].flatMap((flag) => {
-    const value = words.one(flag) ?? "";
+    const value = args.one(flag) ?? "";
     return value === "" ? [] : [[flag, value] as const];
   });
   const query = Object.fromEntries(filters);
@@ -33,7 +33,7 @@ async function fire(client: ConsulClient, words: Words): Promise<void> {
   const { ID } = await client.json<{ readonly ID: string }>(`event/fire/${encodeURIComponent(name)}`, {
     method: "PUT",
     query,
-    body: words.positions[0] ?? "",
+    body: args.positionals[0] ?? "",
   });
   out(`Event ID: ${ID}`);
 }

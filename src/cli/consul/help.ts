@@ -1,15 +1,15 @@
 import type { Command, Flag } from "./declaration.ts";
-import { AGENT_FLAGS } from "./asking.ts";
+import { HTTP_FLAGS } from "./api-command.ts";
 
 const WIDTH = 100;
 
 /** What `consul COMMAND -h` prints. */
-export function helpOf({ name, summary, takes, flags }: Command): string {
-  const own = Object.entries(flags).filter(([flag]) => !(flag in AGENT_FLAGS));
-  const common = Object.entries(flags).filter(([flag]) => flag in AGENT_FLAGS);
-  const usage = ["Usage: consul", name, ...(own.length + common.length > 0 ? ["[options]"] : []), takes];
+export function helpOf({ name, summary, usage, flags }: Command): string {
+  const own = Object.entries(flags).filter(([flag]) => !(flag in HTTP_FLAGS));
+  const common = Object.entries(flags).filter(([flag]) => flag in HTTP_FLAGS);
+  const head = ["Usage: consul", name, ...(own.length + common.length > 0 ? ["[options]"] : []), usage];
   return [
-    `${usage.join(" ").trimEnd()}\n\n  ${summary}`,
+    `${head.join(" ").trimEnd()}\n\n  ${summary}`,
     ...(own.length > 0 ? [`Options:\n\n${flagLines(own)}`] : []),
     ...(common.length > 0 ? [`Options of all commands that call an agent:\n\n${flagLines(common)}`] : []),
   ].join("\n\n");
@@ -17,7 +17,7 @@ export function helpOf({ name, summary, takes, flags }: Command): string {
 
 function flagLines(flags: readonly (readonly [string, Flag])[]): string {
   const names = flags.map(
-    ([name, { kind }]) => `-${name}${kind === "truth" ? "" : `=<${kind.replace("texts", "text")}>`}`,
+    ([name, { kind }]) => `-${name}${kind === "boolean" ? "" : `=<${kind.replace("strings", "string")}>`}`,
   );
   const width = Math.max(...names.map((name) => name.length)) + 2;
   return flags
@@ -25,9 +25,10 @@ function flagLines(flags: readonly (readonly [string, Flag])[]): string {
     .join("\n");
 }
 
-function textOf({ kind, help, idle, refused }: Flag): string {
-  const again = kind === "texts" ? " (may be repeated)" : "";
-  const limit = refused === undefined ? (idle === undefined ? "" : `. No effect: ${idle}`) : `. Refused: ${refused}`;
+function textOf({ kind, help, ignored, rejected }: Flag): string {
+  const again = kind === "strings" ? " (may be repeated)" : "";
+  const limit =
+    rejected === undefined ? (ignored === undefined ? "" : `. No effect: ${ignored}`) : `. Rejected: ${rejected}`;
   return `${help}${again}${limit}`;
 }
 

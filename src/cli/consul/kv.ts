@@ -1,11 +1,11 @@
 import { isBase64 } from "../../base/index.ts";
 import { CommandFailed, keyPath, requireBody, UsageError, type ConsulClient } from "../index.ts";
-import { asking } from "./asking.ts";
-import { number, text, truth, type Command } from "./declaration.ts";
-import { givenBytes } from "./given.ts";
-import { keyNamed, newKeyNamed } from "./key.ts";
-import { out, problem } from "./output.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import { number, string, boolean, type Command } from "./declaration.ts";
+import { argumentBytes } from "./argument-data.ts";
+import { normalizeKey, validateNewKey } from "./key.ts";
+import { out, printError } from "./output.ts";
+import type { Args } from "./args.ts";
 
 export interface Pair {
   readonly Key: string;
@@ -21,41 +21,41 @@ export interface Pair {
 const MODIFY_INDEX = number("with -cas: the ModifyIndex that the key must still have");
 
 export const KV_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "kv get",
     summary: "Prints the value of a key, or the keys below a prefix",
-    takes: "[KEY_OR_PREFIX]",
+    usage: "[KEY_OR_PREFIX]",
     flags: {
-      recurse: truth("all keys with this prefix, with their values"),
-      keys: truth("only the names of the keys with this prefix"),
-      separator: text("with -keys: lists names up to this separator; / by default"),
-      detailed: truth("with flags, indexes and session"),
-      base64: truth("values as base64"),
+      recurse: boolean("all keys with this prefix, with their values"),
+      keys: boolean("only the names of the keys with this prefix"),
+      separator: string("with -keys: lists names up to this separator; / by default"),
+      detailed: boolean("with flags, indexes and session"),
+      base64: boolean("values as base64"),
     },
     run: get,
   }),
-  asking({
+  apiCommand({
     name: "kv put",
     summary: "Writes a key; DATA may be @FILE, or - for standard input",
-    takes: "KEY [DATA]",
+    usage: "KEY [DATA]",
     flags: {
-      cas: truth("writes only if the key is unchanged since -modify-index; 0: if there is no such key"),
+      cas: boolean("writes only if the key is unchanged since -modify-index; 0: if there is no such key"),
       "modify-index": MODIFY_INDEX,
       flags: number("a number that is stored with the key"),
-      acquire: truth("locks the key for -session"),
-      release: truth("releases the lock of -session"),
-      session: text("the session that locks or releases"),
-      base64: truth("DATA is base64"),
+      acquire: boolean("locks the key for -session"),
+      release: boolean("releases the lock of -session"),
+      session: string("the session that locks or releases"),
+      base64: boolean("DATA is base64"),
     },
     run: put,
   }),
-  asking({
+  apiCommand({
     name: "kv delete",
     summary: "Deletes a key, or all keys below a prefix",
-    takes: "[KEY_OR_PREFIX]",
+    usage: "[KEY_OR_PREFIX]",
     flags: {
-      recurse: truth("all keys with this prefix"),
-      cas: truth("deletes only if the key is unchanged since -modify-index"),
+      recurse: boolean("all keys with this prefix"),
+      cas: boolean("deletes only if the key is unchanged since -modify-index"),
       "modify-index": MODIFY_INDEX,
     },
     run: remove,
@@ -64,27 +64,27 @@ export const KV_COMMANDS: readonly Command[] = [
 
 /** The pairs at a key, or below a prefix. */
 export async function pairsAt(client: ConsulClient, key: string, isPrefix: boolean): Promise<readonly Pair[]> {
-  const answer = await client.request(keyPath(key), { query: isPrefix ? { recurse: "" } : {}, expected: [404] });
-  return answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
+  const response = await client.request(keyPath(key), { query: isPrefix ? { recurse: "" } : {}, expected: [404] });
+  return response.status === 404 ? [] : requireBody<readonly Pair[]>(response.value);
 }
 
-async function get(client: ConsulClient, words: Words): Promise<number> {
-  const key = keyNamed(words.positions[0] ?? "");
-  const [isList, areKeys] = [words.has("recurse"), words.has("keys")];
+async function get(client: ConsulClient, args: Args): Promise<number> {
+  const key = normalizeKey(args.positionals[0] ?? "");
+  const [isList, areKeys] = [args.has("recurse"), args.has("keys")];
   if (key === "" && !isList && !areKeys) throw new UsageError("Error! Missing KEY argument");
   if (areKeys && !isList) {
-    const query = { keys: "", separator: words.one("separator") ?? "/" };
+    const query = { keys: "", separator: args.one("separator") ?? "/" };
     const names = await client.request(keyPath(key), { query, expected: [404] });
     if (names.status !== 404) for (const name of requireBody<readonly string[]>(names.value)) out(name);
     return 0;
   }
   const pairs = await pairsAt(client, key, isList);
   if (pairs.length === 0 && !isList) {
-    problem(`Error! No key exists at: ${key}`);
+    printError(`Error! No key exists at: ${key}`);
     return 1;
   }
-  const isDetailed = words.has("detailed");
-  const isEncoded = !areKeys && words.has("base64");
+  const isDetailed = args.has("detailed");
+  const isEncoded = !areKeys && args.has("base64");
   for (const [at, pair] of pairs.entries()) {
     const bytes = Buffer.from(pair.Value ?? "", "base64");
     const value = isEncoded ? Buffer.from(pair.Value ?? "") : bytes;
@@ -122,40 +122,40 @@ interface Verb {
   readonly failed: string;
 }
 
-function verbOf(words: Words, key: string): Verb {
+function verbOf(args: Args, key: string): Verb {
   const written = `Success! Data written to: ${key}`;
-  if (words.has("cas")) {
-    const index = words.one("modify-index") ?? "0";
+  if (args.has("cas")) {
+    const index = args.one("modify-index") ?? "0";
     const why = index === "0" ? "CAS performed with index=0 and key already exists." : "CAS failed";
     return { query: { cas: index }, done: written, failed: `Error! Did not write to ${key}: ${why}` };
   }
-  const [isAcquired, isReleased] = [words.has("acquire"), words.has("release")];
+  const [isAcquired, isReleased] = [args.has("acquire"), args.has("release")];
   if (!isAcquired && !isReleased) return { query: {}, done: written, failed: `Error! Did not write to ${key}` };
-  const session = words.one("session") ?? "";
+  const session = args.one("session") ?? "";
   if (session === "") throw new UsageError("Error! Missing -session (required with -acquire and -release)");
   return isAcquired
     ? { query: { acquire: session }, done: `Success! Lock acquired on: ${key}`, failed: "Error! Did not acquire lock" }
     : { query: { release: session }, done: `Success! Lock released on: ${key}`, failed: "Error! Did not release lock" };
 }
 
-async function put(client: ConsulClient, words: Words): Promise<number> {
-  const [given = "", data = ""] = words.positions;
-  const key = newKeyNamed(given);
-  const { query, done, failed } = verbOf(words, key);
-  const bytes = givenBytes(data);
-  const body = words.has("base64") ? fromBase64(bytes) : bytes;
-  const flags = words.one("flags");
+async function put(client: ConsulClient, args: Args): Promise<number> {
+  const [given = "", data = ""] = args.positionals;
+  const key = validateNewKey(given);
+  const { query, done, failed } = verbOf(args, key);
+  const bytes = argumentBytes(data);
+  const body = args.has("base64") ? fromBase64(bytes) : bytes;
+  const flags = args.one("flags");
   const isDone = await client.json<unknown>(keyPath(key), {
     method: "PUT",
     body: new Blob([new Uint8Array(body)]),
     query: { ...query, ...(flags === undefined ? {} : { flags }) },
   });
-  return told(isDone === true, done, failed);
+  return report(isDone === true, done, failed);
 }
 
-function told(isDone: boolean, done: string, failed: string): number {
+function report(isDone: boolean, done: string, failed: string): number {
   if (isDone) out(done);
-  else problem(failed);
+  else printError(failed);
   return isDone ? 0 : 1;
 }
 
@@ -168,9 +168,9 @@ function fromBase64(bytes: Uint8Array): Uint8Array {
   return Buffer.from(encoded, "base64");
 }
 
-async function remove(client: ConsulClient, words: Words): Promise<number> {
-  const key = keyNamed(words.positions[0] ?? "");
-  const [isList, isCompared, index] = [words.has("recurse"), words.has("cas"), words.one("modify-index") ?? "0"];
+async function remove(client: ConsulClient, args: Args): Promise<number> {
+  const key = normalizeKey(args.positionals[0] ?? "");
+  const [isList, isCompared, index] = [args.has("recurse"), args.has("cas"), args.one("modify-index") ?? "0"];
   if (key === "" && !isList) throw new UsageError("Error! Missing KEY argument");
   if (isCompared && isList) throw new UsageError("Cannot specify both -cas and -recurse!");
   if (isCompared && index === "0")
@@ -178,7 +178,7 @@ async function remove(client: ConsulClient, words: Words): Promise<number> {
   if (!isCompared && index !== "0") throw new UsageError("Cannot specify -modify-index without -cas!");
   const query = isList ? { recurse: "" } : isCompared ? { cas: index } : {};
   const isDone = await client.json<unknown>(keyPath(key), { method: "DELETE", query });
-  return told(
+  return report(
     isDone === true,
     isList ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`,
     `Error! Did not delete key ${key}: CAS failed`,

@@ -12,14 +12,14 @@ import {
   type LockedCommand,
   type SessionCalls,
 } from "../index.ts";
-import { asking } from "./asking.ts";
-import { duration, number, text, truth, type Command } from "./declaration.ts";
-import { keyNamed } from "./key.ts";
-import { ANSWER_MS, Mutex, type Holding } from "./mutex.ts";
-import { out, problem } from "./output.ts";
+import { apiCommand } from "./api-command.ts";
+import { duration, number, string, boolean, type Command } from "./declaration.ts";
+import { normalizeKey } from "./key.ts";
+import { REQUEST_TIMEOUT_MS, Mutex, type Lock } from "./mutex.ts";
+import { out, printError } from "./output.ts";
 import { Semaphore } from "./semaphore.ts";
-import { lineOf, SHELL } from "./shell.ts";
-import type { Words } from "./words.ts";
+import { childArgv, SHELL } from "./shell.ts";
+import type { Args } from "./args.ts";
 
 const [TTL_MS, LOCK_DELAY_MS] = [15_000, 15_000];
 const TIMES = { ttlMs: TTL_MS, ...stopTimes({ ttlMs: TTL_MS, lockDelayMs: LOCK_DELAY_MS }) };
@@ -29,106 +29,106 @@ const POLL_MS = 3000;
 const CHILD_FAILED = 2;
 
 export const LOCK_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "lock",
     summary: "Runs a command while it holds the lock PREFIX/.lock",
-    takes: "PREFIX COMMAND...",
+    usage: "PREFIX COMMAND...",
     flags: {
       n: number("the number of simultaneous holders; 1 by default"),
-      name: text("the name of the lock's session"),
+      name: string("the name of the lock's session"),
       timeout: duration("maximum wait for the lock, such as 30s; unlimited by default"),
       try: duration("deprecated: use -timeout"),
-      "child-exit-code": truth("exits with code 2 if the command fails; otherwise with 0"),
-      "pass-stdin": truth("the command reads standard input"),
+      "child-exit-code": boolean("exits with code 2 if the command fails; otherwise with 0"),
+      "pass-stdin": boolean("the command reads standard input"),
       "monitor-retry": number(
         "consecutive failed reads of the lock, 1s apart, that do not stop the command; by default the session decides",
       ),
       shell: SHELL,
-      verbose: truth("prints each step"),
+      verbose: boolean("prints each step"),
     },
-    run: lock,
+    run: runLocked,
   }),
 ];
 
 /** Runs a command while this process holds the lock, and stops it as soon as the lock may be lost. */
-async function lock(client: ConsulClient, words: Words): Promise<number> {
-  const [given = "", ...command] = words.positions;
-  const prefix = keyNamed(given);
+async function runLocked(client: ConsulClient, args: Args): Promise<number> {
+  const [given = "", ...command] = args.positionals;
+  const prefix = normalizeKey(given);
   if (prefix === "") throw new UsageError("Missing PREFIX argument");
-  const limit = Number(words.one("n") ?? "1");
+  const limit = Number(args.one("n") ?? "1");
   if (limit < 1) throw new UsageError("Lock holder limit must be positive");
-  const line = lineOf(words, command);
-  const deadline = deadlineOf(words);
-  const say = words.has("verbose") ? out : () => undefined;
-  const name = words.one("name") ?? `Consul lock for '${command.join(" ")}' at '${prefix}'`;
+  const line = childArgv(args, command);
+  const deadline = deadlineOf(args);
+  const say = args.has("verbose") ? out : () => undefined;
+  const name = args.one("name") ?? `Consul lock for '${command.join(" ")}' at '${prefix}'`;
   const sessions = sessionsOf(client, { Name: name, ...(limit > 1 ? { Behavior: "delete" } : {}) });
-  const retries = words.one("monitor-retry");
-  const [areErrorsTold, hasInput] = [words.has("child-exit-code"), words.has("pass-stdin")];
+  const retries = args.one("monitor-retry");
+  const [reportsChildExit, hasInput] = [args.has("child-exit-code"), args.has("pass-stdin")];
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
-  await client.request("status/leader", { timeoutMs: ANSWER_MS });
+  await client.request("status/leader", { timeoutMs: REQUEST_TIMEOUT_MS });
   for (;;) {
     const session = await retryUntilLeader(async () => KeptSession.open(sessions, TIMES), deadline);
     try {
       say("Attempting lock acquisition");
-      const holding = await retryUntilLeader(async () => holdingOf(client, session, { prefix, limit }), deadline);
-      if (!(await acquire(holding, session, deadline))) continue;
+      const lock = await retryUntilLeader(async () => lockOf(client, session, { prefix, limit }), deadline);
+      if (!(await acquire(lock, session, deadline))) continue;
       say("Starting handler");
       const untilTaken = async (held: LockedCommand): Promise<string> =>
-        untilTakenAway(holding, held, retries === undefined ? Infinity : Number(retries));
-      const held = { key: holding.key, session, times: TIMES, untilTakenAway: untilTaken, hasInput };
+        untilTakenAway(lock, held, retries === undefined ? Infinity : Number(retries));
+      const held = { key: lock.key, session, times: TIMES, untilTakenAway: untilTaken, hasInput };
       const code = await runUnderLock(line, { CONSUL_LOCK_HELD: "true" }, held);
-      if (code !== 0) problem(`Error running handler: exit status ${code}`);
+      if (code !== 0) printError(`Error running handler: exit status ${code}`);
       say("Child terminated, releasing lock");
-      await unlessUnreachable(async () => holding.release());
-      return areErrorsTold && code !== 0 ? CHILD_FAILED : 0;
+      await unlessUnreachable(async () => lock.release());
+      return reportsChildExit && code !== 0 ? CHILD_FAILED : 0;
     } finally {
       await session.end();
     }
   }
 }
 
-interface Terms {
+interface LockOptions {
   readonly prefix: string;
   readonly limit: number;
 }
 
-async function holdingOf(client: ConsulClient, session: KeptSession, terms: Terms): Promise<Holding> {
-  if (terms.limit === 1) return new Mutex(client, session, terms.prefix);
-  const semaphore = new Semaphore(client, session, terms);
-  await semaphore.announce();
+async function lockOf(client: ConsulClient, session: KeptSession, options: LockOptions): Promise<Lock> {
+  if (options.limit === 1) return new Mutex(client, session, options.prefix);
+  const semaphore = new Semaphore(client, session, options);
+  await semaphore.addContender();
   return semaphore;
 }
 
 /** The deadline for acquiring the lock; Infinity if the timeout is 0 or unset. */
-function deadlineOf(words: Words): number {
-  const waitMs = parseDuration(words.one("timeout") ?? words.one("try") ?? "0") ?? 0;
+function deadlineOf(args: Args): number {
+  const waitMs = parseDuration(args.one("timeout") ?? args.one("try") ?? "0") ?? 0;
   return waitMs === 0 ? Infinity : performance.now() + waitMs;
 }
 
-function sessionsOf(client: ConsulClient, wishes: Readonly<Record<string, string>>): SessionCalls {
-  const asked = { method: "PUT", timeoutMs: ANSWER_MS } as const;
-  const body = JSON.stringify({ ...wishes, TTL: `${TTL_MS}ms`, LockDelay: `${LOCK_DELAY_MS}ms` });
+function sessionsOf(client: ConsulClient, fields: Readonly<Record<string, string>>): SessionCalls {
+  const request = { method: "PUT", timeoutMs: REQUEST_TIMEOUT_MS } as const;
+  const body = JSON.stringify({ ...fields, TTL: `${TTL_MS}ms`, LockDelay: `${LOCK_DELAY_MS}ms` });
   return {
-    open: async () => (await client.json<{ readonly ID: string }>("session/create", { ...asked, body })).ID,
+    open: async () => (await client.json<{ readonly ID: string }>("session/create", { ...request, body })).ID,
     renew: async (id) =>
-      (await unlessUnreachable(async () => client.request(`session/renew/${id}`, asked))) !== undefined,
+      (await unlessUnreachable(async () => client.request(`session/renew/${id}`, request))) !== undefined,
     end: async (id) => {
-      await client.request(`session/destroy/${id}`, asked);
+      await client.request(`session/destroy/${id}`, request);
     },
   };
 }
 
 /** Waits for the lock; false: the session may have expired meanwhile. @throws CommandFailed on timeout */
-async function acquire(holding: Holding, session: KeptSession, deadline: number): Promise<boolean> {
+async function acquire(lock: Lock, session: KeptSession, deadline: number): Promise<boolean> {
   for (let index = "0"; ;) {
     const waitMs = Math.max(1, Math.min(deadline - performance.now(), POLL_MS));
-    const seen = await unlessUnreachable(async () => holding.look(index, waitMs));
+    const seen = await unlessUnreachable(async () => lock.read(index, waitMs));
     const isHeld =
-      seen?.isOurs === true || (seen?.isFree === true && (await unlessUnreachable(async () => holding.take())));
+      seen?.isOurs === true || (seen?.isFree === true && (await unlessUnreachable(async () => lock.acquire())));
     // Checked first: a late response may describe a lock that has another holder by now.
     if (session.isLost) return false;
     if (isHeld === true) return true;
-    if (performance.now() >= deadline) throw new CommandFailed(`The lock ${holding.key} was not free in time`);
+    if (performance.now() >= deadline) throw new CommandFailed(`The lock ${lock.key} was not free in time`);
     const isTaken = seen !== undefined && !seen.isFree;
     index = isTaken ? seen.index : "0";
     // After a holder's session ends, the lock delay blocks everyone.
@@ -142,10 +142,10 @@ const MONITOR_MS = 1000;
  * Resolves when this session no longer holds the lock, or after more than `retries` consecutive failed reads. While the
  * agent is unreachable or rejects reads, the session's renewals decide otherwise.
  */
-async function untilTakenAway(holding: Holding, command: LockedCommand, retries: number): Promise<string> {
+async function untilTakenAway(lock: Lock, command: LockedCommand, retries: number): Promise<string> {
   let failures = 0;
   for (let index = "0"; ;) {
-    const seen = await holding.look(index, POLL_MS).catch((cause: unknown) => {
+    const seen = await lock.read(index, POLL_MS).catch((cause: unknown) => {
       if (!(cause instanceof CommandFailed)) throw cause;
       return undefined;
     });

@@ -1,33 +1,34 @@
 import type { ConsulClient } from "../index.ts";
 import { CommandFailed, UsageError } from "../index.ts";
-import { text, truth, type Command } from "./declaration.ts";
-import { out, problem } from "./output.ts";
-import { ownAgent } from "./own-agent.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { string, boolean, type Command } from "./declaration.ts";
+import { out, printError } from "./output.ts";
+import { localAgent } from "./local-agent.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
 export const MAINT_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "maint",
-    summary: "Enables or disables maintenance mode for this node or a service; without options, shows what is in maintenance",
+    summary:
+      "Enables or disables maintenance mode for this node or a service; without options, shows what is in maintenance",
     flags: {
-      enable: truth("enables maintenance mode"),
-      disable: truth("disables maintenance mode"),
-      service: text("the ID of one service; without it, the agent's node with all its services"),
-      reason: text("with -enable: a note for other operators"),
+      enable: boolean("enables maintenance mode"),
+      disable: boolean("disables maintenance mode"),
+      service: string("the ID of one service; without it, the agent's node with all its services"),
+      reason: string("with -enable: a note for other operators"),
     },
     run: maint,
   }),
 ];
 
-async function maint(client: ConsulClient, words: Words): Promise<void> {
-  const [isOn, isOff] = [words.has("enable"), words.has("disable")];
-  const [service, reason] = [words.one("service") ?? "", words.one("reason") ?? ""];
+async function maint(client: ConsulClient, args: Args): Promise<void> {
+  const [isOn, isOff] = [args.has("enable"), args.has("disable")];
+  const [service, reason] = [args.one("service") ?? "", args.one("reason") ?? ""];
   if (isOn && isOff) throw new UsageError("Only one of -enable or -disable may be provided");
   if (!isOn && reason !== "") throw new UsageError("Reason may only be provided with -enable");
   if (!isOn && !isOff && service !== "") throw new UsageError("Service requires either -enable or -disable");
   if (!isOn && !isOff) return show(client);
-  if (service === "") await nameServices(words, client, isOn);
+  if (service === "") await nameServices(args, client, isOn);
   const path = service === "" ? "agent/maintenance" : `agent/service/maintenance/${encodeURIComponent(service)}`;
   await client.done(path, { query: { enable: String(isOn), ...(reason === "" ? {} : { reason }) } });
   const state = isOn ? "enabled" : "disabled";
@@ -62,8 +63,8 @@ interface NodeServices {
 /**
  * Lists the services that node maintenance affects. @throws CommandFailed if it would affect services of other machines
  */
-async function nameServices(words: Words, client: ConsulClient, isOn: boolean): Promise<void> {
-  const agent = await ownAgent(words, client, "consul maint");
+async function nameServices(args: Args, client: ConsulClient, isOn: boolean): Promise<void> {
+  const agent = await localAgent(args, client, "consul maint");
   if (!isOn) return;
   const found = await client.json<NodeServices | null>(`catalog/node/${encodeURIComponent(agent.node)}`);
   const services = Object.values(found?.Services ?? {}).filter(({ Service }) => Service !== "consul");
@@ -74,5 +75,5 @@ async function nameServices(words: Words, client: ConsulClient, isOn: boolean): 
       `Maintenance was not enabled: ${foreign.join(", ")} are registered on node ${agent.node}, but run on other machines. Enable it for each service of this machine with consul maint -enable -service=ID`,
     );
   const ids = services.map(({ ID }) => ID).join(", ");
-  problem(`Enabling maintenance for node ${agent.node}${ids === "" ? ", which has no services" : ` with ${ids}`}`);
+  printError(`Enabling maintenance for node ${agent.node}${ids === "" ? ", which has no services" : ` with ${ids}`}`);
 }

@@ -1,21 +1,21 @@
 import type { Pattern } from "../../api/consul/index.ts";
 import type { ConsulClient } from "../index.ts";
 import { UsageError } from "../index.ts";
-import { refused, text, truth, type Command } from "./declaration.ts";
+import { rejected, string, boolean, type Command } from "./declaration.ts";
 import { columns, out } from "./output.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
 export const MEMBER_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "members",
     summary: "Lists the servers and client agents",
     flags: {
-      detailed: truth("with all tags"),
-      wan: truth("appends the datacenter to each name"),
-      status: text("a regular expression: only members whose status matches, such as alive or failed"),
-      filter: text("a filter expression"),
-      segment: refused(text("only members of this segment"), "Konsul has no network segments"),
+      detailed: boolean("with all tags"),
+      wan: boolean("appends the datacenter to each name"),
+      status: string("a regular expression: only members whose status matches, such as alive or failed"),
+      filter: string("a filter expression"),
+      segment: rejected(string("only members of this segment"), "Konsul has no network segments"),
     },
     run: members,
   }),
@@ -31,17 +31,17 @@ interface Member {
 
 const STATUSES = ["none", "alive", "leaving", "left", "failed"];
 /** The exit code if no member matches. */
-const NOBODY = 2;
+const NO_MATCH = 2;
 
-async function members(client: ConsulClient, words: Words): Promise<number> {
-  const wanted = await statusPattern(words.one("status") ?? "");
-  const filter = words.one("filter") ?? "";
-  const query = { ...(words.has("wan") ? { wan: "1" } : {}), ...(filter === "" ? {} : { filter }) };
-  const isDetailed = words.has("detailed");
+async function members(client: ConsulClient, args: Args): Promise<number> {
+  const wanted = await statusPattern(args.one("status") ?? "");
+  const filter = args.one("filter") ?? "";
+  const query = { ...(args.has("wan") ? { wan: "1" } : {}), ...(filter === "" ? {} : { filter }) };
+  const isDetailed = args.has("detailed");
   const all = await client.json<readonly Member[]>("agent/members", { query });
   const status = ({ Status }: Member): string => STATUSES[Status] ?? "none";
-  const rows = all.filter((one) => wanted.isIn(status(one))).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
-  if (rows.length === 0) return NOBODY;
+  const rows = all.filter((one) => wanted.matches(status(one))).toSorted((a, b) => (a.Name < b.Name ? -1 : 1));
+  if (rows.length === 0) return NO_MATCH;
   const head = ["Node", "Address", "Status"];
   const begin = (one: Member): readonly string[] => [
     one.Name,

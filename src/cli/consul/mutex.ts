@@ -3,7 +3,7 @@ import { CommandFailed, keyPath, requireBody, type ConsulClient, type KeptSessio
 import type { Pair } from "./kv.ts";
 
 /** The result of reading a lock. */
-export interface Seen {
+export interface LockState {
   /** The index for the next blocking query. */
   readonly index: string;
   readonly isOurs: boolean;
@@ -11,18 +11,18 @@ export interface Seen {
 }
 
 /** A mutex or a semaphore. */
-export interface Holding {
+export interface Lock {
   readonly key: string;
   /** Reads the lock with a blocking query. @throws CommandFailed */
-  look(index: string, waitMs: number): Promise<Seen>;
+  read(index: string, waitMs: number): Promise<LockState>;
   /** Acquires the lock that the last read found free; false: another contender won. @throws CommandFailed */
-  take(): Promise<boolean>;
+  acquire(): Promise<boolean>;
   /** Releases the lock, and deletes its key if it is unused. @throws CommandFailed */
   release(): Promise<void>;
 }
 
 /** The request timeout. */
-export const ANSWER_MS = 10_000;
+export const REQUEST_TIMEOUT_MS = 10_000;
 
 /** The flags by which Consul's lock libraries recognise the keys of locks. */
 const LOCK_FLAGS = "3304740253564472344";
@@ -33,14 +33,14 @@ export function lockKey(prefix: string): string {
 }
 
 /** @throws CommandFailed if the key serves another purpose */
-export function refuseOthers({ Flags }: Pair, flags: string, key: string): void {
+export function checkLockFlags({ Flags }: Pair, flags: string, key: string): void {
   if (String(Flags) === flags) return;
   throw new CommandFailed(
     `The key ${key} is not one of this kind of lock: it is used with another -n, or for other data`,
   );
 }
 
-export class Mutex implements Holding {
+export class Mutex implements Lock {
   readonly key: string;
   readonly #client: ConsulClient;
   readonly #session: KeptSession;
@@ -49,38 +49,38 @@ export class Mutex implements Holding {
     [this.#client, this.#session, this.key] = [client, session, lockKey(prefix)];
   }
 
-  async look(index: string, waitMs: number): Promise<Seen> {
-    const { pair, index: now } = await this.#read({ index, wait: `${Math.ceil(waitMs)}ms` });
-    if (pair !== undefined) refuseOthers(pair, LOCK_FLAGS, this.key);
+  async read(index: string, waitMs: number): Promise<LockState> {
+    const { pair, index: now } = await this.#get({ index, wait: `${Math.ceil(waitMs)}ms` });
+    if (pair !== undefined) checkLockFlags(pair, LOCK_FLAGS, this.key);
     const holder = pair?.Session ?? "";
     return { index: now, isOurs: holder === this.#session.id, isFree: holder === "" };
   }
 
-  async take(): Promise<boolean> {
+  async acquire(): Promise<boolean> {
     return this.#put("acquire");
   }
 
   async release(): Promise<void> {
     await this.#put("release");
-    const { pair } = await this.#read({});
+    const { pair } = await this.#get({});
     if (pair === undefined || (pair.Session ?? "") !== "") return;
     // If another holder acquires it meanwhile, the CAS fails and the key stays.
     const query = { cas: String(pair.ModifyIndex) };
-    await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: ANSWER_MS });
+    await this.#client.request(keyPath(this.key), { method: "DELETE", query, timeoutMs: REQUEST_TIMEOUT_MS });
   }
 
-  async #read(query: Readonly<Record<string, string>>): Promise<{ readonly pair?: Pair; readonly index: string }> {
-    const answer = await this.#client.request(keyPath(this.key), {
+  async #get(query: Readonly<Record<string, string>>): Promise<{ readonly pair?: Pair; readonly index: string }> {
+    const response = await this.#client.request(keyPath(this.key), {
       query: { ...query, consistent: "" },
       expected: [404],
-      timeoutMs: ANSWER_MS,
+      timeoutMs: REQUEST_TIMEOUT_MS,
     });
-    const [pair] = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
-    return { index: answer.headers.get("x-consul-index") ?? "0", ...(pair === undefined ? {} : { pair }) };
+    const [pair] = response.status === 404 ? [] : requireBody<readonly Pair[]>(response.value);
+    return { index: response.headers.get("x-consul-index") ?? "0", ...(pair === undefined ? {} : { pair }) };
   }
 
   async #put(verb: "acquire" | "release"): Promise<boolean> {
     const query = { [verb]: this.#session.id, flags: LOCK_FLAGS };
-    return this.#client.json<boolean>(keyPath(this.key), { method: "PUT", query, timeoutMs: ANSWER_MS });
+    return this.#client.json<boolean>(keyPath(this.key), { method: "PUT", query, timeoutMs: REQUEST_TIMEOUT_MS });
   }
 }

@@ -1,28 +1,28 @@
 import type { ConsulClient } from "../index.ts";
 import { CommandFailed, UsageError } from "../index.ts";
-import { idle, refused, text, truth, type Command } from "./declaration.ts";
+import { ignored, rejected, string, boolean, type Command } from "./declaration.ts";
 import { columns, out } from "./output.ts";
-import { asking } from "./asking.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
 
 export const OPERATOR_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "operator raft list-peers",
     summary: "Lists the Raft peers",
     run: listPeers,
   }),
-  asking({
+  apiCommand({
     name: "operator raft remove-peer",
     summary: "Removes a permanently failed server",
-    flags: { id: text("the ID of the server"), address: text("its IP:PORT") },
+    flags: { id: string("the ID of the server"), address: string("its IP:PORT") },
     run: removePeer,
   }),
-  asking({
+  apiCommand({
     name: "operator raft transfer-leader",
     summary: "Transfers leadership to another server",
-    flags: { id: text("the ID of the new leader") },
-    run: async (client, words) => {
-      const id = words.one("id") ?? "";
+    flags: { id: string("the ID of the new leader") },
+    run: async (client, args) => {
+      const id = args.one("id") ?? "";
       const query = id === "" ? {} : { id };
       const { Success } = await client.json<{ readonly Success: boolean }>("operator/raft/transfer-leader", {
         method: "POST",
@@ -32,13 +32,13 @@ export const OPERATOR_COMMANDS: readonly Command[] = [
       out("Success");
     },
   }),
-  asking({
+  apiCommand({
     name: "operator usage instances",
     summary: "Counts nodes, services and instances",
     flags: {
-      billable: idle(truth("only instances that a licence counts"), "they are all that is shown"),
-      connect: refused(truth("only instances of the mesh"), "Konsul has no service mesh"),
-      "all-datacenters": idle(truth("those of all datacenters"), "there is one"),
+      billable: ignored(boolean("only instances that a licence counts"), "they are all that is shown"),
+      connect: rejected(boolean("only instances of the mesh"), "Konsul has no service mesh"),
+      "all-datacenters": ignored(boolean("those of all datacenters"), "there is one"),
     },
     run: usage,
   }),
@@ -75,8 +75,8 @@ async function listPeers(client: ConsulClient): Promise<void> {
   out(columns(head, rows));
 }
 
-async function removePeer(client: ConsulClient, words: Words): Promise<void> {
-  const [id, address] = [words.one("id") ?? "", words.one("address") ?? ""];
+async function removePeer(client: ConsulClient, args: Args): Promise<void> {
+  const [id, address] = [args.one("id") ?? "", args.one("address") ?? ""];
   if ((id === "") === (address === ""))
     throw new UsageError("One of -id and -address is needed for the peer to remove");
   const [name, value] = id === "" ? ["address", address] : ["id", id];

@@ -17,6 +17,6 @@ export function out(text: string | Uint8Array): void {
   process.stdout.write(typeof text === "string" ? `${text}\n` : Buffer.concat([text, Buffer.from("\n")]));
 }
 
-export function problem(text: string): void {
+export function printError(text: string): void {
   process.stderr.write(`${text}\n`);
 }

@@ -1,7 +1,7 @@
 import { suggestion } from "../../config/index.ts";
 import { CommandFailed, UsageError } from "../index.ts";
 import { SettingsError } from "../../config/consul/index.ts";
-import { absence } from "./absent.ts";
+import { unsupportedCommand } from "./unsupported.ts";
 import { ACL_COMMANDS } from "./acl.ts";
 import { POLICY_COMMANDS } from "./acl-policy.ts";
 import { TOKEN_COMMANDS } from "./acl-token.ts";
@@ -14,17 +14,17 @@ import { DEBUG_COMMANDS } from "./debug.ts";
 import { EVENT_COMMANDS } from "./event.ts";
 import { helpOf, helpOfGroup } from "./help.ts";
 import { KV_COMMANDS } from "./kv.ts";
-import { KV_FILE_COMMANDS } from "./kv-files.ts";
+import { KV_FILE_COMMANDS } from "./kv-import-export.ts";
 import { LOCK_COMMANDS } from "./lock.ts";
 import { MAINT_COMMANDS } from "./maint.ts";
 import { MEMBER_COMMANDS } from "./members.ts";
 import { OPERATOR_COMMANDS } from "./operator.ts";
-import { out, problem } from "./output.ts";
+import { out, printError } from "./output.ts";
 import { SERVICE_COMMANDS } from "./services.ts";
 import { SNAPSHOT_COMMANDS } from "./snapshot.ts";
 import { TLS_COMMANDS } from "./tls.ts";
 import { VALIDATE_COMMAND } from "./validate.ts";
-import { PLAIN_COMMANDS } from "./version.ts";
+import { OFFLINE_COMMANDS } from "./version.ts";
 import { WATCH_COMMANDS } from "./watch.ts";
 
 /** All supported commands. */
@@ -44,7 +44,7 @@ export const COMMANDS: readonly Command[] = [
   ...MEMBER_COMMANDS,
   ...OPERATOR_COMMANDS,
   ...AUTOPILOT_COMMANDS,
-  ...PLAIN_COMMANDS,
+  ...OFFLINE_COMMANDS,
   ...SERVICE_COMMANDS,
   ...SNAPSHOT_COMMANDS,
   ...TLS_COMMANDS,
@@ -62,13 +62,13 @@ export async function runConsul(given: readonly string[]): Promise<number> {
   if (/^--?v(?:ersion)?$/.test(argv[0] ?? "")) argv[0] = "version";
   const command = COMMANDS.find(({ name }) => name === argv.slice(0, name.split(" ").length).join(" "));
   if (command === undefined) return withoutCommand(argv);
-  const words = argv.slice(command.name.split(" ").length);
-  if (asksForHelp(command, words)) {
+  const args = argv.slice(command.name.split(" ").length);
+  if (asksForHelp(command, args)) {
     out(helpOf(command));
     return 0;
   }
   try {
-    return await runCommand(command, words);
+    return await runCommand(command, args);
   } catch (cause) {
     if (
       !(
@@ -79,7 +79,7 @@ export async function runConsul(given: readonly string[]): Promise<number> {
       )
     )
       throw cause;
-    problem(cause.message);
+    printError(cause.message);
     return 1;
   }
 }
@@ -90,38 +90,38 @@ function isOfSystem(cause: unknown): cause is Error {
 }
 
 /** Flags end at the first argument: `consul lock backups df -h`. */
-function asksForHelp({ flags }: Command, words: readonly string[]): boolean {
-  for (let at = 0; at < words.length; at += 1) {
-    const word = words[at] ?? "";
+function asksForHelp({ flags }: Command, args: readonly string[]): boolean {
+  for (let at = 0; at < args.length; at += 1) {
+    const word = args[at] ?? "";
     if (HELP.test(word)) return true;
     if (!word.startsWith("-") || word === "--" || word === "-") return false;
     const flag = flags[word.replace(/^--?/, "")];
-    if (flag !== undefined && flag.kind !== "truth") at += 1;
+    if (flag !== undefined && flag.kind !== "boolean") at += 1;
   }
   return false;
 }
 
 /** No command matches: lists the available ones, or explains why it is unsupported. */
 function withoutCommand(argv: readonly string[]): number {
-  const words = argv.slice(0, argv.findIndex((word) => word.startsWith("-")) >>> 0);
+  const args = argv.slice(0, argv.findIndex((word) => word.startsWith("-")) >>> 0);
   const isAsked = argv.some((word) => HELP.test(word));
-  const absent = absence(words);
+  const absent = unsupportedCommand(args);
   if (absent !== undefined) {
-    problem(`There is no consul ${absent.name} here. ${absent.why}`);
+    printError(`There is no consul ${absent.name} here. ${absent.why}`);
     return absent.isUnknown ? UNKNOWN : 1;
   }
   const [first = ""] = argv;
   if (first.startsWith("-") && !isAsked) {
-    problem(
+    printError(
       /^--?autocomplete-/.test(first)
         ? "Shells complete the commands of konsul alone: see konsul completion --help"
-        : `${first} stands before the command: put it behind, as in consul kv get ${first} KEY`,
+        : `${first} must follow the command, as in consul kv get ${first} KEY`,
     );
     return 1;
   }
-  const groups = [2, 1, 0].map((length) => words.slice(0, length).join(" "));
+  const groups = [2, 1, 0].map((length) => args.slice(0, length).join(" "));
   const group = groups.find((one) => one === "" || COMMANDS.some(({ name }) => name.startsWith(`${one} `))) ?? "";
-  const rest = words.slice(group === "" ? 0 : group.split(" ").length);
+  const rest = args.slice(group === "" ? 0 : group.split(" ").length);
   const help = helpOfGroup(group, COMMANDS);
   if (isAsked && rest.length === 0) {
     out(help);
@@ -133,8 +133,8 @@ function withoutCommand(argv: readonly string[]): number {
     const known = [
       ...new Set(COMMANDS.filter(({ name }) => name.startsWith(group)).map(({ name }) => name.split(" ")[place] ?? "")),
     ];
-    problem(`There is no command ${[group, unknown].join(" ").trim()}${suggestion(unknown, known)}\n`);
+    printError(`There is no command ${[group, unknown].join(" ").trim()}${suggestion(unknown, known)}\n`);
   }
-  problem(help);
+  printError(help);
   return group === "" ? UNKNOWN : 1;
 }

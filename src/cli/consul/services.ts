@@ -1,54 +1,54 @@
 import {
-  parsed,
+  parseConfig,
   readHclFile,
   registrationsOf,
   Settings,
-  settingsFiles,
+  findConfigFiles,
   type Registration,
 } from "../../config/consul/index.ts";
 import { CommandFailed, UsageError, withErrorContext, type ConsulClient } from "../index.ts";
-import { asking } from "./asking.ts";
-import { number, refused, text, texts, type Command } from "./declaration.ts";
-import { givenText } from "./given.ts";
-import { out, problem } from "./output.ts";
-import type { Words } from "./words.ts";
+import { apiCommand } from "./api-command.ts";
+import { number, rejected, string, strings, type Command } from "./declaration.ts";
+import { argumentText } from "./argument-data.ts";
+import { out, printError } from "./output.ts";
+import type { Args } from "./args.ts";
 
 const FILES = "definition files, directories of them, or - for standard input";
 
 export const SERVICE_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "services register",
     summary: `Registers services; FILE: ${FILES}`,
-    takes: "[FILE...]",
+    usage: "[FILE...]",
     flags: {
-      name: text("without FILE: the name of the service"),
-      id: text("without FILE: its ID; the name by default"),
-      address: text("without FILE: its address"),
+      name: string("without FILE: the name of the service"),
+      id: string("without FILE: its ID; the name by default"),
+      address: string("without FILE: its address"),
       port: number("without FILE: its port"),
-      tag: texts("without FILE: a tag"),
-      meta: texts("without FILE: KEY=VALUE, metadata of the service"),
-      "tagged-address": texts("without FILE: NAME=HOST:PORT, an address for one kind of clients"),
-      kind: refused(text("proxies and gateways"), "Konsul has no service mesh"),
-      socket: refused(text("a UNIX socket in place of address and port"), "Konsul has only services with a port"),
+      tag: strings("without FILE: a tag"),
+      meta: strings("without FILE: KEY=VALUE, metadata of the service"),
+      "tagged-address": strings("without FILE: NAME=HOST:PORT, an address for one kind of clients"),
+      kind: rejected(string("proxies and gateways"), "Konsul has no service mesh"),
+      socket: rejected(string("a UNIX socket in place of address and port"), "Konsul has only services with a port"),
     },
     run: register,
   }),
-  asking({
+  apiCommand({
     name: "services deregister",
     summary: `Deregisters services; FILE: ${FILES}`,
-    takes: "[FILE...]",
-    flags: { id: text("without FILE: the ID of the service") },
+    usage: "[FILE...]",
+    flags: { id: string("without FILE: the ID of the service") },
     run: deregister,
   }),
 ];
 
-async function register(client: ConsulClient, words: Words): Promise<void> {
-  const defined = await servicesIn(words.positions);
-  const hasFiles = words.positions.length > 0;
-  if (hasFiles && words.one("name") !== undefined)
+async function register(client: ConsulClient, args: Args): Promise<void> {
+  const defined = await servicesIn(args.positionals);
+  const hasFiles = args.positionals.length > 0;
+  if (hasFiles && args.one("name") !== undefined)
     throw new UsageError("Service registration requires arguments or -name, not both.");
-  const services = hasFiles ? defined : [serviceOf(words)];
-  for (const { name, body } of services) refusePort(name, body);
+  const services = hasFiles ? defined : [serviceOf(args)];
+  for (const { name, body } of services) rejectPortInAddress(name, body);
   for (const { name, body } of services) {
     const done = client.done("agent/service/register", { body: JSON.stringify(body) });
     await withErrorContext(`Error registering service ${JSON.stringify(name)}`, done);
@@ -57,7 +57,7 @@ async function register(client: ConsulClient, words: Words): Promise<void> {
 }
 
 /** Clients would treat the port as part of the host name. @throws UsageError */
-function refusePort(name: string, body: Readonly<Record<string, unknown>>): void {
+function rejectPortInAddress(name: string, body: Readonly<Record<string, unknown>>): void {
   const address = Object.entries(body).find(([field]) => field.toLowerCase() === "address")?.[1];
   if (typeof address === "string" && /^(?:[^:]*|\[.*\]):\d+$/.test(address))
     throw new UsageError(
@@ -66,25 +66,25 @@ function refusePort(name: string, body: Readonly<Record<string, unknown>>): void
 }
 
 /** The service that the flags describe. @throws UsageError */
-function serviceOf(words: Words): { readonly name: string; readonly body: Readonly<Record<string, unknown>> } {
-  const name = words.one("name") ?? "";
+function serviceOf(args: Args): { readonly name: string; readonly body: Readonly<Record<string, unknown>> } {
+  const name = args.one("name") ?? "";
   if (name === "") throw new UsageError("Service registration requires at least one argument or flags: -name=NAME");
-  const port = words.one("port");
+  const port = args.one("port");
   const body = {
     Name: name,
-    ID: words.one("id"),
-    Address: words.one("address"),
+    ID: args.one("id"),
+    Address: args.one("address"),
     ...(port === undefined ? {} : { Port: Number(port) }),
-    Tags: words.all("tag"),
-    Meta: mapOf("meta", words.all("meta")),
-    TaggedAddresses: addressesOf(words.all("tagged-address")),
+    Tags: args.all("tag"),
+    Meta: mapOf("meta", args.all("meta")),
+    TaggedAddresses: addressesOf(args.all("tagged-address")),
   };
   return { name, body };
 }
 
-async function deregister(client: ConsulClient, words: Words): Promise<void> {
-  const defined = await servicesIn(words.positions);
-  const ids = words.positions.length > 0 ? defined.map(({ id }) => id) : [words.one("id")];
+async function deregister(client: ConsulClient, args: Args): Promise<void> {
+  const defined = await servicesIn(args.positionals);
+  const ids = args.positionals.length > 0 ? defined.map(({ id }) => id) : [args.one("id")];
   for (const id of ids) {
     if (id === undefined) throw new CommandFailed("-id is needed, or a file with services");
     const done = client.done(`agent/service/deregister/${encodeURIComponent(id)}`);
@@ -116,9 +116,9 @@ function addressesOf(pairs: readonly string[]): Readonly<Record<string, object>>
 async function servicesIn(files: readonly string[]): Promise<readonly Registration[]> {
   if (files.length === 0) return [];
   const settings = new Settings();
-  const named = files.flatMap((file) => (file === "-" ? [file] : settingsFiles([file], false).files));
+  const named = files.flatMap((file) => (file === "-" ? [file] : findConfigFiles([file], false).files));
   for (const file of named) {
-    if (file === "-") settings.addFile("standard input", parsed("standard input", givenText(file)));
+    if (file === "-") settings.addFile("standard input", parseConfig("standard input", argumentText(file)));
     else settings.addFile(file, readHclFile(file));
   }
   const { registrationProblem } = await import("../../agent/index.ts");
@@ -126,6 +126,6 @@ async function servicesIn(files: readonly string[]): Promise<readonly Registrati
   const defined = found.filter(({ kind }) => kind === "service");
   if (defined.length === 0) throw new CommandFailed(`No service is defined in ${files.join(", ")}`);
   if (defined.length < found.length || settings.names.next().done !== true)
-    problem("Only the services in these files count here: other settings and checks are for consul agent");
+    printError("Only the services in these files count here: other settings and checks are for consul agent");
   return defined;
 }

@@ -9,64 +9,63 @@ import {
   writeVerified,
   type ConsulClient,
 } from "../index.ts";
-import { asking } from "./asking.ts";
-import { number, text, truth, type Command } from "./declaration.ts";
-import { FORMAT, wantsJson } from "./format.ts";
-import { fileIn } from "./given.ts";
-import { keyNamed } from "./key.ts";
-import { out, problem } from "./output.ts";
+import { apiCommand } from "./api-command.ts";
+import type { Args } from "./args.ts";
+import { fileIn } from "./argument-data.ts";
+import { boolean, FORMAT, number, string, wantsJson, type Command } from "./declaration.ts";
+import { normalizeKey } from "./key.ts";
+import { out, printError } from "./output.ts";
 import { SnapshotContent, tableOf } from "./snapshot-content.ts";
-import type { Words } from "./words.ts";
 
 export const SNAPSHOT_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "snapshot save",
     summary: "Saves a snapshot of the cluster; an existing FILE is replaced only after verification",
-    takes: "FILE",
-    flags: { "append-filename": text("adds version, dc or both to the name: version,dc") },
+    usage: "FILE",
+    flags: { "append-filename": string("adds version, dc or both to the name: version,dc") },
     run: save,
   }),
-  asking({
+  apiCommand({
     name: "snapshot restore",
     summary: "Restores a snapshot, replacing the whole state",
-    takes: "FILE",
-    run: async (client, words) => {
-      const [file = ""] = words.positions;
+    usage: "FILE",
+    run: async (client, args) => {
+      const [file = ""] = args.positionals;
       const body = fileIn(file);
       await check(file);
       const leftOut = (await client.done("snapshot", { body })).get("x-konsul-left-out");
       out("Restored snapshot");
-      if (leftOut !== null) problem(`Left out: ${leftOut}`);
+      if (leftOut !== null) printError(`Left out: ${leftOut}`);
     },
   }),
   {
     name: "snapshot inspect",
     summary: "Verifies a snapshot, and shows its content",
-    takes: "FILE",
+    usage: "FILE",
     flags: {
-      kvdetails: truth("also shows the size of keys"),
+      kvdetails: boolean("also shows the size of keys"),
       kvdepth: number("with -kvdetails: the prefix depth by which keys are grouped; 2 by default"),
-      kvfilter: text("with -kvdetails: only keys with this prefix"),
+      kvfilter: string("with -kvdetails: only keys with this prefix"),
       format: FORMAT,
     },
     run: inspect,
   },
 ];
 
-async function save(client: ConsulClient, words: Words): Promise<void> {
-  const [given = ""] = words.positions;
-  const file = await fileNamed(client, given, words.one("append-filename") ?? "");
-  const answer = await client.download("snapshot");
-  await writeVerified(file, partsOf(answer), { check, name: replaceFile });
-  const say = isStandardOutput(file) ? problem : out;
-  say(`Saved and verified snapshot to index ${answer.headers.get("x-consul-index") ?? "0"}`);
+async function save(client: ConsulClient, args: Args): Promise<void> {
+  const [given = ""] = args.positionals;
+  const file = await fileNamed(client, given, args.one("append-filename") ?? "");
+  const response = await client.download("snapshot");
+  await writeVerified(file, partsOf(response), { check, name: replaceFile });
+  const say = isStandardOutput(file) ? printError : out;
+  say(`Saved and verified snapshot to index ${response.headers.get("x-consul-index") ?? "0"}`);
 }
 
 async function* partsOf({ body }: Response): AsyncGenerator<Uint8Array> {
   try {
     yield* body ?? [];
   } catch (cause) {
-    throw new CommandFailed(`The snapshot broke off: ${messageOf(cause)}`);
+    throw new CommandFailed(`The snapshot download was interrupted: ${messageOf(cause)}`);
   }
 }
 
@@ -96,15 +95,15 @@ async function read(file: string, content: SnapshotContent): Promise<ArchiveSumm
   try {
     return await readArchive(Bun.file(file).stream(), async (state) => content.read(state));
   } catch (cause) {
-    throw new CommandFailed(`This is no whole snapshot: ${messageOf(cause)}`);
+    throw new CommandFailed(`Invalid snapshot: ${messageOf(cause)}`);
   }
 }
 
-async function inspect(words: Words): Promise<void> {
-  const [file = ""] = words.positions;
-  const isJson = wantsJson(words);
-  const keys = words.has("kvdetails")
-    ? { depth: Number(words.one("kvdepth") ?? "2"), prefix: keyNamed(words.one("kvfilter") ?? "") }
+async function inspect(args: Args): Promise<void> {
+  const [file = ""] = args.positionals;
+  const isJson = wantsJson(args);
+  const keys = args.has("kvdetails")
+    ? { depth: Number(args.one("kvdepth") ?? "2"), prefix: normalizeKey(args.one("kvfilter") ?? "") }
     : undefined;
   const content = new SnapshotContent(keys);
   fileIn(file);

@@ -1,6 +1,6 @@
 import { keyPath } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
-import { noteAll, type Copying } from "./move.ts";
+import { noteAll, type Run } from "./run.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 
 /** The cluster that keys are copied from. */
@@ -15,34 +15,34 @@ const BATCH = 32;
 
 /** Deletes the copies of keys that their source no longer has, unless they were changed in Konsul. */
 export class Deletions {
-  readonly #move: Copying;
+  readonly #migration: Run;
   readonly #source: Source;
 
-  constructor(move: Copying, source: Source) {
-    this.#move = move;
+  constructor(migration: Run, source: Source) {
+    this.#migration = migration;
     this.#source = source;
   }
 
   /** Konsul's key is a copy from this source. */
   noteOrigin(name: string): void {
-    this.#move.record.noteSame([this.#source.id, name], 0);
+    this.#migration.record.noteSame([this.#source.id, name], 0);
   }
 
   /** `names`: keys of Konsul that the source lacks. Returns those that were deleted. */
   async follow(names: readonly string[]): Promise<ReadonlySet<string>> {
-    const { record, to } = this.#move;
+    const { record, to } = this.#migration;
     const { id, revision } = this.#source;
     const copies = names.filter((name) => record.has([id, name]));
     const deleted = new Set<string>();
     if (revision < (record.indexOf([id]) ?? 0)) {
       const doubt = "its revision is lower than at the last run, so it may have lost data";
-      noteAll(this.#move, copies, `keys are missing in the source and were not deleted, because ${doubt}`);
+      noteAll(this.#migration, copies, `keys are missing in the source and were not deleted, because ${doubt}`);
       return deleted;
     }
     record.noteSame([id], revision);
     const reader = new KeyReader(to);
     for (let at = 0; at < copies.length; at += BATCH) {
-      this.#move.progress = `Deleted keys: ${at} of ${copies.length}`;
+      this.#migration.progress = `Deleted keys: ${at} of ${copies.length}`;
       const pairs = await reader.pairs(copies.slice(at, at + BATCH));
       await Promise.all(pairs.map(async (pair) => (await this.#delete(pair)) && deleted.add(pair.Key)));
     }
@@ -50,7 +50,7 @@ export class Deletions {
   }
 
   async #delete({ Key: name, ModifyIndex: index = 0 }: Pair): Promise<boolean> {
-    const { record, to, failures } = this.#move;
+    const { record, to, failures } = this.#migration;
     if (!record.mayReplace(["key", name], index)) return false;
     try {
       const { value } = await to.request(keyPath(name), { method: "DELETE", query: { cas: String(index) } });

@@ -5,7 +5,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { EtcdConnection } from "./etcd-connection.ts";
 import { copyKeys, type CopiedKeys, type KeysToCopy } from "./keys.ts";
-import { noteAll, type Copying } from "./move.ts";
+import { noteAll, type Run } from "./run.ts";
 import type { Pair } from "./read-keys.ts";
 
 interface EtcdPair {
@@ -20,16 +20,16 @@ const ZERO = "AA==";
 const REVISION_MARGIN = 1_000_000;
 
 /** Copies the keys of a running etcd, at revisions above etcd's own. @throws CommandFailed */
-export async function copyFromEtcd(args: ParsedArgs, copying: Copying, etcd: EtcdConnection): Promise<CopiedKeys> {
+export async function copyFromEtcd(args: ParsedArgs, run: Run, etcd: EtcdConnection): Promise<CopiedKeys> {
   try {
     await etcd.open();
     const { header } = await etcd.range({ key: ZERO, count_only: true });
     const { cluster_id: id, revision = 0 } = isObject(header) ? header : {};
     const agent = new Client(args);
-    await advanceRevision(agent, copying, Number(revision));
+    await advanceRevision(agent, run, Number(revision));
     const source = { id: `etcd ${String(id)}`, revision: Number(revision) };
-    const keys = new EtcdKeys(etcd, copying, source.revision);
-    return await copyKeys(copying, {
+    const keys = new EtcdKeys(etcd, run, source.revision);
+    return await copyKeys(run, {
       source,
       names: async () => keys.names(),
       pairs: async (names) => keys.pairs(names),
@@ -42,7 +42,7 @@ export async function copyFromEtcd(args: ParsedArgs, copying: Copying, etcd: Etc
 }
 
 /** Otherwise a client that reconnects would resume its watches at a future revision, and get no events. */
-async function advanceRevision(agent: Client, { differences }: Copying, revision: number): Promise<void> {
+async function advanceRevision(agent: Client, { differences }: Run, revision: number): Promise<void> {
   try {
     await agent.json("POST", `/cluster/advance-index?to=${revision + REVISION_MARGIN}`);
   } catch (cause) {
@@ -56,13 +56,13 @@ async function advanceRevision(agent: Client, { differences }: Copying, revision
 /** All keys at one revision, unless etcd compacts it meanwhile. */
 class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
   readonly #etcd: EtcdConnection;
-  readonly #copying: Copying;
+  readonly #run: Run;
   /** 0: the current one. */
   #revision: number;
 
-  constructor(etcd: EtcdConnection, copying: Copying, revision: number) {
+  constructor(etcd: EtcdConnection, run: Run, revision: number) {
     this.#etcd = etcd;
-    this.#copying = copying;
+    this.#run = run;
     this.#revision = revision;
   }
 
@@ -77,7 +77,7 @@ class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
       }
       hasMore = more === true;
     }
-    noteAll(this.#copying, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
+    noteAll(this.#run, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
     return names;
   }
 
@@ -102,7 +102,7 @@ class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
     } catch (cause) {
       if (revision === 0 || !(cause instanceof CommandFailed) || !cause.message.includes("compacted")) throw cause;
       if (this.#revision !== 0)
-        this.#copying.differences.push(
+        this.#run.differences.push(
           "etcd was written to and compacted during the copy: stop its writers and run the command again",
         );
       this.#revision = 0;

@@ -4,7 +4,7 @@ import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/clie
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { Deletions, type Source } from "./deletions.ts";
-import { attempt, noteAll, type Copying } from "./move.ts";
+import { attempt, noteAll, type Run } from "./run.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { Skipped } from "./skipped.ts";
@@ -48,30 +48,30 @@ export interface CopiedKeys {
 }
 
 /** Copies the keys whose value or flags differ. Locks, sessions and keys that would expire are not copied. */
-export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedKeys> {
+export async function copyKeys(migration: Run, from: KeysToCopy): Promise<CopiedKeys> {
   // The source may be a Konsul with a record of its own.
   const all = (await from.names()).filter((name) => !isRecordKey(name));
   const names = all.filter(hasNoDotSegments);
   if (names.length < all.length)
-    move.differences.push(
+    migration.differences.push(
       `${all.length - names.length} keys were not copied: they have a "." or ".." segment, which a URL path cannot express`,
     );
-  const to = new KeyReader(move.to);
-  const skipped = new Skipped(move, "keys");
-  const deletions = from.source && new Deletions(move, from.source);
+  const to = new KeyReader(migration.to);
+  const skipped = new Skipped(migration, "keys");
+  const deletions = from.source && new Deletions(migration, from.source);
   const expiring: string[] = [];
   let [written, same] = [0, 0];
   for (let at = 0; at < names.length; at += BATCH) {
-    move.progress = `Keys: ${at} of ${names.length}`;
+    migration.progress = `Keys: ${at} of ${names.length}`;
     const some = names.slice(at, at + BATCH);
-    const [theirs, ours] = await Promise.all([readAll(move, from, some), to.pairs(some)]);
+    const [theirs, ours] = await Promise.all([readAll(migration, from, some), to.pairs(some)]);
     const owns = new Map(ours.map((pair) => [pair.Key, pair]));
     const differing: Pair[] = [];
     for (const pair of theirs) {
       const own = owns.get(pair.Key);
       if (pair.expires === true) expiring.push(pair.Key);
       else if (isSame(own, pair)) {
-        move.record.noteSame(["key", pair.Key], own?.ModifyIndex ?? 0);
+        migration.record.noteSame(["key", pair.Key], own?.ModifyIndex ?? 0);
         deletions?.noteOrigin(pair.Key);
         same += 1;
       } else differing.push(pair);
@@ -83,17 +83,17 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
     );
     const wanted = differing.filter((_, place) => reasons[place] === undefined);
     for (const { Key } of wanted) deletions?.noteOrigin(Key);
-    for await (const pairs of batches(wanted, TOGETHER)) written += await write(move, from, pairs);
+    for await (const pairs of batches(wanted, TOGETHER)) written += await write(migration, from, pairs);
   }
   const known = new Set(all);
-  const owned = (await namesAt(move.to)).filter((name) => !isRecordKey(name));
+  const owned = (await namesAt(migration.to)).filter((name) => !isRecordKey(name));
   // The copy of a key that has got a lease since would never expire.
   const lasting = known.difference(new Set(expiring));
   const deleted = (await deletions?.follow(owned.filter((name) => !lasting.has(name)))) ?? new Set();
   const others = owned.filter((name) => !known.has(name) && !deleted.has(name));
-  noteAll(move, others, "keys are only in Konsul");
+  noteAll(migration, others, "keys are only in Konsul");
   noteAll(
-    move,
+    migration,
     expiring,
     "keys end with a TTL, lease or session and were not copied, as the copies would never expire",
   );
@@ -102,17 +102,19 @@ export async function copyKeys(move: Copying, from: KeysToCopy): Promise<CopiedK
 }
 
 /** Without those that cannot be read. */
-async function readAll(move: Copying, from: KeysToCopy, names: readonly string[]): Promise<readonly Pair[]> {
+async function readAll(migration: Run, from: KeysToCopy, names: readonly string[]): Promise<readonly Pair[]> {
   const found: Pair[] = [];
   const read = async (some: readonly string[]): Promise<void> => void found.push(...(await from.pairs(some)));
-  await Promise.all(names.map(async (name) => attempt(move, `The key ${JSON.stringify(name)}`, () => read([name]))));
+  await Promise.all(
+    names.map(async (name) => attempt(migration, `The key ${JSON.stringify(name)}`, () => read([name]))),
+  );
   return found;
 }
 
 async function namesAt(client: ConsulClient): Promise<readonly string[]> {
-  const answer = await client.request("kv/", { query: { keys: "" }, expected: [404] });
-  if (answer.status === 404) return [];
-  const names = answer.value;
+  const response = await client.request("kv/", { query: { keys: "" }, expected: [404] });
+  if (response.status === 404) return [];
+  const names = response.value;
   return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
 }
 
@@ -121,18 +123,18 @@ function isSame(a: Pair | undefined, b: Pair): boolean {
 }
 
 /** Returns the number of written keys. If a batch is rejected, its keys are written one by one. */
-async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): Promise<number> {
+async function write(migration: Run, from: KeysToCopy, pairs: readonly Pair[]): Promise<number> {
   const [only] = pairs;
   if (pairs.length > 1) {
     try {
-      const results = await writeTogether(move.to, pairs);
-      for (const [at, { Key }] of pairs.entries()) move.record.noteCopied(["key", Key], results[at]?.KV);
+      const results = await writeTogether(migration.to, pairs);
+      for (const [at, { Key }] of pairs.entries()) migration.record.noteCopied(["key", Key], results[at]?.KV);
       return pairs.length;
     } catch (cause) {
       if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
     }
     let written = 0;
-    for (const pair of pairs) written += await write(move, from, [pair]);
+    for (const pair of pairs) written += await write(migration, from, [pair]);
     return written;
   }
   if (only === undefined) return 0;
@@ -140,14 +142,14 @@ async function write(move: Copying, from: KeysToCopy, pairs: readonly Pair[]): P
   const body = new Uint8Array(Buffer.from(only.Value ?? "", "base64"));
   const query = { flags: String(only.Flags) };
   const put = async (): Promise<unknown> =>
-    move.to.request(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
+    migration.to.request(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
       if (from.writeLarge === undefined || !messageOf(cause).includes("code: 413")) throw cause;
       return from.writeLarge(only).catch((second: unknown) => {
         throw new CommandFailed(`its value needs an agent with etcd.port (${messageOf(second)})`);
       });
     });
-  if (!(await attempt(move, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
-  move.record.noteCopied(["key", only.Key]);
+  if (!(await attempt(migration, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
+  migration.record.noteCopied(["key", only.Key]);
   return 1;
 }
 

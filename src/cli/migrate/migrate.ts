@@ -5,12 +5,12 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { copyAccess } from "./access.ts";
+import { copyAccess } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
-import type { Copying, Move } from "./move.ts";
+import type { Run, Migration } from "./run.ts";
 import { copyServices } from "./services.ts";
 
 /**
@@ -29,13 +29,13 @@ export async function migrate(args: ParsedArgs): Promise<number> {
     if (source instanceof ConsulClient) differences.push(...(await compareDatacenters(source, to)));
     const record = await CopyRecord.open(to, args.has("overwrite"));
     await record.save("running");
-    const copying: Copying = { to, record, progress: "Copying", differences, failures };
+    const run: Run = { to, record, progress: "Copying", differences, failures };
     const copied = await withProgress(
-      () => copying.progress,
+      () => run.progress,
       async () =>
         source instanceof ConsulClient
-          ? copyFromConsul(Object.assign(copying, { from: source }))
-          : { ...NOTHING, ...(await copyFromEtcd(args, copying, source)) },
+          ? copyFromConsul(Object.assign(run, { from: source }))
+          : { ...NOTHING, ...(await copyFromEtcd(args, run, source)) },
     ).catch(async (cause: unknown) => {
       await record.save("failed");
       throw cause;
@@ -56,13 +56,13 @@ export async function migrate(args: ParsedArgs): Promise<number> {
 
 const NOTHING = { policies: 0, tokens: 0, services: 0 };
 
-async function copyFromConsul(move: Move) {
-  const access = await copyAccess(move);
+async function copyFromConsul(migration: Migration) {
+  const access = await copyAccess(migration);
   // A run that is killed leaves doubt only about the kind that it was copying.
-  await move.record.save("running");
-  const keys = await copyKeys(move, keysOfConsul(move.from));
-  await move.record.save("running");
-  return { ...access, ...keys, services: await copyServices(move) };
+  await migration.record.save("running");
+  const keys = await copyKeys(migration, keysOfConsul(migration.from));
+  await migration.record.save("running");
+  return { ...access, ...keys, services: await copyServices(migration) };
 }
 
 async function compareDatacenters(from: ConsulClient, to: ConsulClient): Promise<readonly string[]> {
@@ -92,8 +92,8 @@ async function destinationOf(args: ParsedArgs): Promise<ConsulClient> {
   const clientOf = (address: string) => new ConsulClient({ address, headers, tls: secure, query: {} });
   for (const address of addresses.slice(0, -1)) {
     const client = clientOf(address);
-    const answers = client.request("status/leader", { timeoutMs });
-    if (await answers.then(Boolean, () => false)) return client;
+    const responds = client.request("status/leader", { timeoutMs });
+    if (await responds.then(Boolean, () => false)) return client;
   }
   return clientOf(addresses.at(-1) ?? "");
 }

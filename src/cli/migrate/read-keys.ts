@@ -34,11 +34,11 @@ export class KeyReader {
 
   async #pair(name: string): Promise<readonly Pair[]> {
     try {
-      const answer = await this.#client.request(keyPath(name), { expected: [404] });
-      const expires = answer.headers.has("x-konsul-expires");
-      return answer.status === 404
+      const response = await this.#client.request(keyPath(name), { expected: [404] });
+      const expires = response.headers.has("x-konsul-expires");
+      return response.status === 404
         ? []
-        : requireBody<readonly Pair[]>(answer.value).map((pair) => ({ ...pair, expires }));
+        : requireBody<readonly Pair[]>(response.value).map((pair) => ({ ...pair, expires }));
     } catch (cause) {
       const [start = ""] = PLAIN.exec(name) ?? [];
       if (!(cause instanceof CommandFailed) || start === name) throw cause;
@@ -50,8 +50,8 @@ export class KeyReader {
   async #list(prefix: string): Promise<ReadonlyMap<string, Pair>> {
     const known = this.#listed.get(prefix);
     if (known !== undefined) return known;
-    const answer = await this.#client.request(keyPath(prefix), { query: { recurse: "" }, expected: [404] });
-    const pairs = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
+    const response = await this.#client.request(keyPath(prefix), { query: { recurse: "" }, expected: [404] });
+    const pairs = response.status === 404 ? [] : requireBody<readonly Pair[]>(response.value);
     const odd = new Map(pairs.filter(({ Key }) => PLAIN.exec(Key)?.[0] !== Key).map((pair) => [pair.Key, pair]));
     this.#listed.set(prefix, odd);
     return odd;

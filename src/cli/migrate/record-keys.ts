@@ -68,8 +68,8 @@ export class RecordKeys {
   }
 
   async #get(key: string): Promise<{ readonly text: string; readonly index: number } | undefined> {
-    const answer = await this.#to.request(keyPath(key), { expected: [404] });
-    const [row] = answer.status === 404 ? [] : requireBody<readonly Pair[]>(answer.value);
+    const response = await this.#to.request(keyPath(key), { expected: [404] });
+    const [row] = response.status === 404 ? [] : requireBody<readonly Pair[]>(response.value);
     return row && { text: Buffer.from(row.Value ?? "", "base64").toString(), index: row.ModifyIndex ?? 0 };
   }
 }

@@ -1,6 +1,6 @@
 import { requireBody } from "../consul-api/client.ts";
 import type { Identity, OwnRow, Reason } from "./copy-record.ts";
-import { attempt, noteAll, type Move } from "./move.ts";
+import { attempt, noteAll, type Migration } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
 interface Node extends OwnRow {
@@ -29,7 +29,7 @@ interface Check {
 }
 
 /** TTL of a service whose check cannot be copied. Its program must register it here within this time. */
-const PATIENCE = "24h";
+const STAND_IN_TTL = "24h";
 /** Fields of a check that a server can run itself. */
 const RUNNABLE = ["HTTP", "TCP", "UDP", "GRPC", "H2PING"];
 
@@ -52,31 +52,31 @@ interface Place {
 }
 
 /** Copies services with their checks, and the machines that were registered by hand. Gives the number of services. */
-export async function copyServices(move: Move): Promise<number> {
-  const { from, to } = move;
-  const copier = new ServiceCopier(move);
+export async function copyServices(migration: Migration): Promise<number> {
+  const { from, to } = migration;
+  const copier = new ServiceCopier(migration);
   const ownNodes = await to.json<readonly Node[]>("catalog/nodes");
   const byName = new Map(ownNodes.map((node) => [node.Node.toLowerCase(), node]));
-  const idle: string[] = [];
+  const withoutServices: string[] = [];
   let count = 0;
   for (const node of await from.json<readonly Node[]>("catalog/nodes")) {
-    move.progress = `Services: ${count}`;
+    migration.progress = `Services: ${count}`;
     const name = encodeURIComponent(node.Node);
     const { Services } = await from.json<{ readonly Services: readonly Service[] }>(`catalog/node-services/${name}`);
     const checks = await from.json<readonly Check[]>(`health/node/${name}`);
     const hasAgent = checks.some(({ CheckID }) => CheckID === "serfHealth");
     const reason = hasAgent ? undefined : await copier.copyNode(node, byName.get(node.Node.toLowerCase()), checks);
-    if (hasAgent && Services.length === 0) idle.push(node.Node);
+    if (hasAgent && Services.length === 0) withoutServices.push(node.Node);
     for (const service of Services.filter((one) => one.Service !== "consul"))
       if (await copier.copyService({ node, hasAgent, checks, reason }, service)) count += 1;
   }
   copier.report();
-  noteAll(move, idle, "machines run an agent of Consul without services, and were not copied");
+  noteAll(migration, withoutServices, "machines run an agent of Consul without services, and were not copied");
   return count;
 }
 
 class ServiceCopier {
-  readonly #move: Move;
+  readonly #migration: Migration;
   readonly #nodes: Skipped;
   readonly #services: Skipped;
   readonly #checks: Skipped;
@@ -85,11 +85,11 @@ class ServiceCopier {
   /** What Konsul had before this run, by the path of the read. */
   readonly #reads = new Map<string, unknown>();
 
-  constructor(move: Move) {
-    this.#move = move;
-    this.#nodes = new Skipped(move, "nodes");
-    this.#services = new Skipped(move, "services");
-    this.#checks = new Skipped(move, "checks");
+  constructor(migration: Migration) {
+    this.#migration = migration;
+    this.#nodes = new Skipped(migration, "nodes");
+    this.#services = new Skipped(migration, "services");
+    this.#checks = new Skipped(migration, "checks");
   }
 
   /** A machine without an agent, and what is known about it, stay as they were registered. */
@@ -102,8 +102,8 @@ class ServiceCopier {
     if (reason !== undefined) return reason;
     const wanted = all.filter(({ ServiceID }) => ServiceID === "");
     const checks = own === undefined ? wanted : await this.#undeleted(identity, wanted, { path, node: own.Node });
-    const copy = async (): Promise<void> => register(this.#move, node, { Checks: checks });
-    if (await attempt(this.#move, `The node ${JSON.stringify(name)}`, copy)) this.#noteCopied(identity, checks);
+    const copy = async (): Promise<void> => register(this.#migration, node, { Checks: checks });
+    if (await attempt(this.#migration, `The node ${JSON.stringify(name)}`, copy)) this.#noteCopied(identity, checks);
     return undefined;
   }
 
@@ -135,8 +135,8 @@ class ServiceCopier {
     if (hasAgent && checks.some((check) => !isRunnable(check))) this.#waiting.push(id);
     const rowsOnNode = { Service: service, Checks: checks, SkipNodeUpdate: reason === "changed" };
     const copy = async (): Promise<void> =>
-      hasAgent ? registerHere(this.#move, service, checks) : register(this.#move, node, rowsOnNode);
-    const isCopied = await attempt(this.#move, `The service ${JSON.stringify(id)}`, copy);
+      hasAgent ? registerHere(this.#migration, service, checks) : register(this.#migration, node, rowsOnNode);
+    const isCopied = await attempt(this.#migration, `The service ${JSON.stringify(id)}`, copy);
     if (isCopied) this.#noteCopied(identity, checks);
     return isCopied;
   }
@@ -145,14 +145,22 @@ class ServiceCopier {
     this.#nodes.report();
     this.#services.report("registered");
     this.#checks.report();
-    const move = this.#move;
-    noteAll(move, this.#renamed, "services had the id of another one, and got the name of their machine behind it");
-    noteAll(move, this.#waiting, `services keep their state for ${PATIENCE}, until their programs report here`);
+    const migration = this.#migration;
+    noteAll(
+      migration,
+      this.#renamed,
+      "services had the id of another one, and got the name of their machine behind it",
+    );
+    noteAll(
+      migration,
+      this.#waiting,
+      `services keep their state for ${STAND_IN_TTL}, until their programs report here`,
+    );
   }
 
   /** Two agents may have given the same ID, and all copies share one node. The first agent keeps it, in every run. */
   #uniqueId({ Node: node }: Node, { ID }: Service): string {
-    const { record } = this.#move;
+    const { record } = this.#migration;
     if (record.has(["service-id", ID]) && !record.has(["service-id", ID, node])) return `${ID}@${node}`;
     record.noteSame(["service-id", ID], 0);
     record.noteSame(["service-id", ID, node], 0);
@@ -179,12 +187,12 @@ class ServiceCopier {
   }
 
   #noteCopied(owner: Identity, checks: readonly Check[]): void {
-    this.#move.record.noteCopied(owner);
-    for (const { CheckID } of checks) this.#move.record.noteCopied(["check", CheckID, ...owner]);
+    this.#migration.record.noteCopied(owner);
+    for (const { CheckID } of checks) this.#migration.record.noteCopied(["check", CheckID, ...owner]);
   }
 
   async #read<T>(path: string): Promise<T> {
-    if (!this.#reads.has(path)) this.#reads.set(path, await this.#move.to.json(path));
+    if (!this.#reads.has(path)) this.#reads.set(path, await this.#migration.to.json(path));
     return requireBody(this.#reads.get(path));
   }
 }
@@ -199,13 +207,13 @@ function isRunnable({ Definition = {} }: Check): boolean {
 }
 
 /** A service that an agent had registered: from now on the servers look after it. */
-async function registerHere({ to }: Move, service: Service, checks: readonly Check[]): Promise<void> {
+async function registerHere({ to }: Migration, service: Service, checks: readonly Check[]): Promise<void> {
   const moved = checks.map((check) => ({
     CheckID: check.CheckID,
     Name: check.Name,
     Notes: check.Notes,
     Status: check.Status,
-    ...(isRunnable(check) ? check.Definition : { TTL: PATIENCE }),
+    ...(isRunnable(check) ? check.Definition : { TTL: STAND_IN_TTL }),
   }));
   const { Service: Name, ...fields } = service;
   await to.request("agent/service/register", {
@@ -214,7 +222,7 @@ async function registerHere({ to }: Move, service: Service, checks: readonly Che
   });
 }
 
-async function register({ to }: Move, { Node: name, Address, Meta }: Node, rows: object): Promise<void> {
+async function register({ to }: Migration, { Node: name, Address, Meta }: Node, rows: object): Promise<void> {
   const body = JSON.stringify({ Node: name, Address, NodeMeta: Meta ?? {}, ...rows });
   await to.request("catalog/register", { method: "PUT", body });
 }

@@ -1,5 +1,5 @@
 import type { Identity, OwnRow, Reason } from "./copy-record.ts";
-import { noteAll, type Copying } from "./move.ts";
+import { noteAll, type Run } from "./run.ts";
 
 /** An item of the source. */
 export interface Candidate {
@@ -16,18 +16,18 @@ export interface Candidate {
 
 /** Decides and reports, for one kind of item, what is not copied because it was changed or deleted in Konsul. */
 export class Skipped {
-  readonly #move: Copying;
+  readonly #migration: Run;
   readonly #plural: string;
   readonly #names: Record<Reason, string[]> = { changed: [], deleted: [], unknown: [] };
 
-  constructor(move: Copying, plural: string) {
-    this.#move = move;
+  constructor(migration: Run, plural: string) {
+    this.#migration = migration;
     this.#plural = plural;
   }
 
   /** Undefined: it is to be copied. */
   async reason({ identity, name, own, path, differs }: Candidate): Promise<Reason | undefined> {
-    const reason = await this.#move.record.reasonToSkip(identity, own, path);
+    const reason = await this.#migration.record.reasonToSkip(identity, own, path);
     if (reason !== undefined && (reason !== "changed" || (await differs?.()) !== false)) this.add(reason, name);
     return reason;
   }
@@ -37,10 +37,10 @@ export class Skipped {
   }
 
   report(verb = "changed"): void {
-    const [move, plural, { changed, deleted, unknown }] = [this.#move, this.#plural, this.#names];
-    noteAll(move, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
-    noteAll(move, deleted, `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`);
+    const [migration, plural, { changed, deleted, unknown }] = [this.#migration, this.#plural, this.#names];
+    noteAll(migration, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
+    noteAll(migration, deleted, `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`);
     const doubt = "an earlier run may have copied them before they were deleted in Konsul";
-    noteAll(move, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
+    noteAll(migration, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { fillIn } from "./address-template.ts";
+import { expandAddressTemplate } from "./address-template.ts";
 
 const at = (name, address, bits, isDefault = false) => ({ name, address, bits, isDefault });
 const OWN = [
@@ -39,11 +39,11 @@ test.each([
   ['{{ GetAllInterfaces | unique "name" | sort "name" | offset 1 | join "name" " " }}', "eth0 eth1 lo"],
   ['{{ GetDefaultInterfaces | include "type" "IPv4" | attr "address" }}', "10.1.2.3"],
   ['{{ printf "1.2.3.4 ::1" }}', "1.2.3.4 ::1"],
-])("%s", (template, text) => expect(fillIn(template, OWN)).toBe(text));
+])("%s", (template, text) => expect(expandAddressTemplate(template, OWN)).toBe(text));
 
 test.each([
   ['{{ GetInterfaceIP "eth9" }}', "this machine has no such address"],
   ["{{ GetPrivatIP }}", "GetPrivatIP is not supported"],
   ['{{ GetAllInterfaces | include "flags" "multicast" | attr "address" }}', '"flags" "multicast" is not supported'],
   ['{{ GetAllInterfaces | include "network" "10" | attr "address" }}', "is no network"],
-])("%s is refused: %s", (template, why) => expect(() => fillIn(template, OWN)).toThrow(why));
+])("%s is rejected: %s", (template, why) => expect(() => expandAddressTemplate(template, OWN)).toThrow(why));

@@ -1,13 +1,13 @@
 import { isIP } from "node:net";
-import { isForwardable, isLoopback, isWithin, NETWORKS, type OwnAddress } from "./own-addresses.ts";
+import { isForwardable, isLoopback, isWithin, NETWORKS, type InterfaceAddress } from "./interface-addresses.ts";
 
-type Addresses = readonly OwnAddress[];
+type Addresses = readonly InterfaceAddress[];
 
 /**
  * Puts addresses of this machine in the place of each `{{ … }}`, in the language of go-sockaddr: a source such as
  * `GetPrivateIP`, and steps behind `|`. @throws SyntaxError with the part that is not understood, or has no address
  */
-export function fillIn(template: string, own: Addresses): string {
+export function expandAddressTemplate(template: string, own: Addresses): string {
   return template.replaceAll(/\{\{([^]*?)\}\}/g, (written, inner: string) => {
     const [source = [], ...steps] = stepsOf(inner);
     const chosen = steps.reduce<Addresses | string>((found, step) => taken(found, step), sourceOf(source, own));
@@ -104,7 +104,7 @@ function shown(found: Addresses, what: string, between: string): string {
 }
 
 /** What addresses are sorted by. Texts and numbers of one key are of the same length. */
-const KEYS: Readonly<Record<string, (one: OwnAddress) => string>> = {
+const KEYS: Readonly<Record<string, (one: InterfaceAddress) => string>> = {
   address: ({ address }) => address.replaceAll(/\d+(?=\.|$)/g, (part) => part.padStart(3, "0")),
   default: ({ isDefault }) => (isDefault ? "0" : "1"),
   name: ({ name }) => name,
@@ -113,7 +113,7 @@ const KEYS: Readonly<Record<string, (one: OwnAddress) => string>> = {
   type: ({ address }) => String(isIP(address)),
 };
 
-function keyOf(name: string): (one: OwnAddress) => string {
+function keyOf(name: string): (one: InterfaceAddress) => string {
   const key = KEYS[name];
   if (key === undefined) throw new SyntaxError(`"${name}" is not supported in an address template`);
   return key;
@@ -130,7 +130,7 @@ function sorted(found: Addresses, by: string): Addresses {
 }
 
 /** One of several flags is enough. The system lists only interfaces that are up. */
-const FLAGS: Readonly<Record<string, (one: OwnAddress) => boolean>> = {
+const FLAGS: Readonly<Record<string, (one: InterfaceAddress) => boolean>> = {
   up: () => true,
   forwardable: isForwardable,
   loopback: isLoopback,
@@ -138,7 +138,7 @@ const FLAGS: Readonly<Record<string, (one: OwnAddress) => boolean>> = {
 
 const TYPES: Readonly<Record<string, readonly number[]>> = { ip: [4, 6], ipv4: [4], ipv6: [6] };
 
-type Test = (one: OwnAddress) => boolean;
+type Test = (one: InterfaceAddress) => boolean;
 
 function either(tests: readonly Test[]): Test {
   return (one) => tests.some((test) => test(one));

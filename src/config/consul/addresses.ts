@@ -1,8 +1,8 @@
 import { messageOf } from "../../base/index.ts";
 import { isIP } from "node:net";
 import { SettingsError } from "./settings-error.ts";
-import { fillIn } from "./address-template.ts";
-import { isLoopback, isPrivate, type OwnAddress } from "./own-addresses.ts";
+import { expandAddressTemplate } from "./address-template.ts";
+import { isLoopback, isPrivate, type InterfaceAddress } from "./interface-addresses.ts";
 import type { Settings } from "./settings.ts";
 
 /** Consul's gossip port. Other agents name it in `retry_join`, so it is proxied to the peer port. */
@@ -39,34 +39,34 @@ function withoutBrackets(host: string): string {
 }
 
 /** The hosts of a setting that may hold several, and templates. @throws SettingsError */
-export function hostsIn(settings: Settings, name: string, own: readonly OwnAddress[]): readonly string[] {
-  return settings.texts(name).flatMap((text) => {
-    const hosts = filledIn(settings, name, { text, own }).split(/\s+/).map(withoutBrackets);
+export function hostsIn(settings: Settings, name: string, own: readonly InterfaceAddress[]): readonly string[] {
+  return settings.strings(name).flatMap((text) => {
+    const hosts = expanded(settings, name, { text, own }).split(/\s+/).map(withoutBrackets);
     if (hosts.some((host) => host.startsWith("unix:")))
-      throw settings.wrong(name, "names a Unix socket, which Konsul does not open: name an address");
+      throw settings.error(name, "names a Unix socket, which Konsul does not open: name an address");
     return hosts.filter((host) => host !== "");
   });
 }
 
-function filledIn(
+function expanded(
   settings: Settings,
   name: string,
-  { text, own }: { readonly text: string; readonly own: readonly OwnAddress[] },
+  { text, own }: { readonly text: string; readonly own: readonly InterfaceAddress[] },
 ): string {
   try {
-    return fillIn(text, own).trim();
+    return expandAddressTemplate(text, own).trim();
   } catch (cause) {
-    throw settings.wrong(name, messageOf(cause));
+    throw settings.error(name, messageOf(cause));
   }
 }
 
 /** `isAlone`: this server bootstraps a cluster by itself. @throws SettingsError */
-export function peerAddresses(settings: Settings, own: readonly OwnAddress[], isAlone: boolean): PeerAddresses {
+export function peerAddresses(settings: Settings, own: readonly InterfaceAddress[], isAlone: boolean): PeerAddresses {
   const port = serverPort(settings);
   const single = (name: string): string | undefined => hostIn(settings, name, own);
   const bind = single("bind_addr") ?? "0.0.0.0";
   const advertised = single("advertise_addr") ?? (EVERYWHERE.has(bind) ? ownAddress(own, bind, isAlone) : bind);
-  if (EVERYWHERE.has(advertised)) throw settings.wrong("advertise_addr", `cannot be ${advertised}`);
+  if (EVERYWHERE.has(advertised)) throw settings.error("advertise_addr", `cannot be ${advertised}`);
   return {
     bind: `${bracketed(bind)}:${port}`,
     advertise: `${bracketed(advertised)}:${port}`,
@@ -80,14 +80,14 @@ export function peerAddresses(settings: Settings, own: readonly OwnAddress[], is
   };
 }
 
-function hostIn(settings: Settings, name: string, own: readonly OwnAddress[]): string | undefined {
+function hostIn(settings: Settings, name: string, own: readonly InterfaceAddress[]): string | undefined {
   const [host, more] = hostsIn(settings, name, own);
-  if (more !== undefined) throw settings.wrong(name, `must be one address: this machine has ${host} and ${more}`);
+  if (more !== undefined) throw settings.error(name, `must be one address: this machine has ${host} and ${more}`);
   return host;
 }
 
 /** The advertise address of a client agent; undefined: the source address of its connections. @throws SettingsError */
-export function clientAddress(settings: Settings, own: readonly OwnAddress[]): string | undefined {
+export function clientAddress(settings: Settings, own: readonly InterfaceAddress[]): string | undefined {
   const address = hostIn(settings, "advertise_addr", own) ?? hostIn(settings, "bind_addr", own);
   return address === undefined || EVERYWHERE.has(address) ? undefined : address;
 }
@@ -101,17 +101,17 @@ function gossipPort(settings: Settings): number {
 }
 
 /** The peer ports of the servers that the settings name. @throws SettingsError */
-export function joinsIn(settings: Settings, own: readonly OwnAddress[]): readonly string[] {
+export function joinsIn(settings: Settings, own: readonly InterfaceAddress[]): readonly string[] {
   const [port, gossip] = [serverPort(settings), gossipPort(settings)];
   const all = ["retry_join", "start_join"].flatMap((name) =>
-    settings.texts(name).flatMap((text) => joinAddresses(settings, name, { text, own, port, gossip })),
+    settings.strings(name).flatMap((text) => joinAddresses(settings, name, { text, own, port, gossip })),
   );
   return [...new Set(all)];
 }
 
 interface JoinText {
   readonly text: string;
-  readonly own: readonly OwnAddress[];
+  readonly own: readonly InterfaceAddress[];
   readonly port: number;
   readonly gossip: number;
 }
@@ -122,20 +122,23 @@ interface JoinText {
  */
 function joinAddresses(settings: Settings, name: string, { text, own, port, gossip }: JoinText): readonly string[] {
   if (/(?:^|\s)provider=/.test(text))
-    throw settings.wrong(name, `uses cloud auto-join ("${text}"), which Konsul does not support: list the servers' addresses`);
-  return filledIn(settings, name, { text, own })
+    throw settings.error(
+      name,
+      `uses cloud auto-join ("${text}"), which Konsul does not support: list the servers' addresses`,
+    );
+  return expanded(settings, name, { text, own })
     .split(/\s+/)
     .map((address) => {
       const [, host = address, given] =
         isIP(address) === 6 ? [] : (/^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(address) ?? ["", ""]);
-      if (host === "") throw settings.wrong(name, `must hold HOST or HOST:PORT, not "${address}"`);
+      if (host === "") throw settings.error(name, `must hold HOST or HOST:PORT, not "${address}"`);
       const wanted = given === undefined || Number(given) === gossip ? port : Number(given);
       return `${bracketed(withoutBrackets(host))}:${wanted}`;
     });
 }
 
 /** The default advertise address: as in Consul, the only private one. @throws SettingsError */
-function ownAddress(own: readonly OwnAddress[], bind: string, isAlone: boolean): string {
+function ownAddress(own: readonly InterfaceAddress[], bind: string, isAlone: boolean): string {
   const version = bind === "::" ? 6 : 4;
   const reachable = own
     .filter((one) => isIP(one.address) === version && !isLoopback(one))

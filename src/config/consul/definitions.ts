@@ -1,70 +1,70 @@
 import { SettingsError } from "./settings-error.ts";
 import { isPlainObject, type Plain, type PlainObject } from "../../base/index.ts";
-import { shaped, type ObjectShape } from "./shapes.ts";
+import { applyShape, type ObjectShape } from "./shapes.ts";
 import type { Definition, Settings } from "./settings.ts";
 
 const CHECK = {
-  id: "text",
-  check_id: "text",
-  name: "text",
-  notes: "text",
-  service_id: "text",
-  token: "text",
-  status: "text",
-  args: "texts",
-  script_args: "texts",
-  http: "text",
+  id: "string",
+  check_id: "string",
+  name: "string",
+  warnings: "string",
+  service_id: "string",
+  token: "string",
+  status: "string",
+  args: "strings",
+  script_args: "strings",
+  http: "string",
   header: "any",
-  method: "text",
-  body: "text",
-  disable_redirects: "truth",
+  method: "string",
+  body: "string",
+  disable_redirects: "boolean",
   output_max_size: "number",
-  tcp: "text",
-  tcp_use_tls: "truth",
-  udp: "text",
-  interval: "text",
-  docker_container_id: "text",
-  shell: "text",
-  grpc: "text",
-  grpc_use_tls: "truth",
-  tls_server_name: "text",
-  tls_skip_verify: "truth",
-  alias_node: "text",
-  alias_service: "text",
-  timeout: "text",
-  ttl: "text",
-  h2ping: "text",
-  h2ping_use_tls: "truth",
-  os_service: "text",
+  tcp: "string",
+  tcp_use_tls: "boolean",
+  udp: "string",
+  interval: "string",
+  docker_container_id: "string",
+  shell: "string",
+  grpc: "string",
+  grpc_use_tls: "boolean",
+  tls_server_name: "string",
+  tls_skip_verify: "boolean",
+  alias_node: "string",
+  alias_service: "string",
+  timeout: "string",
+  ttl: "string",
+  h2ping: "string",
+  h2ping_use_tls: "boolean",
+  os_service: "string",
   success_before_passing: "number",
   failures_before_warning: "number",
   failures_before_critical: "number",
-  deregister_critical_service_after: "text",
-  namespace: "text",
-  partition: "text",
+  deregister_critical_service_after: "string",
+  namespace: "string",
+  partition: "string",
 } as const satisfies ObjectShape;
 
 const SERVICE = {
-  kind: "text",
-  id: "text",
-  name: "text",
-  tags: "texts",
-  address: "text",
-  tagged_addresses: { "*": { address: "text", port: "number" } },
+  kind: "string",
+  id: "string",
+  name: "string",
+  tags: "strings",
+  address: "string",
+  tagged_addresses: { "*": { address: "string", port: "number" } },
   meta: "map",
   port: "number",
   ports: "any",
-  socket_path: "text",
+  socket_path: "string",
   check: CHECK,
   checks: [CHECK],
-  token: "text",
+  token: "string",
   weights: { passing: "number", warning: "number" },
-  enable_tag_override: "truth",
+  enable_tag_override: "boolean",
   proxy: "any",
   connect: "any",
   locality: "any",
-  namespace: "text",
-  partition: "text",
+  namespace: "string",
+  partition: "string",
 } as const satisfies ObjectShape;
 
 /** A service or check definition, as the body of an agent API request. */
@@ -92,12 +92,12 @@ export function registrationsOf(settings: Settings, problemOf: RegistrationProbl
     const problem = problemOf(kind, body);
     if (problem !== undefined) throw new SettingsError(`${at}: ${problem}`);
   }
-  refuseSameIds(found);
+  rejectDuplicateIds(found);
   return found;
 }
 
 /** Otherwise the second definition would silently replace the first. @throws SettingsError */
-function refuseSameIds(found: readonly Registration[]): void {
+function rejectDuplicateIds(found: readonly Registration[]): void {
   for (const same of Map.groupBy(found, ({ kind, id }) => `${kind}/${id}`).values()) {
     const [first, second] = new Map(same.map((one) => [JSON.stringify(one.body), one])).values();
     if (first !== undefined && second !== undefined)
@@ -112,7 +112,7 @@ function registrationOf(definition: Definition): Registration {
   const what = typeof name === "string" ? `${kind} ${JSON.stringify(name)}` : kind;
   let read: PlainObject;
   try {
-    read = shaped(body, kind === "service" ? SERVICE : CHECK);
+    read = applyShape(body, kind === "service" ? SERVICE : CHECK);
   } catch (cause) {
     if (!(cause instanceof SyntaxError)) throw cause;
     throw new SettingsError(`Error parsing ${file}: ${cause.message} (${what})`);
@@ -141,7 +141,7 @@ export function scriptsOf(settings: Settings): readonly string[] {
 
 /** Why the scripts of these checks would not run; undefined: they would, or there are none. */
 export function scriptProblem(settings: Settings, registrations: readonly Registration[]): string | undefined {
-  if (settings.truth("enable_script_checks") === true || settings.truth("enable_local_script_checks") === true)
+  if (settings.boolean("enable_script_checks") === true || settings.boolean("enable_local_script_checks") === true)
     return undefined;
   const first = registrations.find((one) => commandsOf(one).length > 0);
   return first === undefined

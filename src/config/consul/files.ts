@@ -17,16 +17,16 @@ const OTHERS = /\.(?:pem|crt|cer|key|env)$/;
  * The configuration files at these paths, in order. Of a directory, those that end in `.hcl` or `.json`, sorted by
  * name, or all with `isAnyEnding`. @throws SettingsError
  */
-export function settingsFiles(paths: readonly string[], isAnyEnding: boolean): FoundFiles {
+export function findConfigFiles(paths: readonly string[], isAnyEnding: boolean): FoundFiles {
   const [files, skipped]: [string[], string[]] = [[], []];
   for (const path of paths) {
-    if (!isFolder(path)) {
+    if (!isDirectory(path)) {
       files.push(path);
       continue;
     }
     const names = fromSystem(path, () => readdirSync(path)).toSorted();
     for (const file of names.map((name) => join(path, name))) {
-      if (isFolder(file)) continue;
+      if (isDirectory(file)) continue;
       if (isAnyEnding || /\.(?:json|hcl)$/.test(file)) files.push(file);
       else if (!OTHERS.test(file)) skipped.push(file);
     }
@@ -34,7 +34,7 @@ export function settingsFiles(paths: readonly string[], isAnyEnding: boolean): F
   return { files, skipped };
 }
 
-function isFolder(path: string): boolean {
+function isDirectory(path: string): boolean {
   return fromSystem(path, () => statSync(path)).isDirectory();
 }
 
@@ -49,7 +49,7 @@ function fromSystem<T>(path: string, read: () => T): T {
 
 /** @throws SettingsError */
 export function readHclFile(file: string): HclBody {
-  return parsed(file, textIn(file));
+  return parseConfig(file, textIn(file));
 }
 
 /** @throws SettingsError, also for a duplicate key */
@@ -58,7 +58,7 @@ export function readPlainFile(file: string): PlainObject {
 }
 
 /** HCL or JSON. @throws SettingsError that names the source */
-export function parsed(name: string, text: string): HclBody {
+export function parseConfig(name: string, text: string): HclBody {
   return named(name, () => parseHcl(text));
 }
 

@@ -1,20 +1,20 @@
 import { loadConfig, type Config, type ConfigError } from "../index.ts";
 import type { PeerAddresses } from "./addresses.ts";
-import { KEPT } from "./kept.ts";
-import { ownAddresses } from "./own-addresses.ts";
+import { MAPPED } from "./mapped.ts";
+import { interfaceAddresses } from "./interface-addresses.ts";
 import { SettingsError } from "./settings-error.ts";
 import type { Settings } from "./settings.ts";
-import { FATES } from "./table.ts";
+import { SETTINGS_TABLE } from "./table.ts";
 import { tlsSource } from "./tls.ts";
 import { toKonsul, type Role } from "./to-konsul.ts";
 
 /** @throws SettingsError for a security setting that Konsul cannot enforce */
-export function refuseGuards(settings: Settings): void {
+export function rejectUnenforceable(settings: Settings): void {
   for (const name of settings.names) {
-    const fate = FATES.get(name);
+    const treatment = SETTINGS_TABLE.get(name);
     const value = settings.value(name);
-    if (fate?.kind === "guard" && value !== undefined && !fate.isMet(value))
-      throw settings.wrong(name, `is a restriction that Konsul cannot enforce: ${fate.instead}`);
+    if (treatment?.kind === "unenforceable" && value !== undefined && !treatment.isMet(value))
+      throw settings.error(name, `is a restriction that Konsul cannot enforce: ${treatment.instead}`);
   }
 }
 
@@ -27,17 +27,17 @@ export interface Loaded {
 /** Builds Konsul's configuration. @throws SettingsError with a line for each mistake */
 export function loadSettings(settings: Settings, role: Role): Loaded {
   const { isDev } = role;
-  const { values, peers } = toKonsul(settings, { ...role, own: ownAddresses() });
+  const { values, peers } = toKonsul(settings, { ...role, own: interfaceAddresses() });
   const file = { name: "consul", text: JSON.stringify(values) };
   const config = loadConfig({ flags: new Map(), environment: {}, isDev, file, arePeersDiscovered: true });
   if (config.ok) return { config: config.value, peers };
-  throw new SettingsError(config.error.map((mistake) => inWordsOfConsul(settings, mistake)).join("\n"));
+  throw new SettingsError(config.error.map((mistake) => withConsulNames(settings, mistake)).join("\n"));
 }
 
 /** The Consul settings that map to each Konsul setting. */
-const SOURCES = Map.groupBy(Object.keys(KEPT), (name) => KEPT[name] ?? "");
+const SOURCES = Map.groupBy(Object.keys(MAPPED), (name) => MAPPED[name] ?? "");
 
-function inWordsOfConsul(settings: Settings, { source, message }: ConfigError): string {
+function withConsulNames(settings: Settings, { source, message }: ConfigError): string {
   const named = (key: string): string | undefined => {
     const ofTls = tlsSource(settings, key);
     if (ofTls !== undefined) return ofTls;
@@ -46,6 +46,6 @@ function inWordsOfConsul(settings: Settings, { source, message }: ConfigError): 
   };
   const key = source.replace(/^consul: /, "");
   const own = named(key);
-  const told = message.replaceAll(/\b[a-z]+(?:\.[a-z_]+)+\b/g, (one) => named(one)?.replace(/\.\*$/, "") ?? one);
-  return `${own === undefined ? key : settings.named(own)} ${told}`;
+  const translated = message.replaceAll(/\b[a-z]+(?:\.[a-z_]+)+\b/g, (one) => named(one)?.replace(/\.\*$/, "") ?? one);
+  return `${own === undefined ? key : settings.named(own)} ${translated}`;
 }

@@ -2,7 +2,7 @@ import type { Settings } from "./settings.ts";
 
 /** Without `server = true`, Consul runs a client agent. */
 export function isServerIn(settings: Settings, isDev: boolean): boolean {
-  return settings.truth("server") ?? isDev;
+  return settings.boolean("server") ?? isDev;
 }
 
 /** Why this agent cannot be what the settings ask for; undefined: it can. */

@@ -93,7 +93,7 @@ export class Settings {
   text(name: string): string | undefined {
     const value = this.value(name);
     if (value === undefined || value === "") return undefined;
-    if (typeof value === "object") throw this.wrong(name, "must be a string");
+    if (typeof value === "object") throw this.error(name, "must be a string");
     return String(value);
   }
 
@@ -101,7 +101,7 @@ export class Settings {
   number(name: string): number | undefined {
     const text = this.text(name)?.trim();
     if (text === undefined) return undefined;
-    if (!/^-?\d+$/.test(text)) throw this.wrong(name, `must be a whole number, not ${JSON.stringify(text)}`);
+    if (!/^-?\d+$/.test(text)) throw this.error(name, `must be a whole number, not ${JSON.stringify(text)}`);
     return Number(text);
   }
 
@@ -110,40 +110,40 @@ export class Settings {
     const text = this.text(name)?.trim();
     const found = text === undefined ? undefined : parseDuration(text);
     if (text !== undefined && found === undefined)
-      throw this.wrong(name, `must be a duration such as 30s, not ${JSON.stringify(text)}`);
+      throw this.error(name, `must be a duration such as 30s, not ${JSON.stringify(text)}`);
     return found;
   }
 
   /** A boolean may be quoted. Undefined: not set. @throws SettingsError */
-  truth(name: string): boolean | undefined {
+  boolean(name: string): boolean | undefined {
     const text = this.text(name)?.trim().toLowerCase();
     if (text === undefined) return undefined;
     if (text !== "true" && text !== "false")
-      throw this.wrong(name, `must be true or false, not ${JSON.stringify(text)}`);
+      throw this.error(name, `must be true or false, not ${JSON.stringify(text)}`);
     return text === "true";
   }
 
   /** A single string needs no list. @throws SettingsError */
-  texts(name: string): readonly string[] {
+  strings(name: string): readonly string[] {
     const value = this.value(name) ?? [];
     const all: readonly Plain[] = isList(value) ? value : [value];
-    if (all.some((one) => typeof one === "object")) throw this.wrong(name, "must be a list of strings");
+    if (all.some((one) => typeof one === "object")) throw this.error(name, "must be a list of strings");
     return [...new Set(all.map(String))].filter((one) => one !== "");
   }
 
   /** A map of strings with user-defined keys. @throws SettingsError */
   map(name: string): Readonly<Record<string, string>> {
     const value = this.value(name) ?? {};
-    if (!isPlainObject(value)) throw this.wrong(name, "must be a map of strings");
+    if (!isPlainObject(value)) throw this.error(name, "must be a map of strings");
     return Object.fromEntries(
       Object.entries(value).map(([key, one]) => {
-        if (typeof one === "object") throw this.wrong(name, "must be a map of strings");
+        if (typeof one === "object") throw this.error(name, "must be a map of strings");
         return [key, String(one)] as const;
       }),
     );
   }
 
-  wrong(name: string, why: string): SettingsError {
+  error(name: string, why: string): SettingsError {
     return new SettingsError(`${this.named(name)} ${why}`);
   }
 
@@ -169,7 +169,7 @@ export class Settings {
     const shown = group === "" ? entry.name : `${group}.${entry.name}`;
     if (!isGroup(path)) throw new SyntaxError(`line ${line}: invalid config key ${shown}${hintFor(group, entry.name)}`);
     for (const part of partsOf(value)) {
-      if (!(part instanceof HclBody)) throw new SyntaxError(`line ${line}: ${shown} must be a group of settings`);
+      if (!(part instanceof HclBody)) throw new SyntaxError(`line ${line}: ${shown} must be a block`);
       this.#addGroup(file, part, path);
     }
   }
@@ -184,7 +184,7 @@ export class Settings {
 
   #addDefinitions(file: string, { name, value, line }: HclEntry, kind: Definition["kind"]): void {
     for (const body of partsOf(value)) {
-      if (!(body instanceof HclBody)) throw new SyntaxError(`line ${line}: ${name} must be a group of settings`);
+      if (!(body instanceof HclBody)) throw new SyntaxError(`line ${line}: ${name} must be a block`);
       this.#definitions.push({ kind, body, file, line: body.entries[0]?.line ?? line });
     }
   }

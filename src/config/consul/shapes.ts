@@ -11,7 +11,7 @@ import {
 import { suggestion } from "../index.ts";
 
 /** A field's type. `any` is passed through unchecked; `map` has strings under user-defined keys. */
-export type Shape = "text" | "number" | "truth" | "texts" | "map" | "any" | ObjectShape | readonly [ObjectShape];
+export type Shape = "string" | "number" | "boolean" | "strings" | "map" | "any" | ObjectShape | readonly [ObjectShape];
 
 export interface ObjectShape {
   /** `*`: any name. */
@@ -22,7 +22,7 @@ export interface ObjectShape {
  * Validates a block against a schema, and normalizes its field names. `within` is its path, for messages. @throws
  * SyntaxError with the line of an unknown, duplicate or mistyped field
  */
-export function shaped({ entries }: HclBody, shape: ObjectShape, within = ""): PlainObject {
+export function applyShape({ entries }: HclBody, shape: ObjectShape, within = ""): PlainObject {
   const names = Object.keys(shape);
   const found = Map.groupBy(entries, ({ name }) => ("*" in shape ? name : foldName(name)));
   return Object.fromEntries(
@@ -48,27 +48,27 @@ function valueOf(same: readonly HclEntry[], shape: Shape, path: string): Plain {
     return parts[0]?.part ?? null;
   };
   if (shape === "any") return same.length === 1 ? plain(same[0]?.value ?? null) : same.map(({ value }) => plain(value));
-  if (shape === "texts") return parts.map(({ part }) => scalar(part, "text", `line ${line}: ${path}`));
+  if (shape === "strings") return parts.map(({ part }) => scalar(part, "string", `line ${line}: ${path}`));
   if (typeof shape === "string" && shape !== "map") return scalar(one(), shape, `line ${line}: ${path}`);
-  const fields: ObjectShape = shape === "map" ? { "*": "text" } : isListed(shape) ? shape[0] : shape;
+  const fields: ObjectShape = shape === "map" ? { "*": "string" } : isListed(shape) ? shape[0] : shape;
   const objects = parts.map(({ part }, at) => {
     if (part instanceof HclBody)
-      return shaped(part, fields, isListed(shape) && parts.length > 1 ? `${path}[${at}]` : path);
-    throw new SyntaxError(`line ${line}: ${path} must be a group of settings`);
+      return applyShape(part, fields, isListed(shape) && parts.length > 1 ? `${path}[${at}]` : path);
+    throw new SyntaxError(`line ${line}: ${path} must be a block`);
   });
   if (isListed(shape)) return objects;
-  if (objects.length > 1) throw new SyntaxError(`line ${line}: ${path} must be one group of settings`);
+  if (objects.length > 1) throw new SyntaxError(`line ${line}: ${path} must be a single block`);
   return objects[0] ?? null;
 }
 
 /** Numbers and booleans may be quoted, and strings unquoted. */
-function scalar(value: HclValue, kind: "text" | "number" | "truth", what: string): Plain {
+function scalar(value: HclValue, kind: "string" | "number" | "boolean", what: string): Plain {
   if (value === null) return null;
   if (typeof value === "object") throw new SyntaxError(`${what} must be one value`);
   const text = String(value);
-  if (kind === "text") return text;
+  if (kind === "string") return text;
   if (kind === "number" && /^-?\d+$/.test(text)) return Number(text);
-  if (kind === "truth" && /^(?:true|false)$/i.test(text)) return text.toLowerCase() === "true";
+  if (kind === "boolean" && /^(?:true|false)$/i.test(text)) return text.toLowerCase() === "true";
   const wanted = kind === "number" ? "a whole number" : "true or false";
   throw new SyntaxError(`${what} must be ${wanted}, not ${JSON.stringify(value)}`);
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
-import { parsed } from "./files.ts";
-import { refuseGuards } from "./load.ts";
+import { parseConfig } from "./files.ts";
+import { rejectUnenforceable } from "./load.ts";
 import { Settings } from "./settings.ts";
-import { FATES, withoutEffect } from "./table.ts";
+import { SETTINGS_TABLE, ignoredSettings } from "./table.ts";
 import { DOCUMENTED } from "./testing/documented.ts";
 import { toKonsul } from "./to-konsul.ts";
 
@@ -25,8 +25,8 @@ const problemOf = (act) => {
 };
 const read = (...pieces) => {
   const settings = new Settings();
-  for (const piece of pieces) settings.addFile("a.hcl", parsed("a.hcl", piece));
-  refuseGuards(settings);
+  for (const piece of pieces) settings.addFile("a.hcl", parseConfig("a.hcl", piece));
+  rejectUnenforceable(settings);
   return settings;
 };
 
@@ -36,27 +36,27 @@ describe("the table of Consul's settings", () => {
       expect([name, problemOf(() => read(written(name, 1)))]).toEqual([name, expect.not.stringContaining("invalid")]);
       if (/^(?:services?|checks?|watches)$/.test(name)) continue;
       const wrong = name.replace(/[a-z](?=[^a-z]*$)/, "qx");
-      const isFree = name.split(".").some((_, at, all) => FATES.has(`${all.slice(0, at).join(".")}.*`));
+      const isFree = name.split(".").some((_, at, all) => SETTINGS_TABLE.has(`${all.slice(0, at).join(".")}.*`));
       if (!isFree) expect(() => read(written(wrong, 1))).toThrow(`line 1: invalid config key ${wrong}`);
     }
   });
 
   test("reports each ignored setting, and rejects each unenforceable one with an alternative", () => {
     const tight = { "limits.request_limits.mode": '"enforcing"' };
-    for (const [name, fate] of FATES) {
+    for (const [name, treatment] of SETTINGS_TABLE) {
       const path = name.replace("*", "any");
       const [group] = name.split(".");
-      if (fate.kind === "idle")
-        expect([name, withoutEffect(read(written(path, 1)).names).join()]).toEqual([
+      if (treatment.kind === "ignored")
+        expect([name, ignoredSettings(read(written(path, 1)).names).join()]).toEqual([
           name,
           expect.stringContaining(group),
         ]);
-      if (fate.kind !== "guard") continue;
+      if (treatment.kind !== "unenforceable") continue;
       const value =
         tight[name] ?? (/_from|_endpoints|_cidrs/.test(name) ? '["10.0.0.0/8"]' : /timeout/.test(name) ? '"1s"' : "1");
-      const instead = fate.instead;
+      const instead = treatment.instead;
       expect(() => read(written(path, value))).toThrow(
-        `a.hcl line 1: ${name} protects something that Konsul cannot protect so: ${instead}`,
+        `a.hcl line 1: ${name} is a restriction that Konsul cannot enforce: ${instead}`,
       );
     }
   });
@@ -112,17 +112,17 @@ const OLDER =
 
 test("each mapped setting changes the node's configuration", () => {
   const own = [{ name: "eth0", address: "10.0.0.1", bits: 8, isDefault: true }];
-  const told = (...pieces) => toKonsul(read(BASE, ...pieces), { isDev: false, isServer: true, own });
-  const before = told();
-  for (const [name, fate] of FATES) {
-    if (fate.kind !== "kept" || [BY_THE_COMMAND, MET, OLDER, OF_CLIENTS].some((one) => one.test(name))) continue;
+  const translated = (...pieces) => toKonsul(read(BASE, ...pieces), { isDev: false, isServer: true, own });
+  const before = translated();
+  for (const [name, treatment] of SETTINGS_TABLE) {
+    if (treatment.kind !== "mapped" || [BY_THE_COMMAND, MET, OLDER, OF_CLIENTS].some((one) => one.test(name))) continue;
     const path = name
       .replace("response_headers.*", 'response_headers."Access-Control-Allow-Origin"')
       .replace("*", "any");
     const value = SAMPLES[name] ?? (TRUTHS.test(name) ? "true" : "7");
     let after;
     // Some values are unsupported, and are rejected by name.
-    const problem = problemOf(() => (after = told(written(path, value))));
+    const problem = problemOf(() => (after = translated(written(path, value))));
     if (problem !== "") expect(problem).toContain(name.replace(".*", ""));
     expect([name, Bun.deepEquals(after, before)]).toEqual([name, false]);
   }

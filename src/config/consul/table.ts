@@ -1,22 +1,22 @@
 import { suggestion } from "../index.ts";
-import { GUARDS, type Guard } from "./guards.ts";
-import { IDLE } from "./idle.ts";
-import { KEPT } from "./kept.ts";
+import { UNENFORCEABLE, type Restriction } from "./unenforceable.ts";
+import { IGNORED } from "./ignored.ts";
+import { MAPPED } from "./mapped.ts";
 
 /** How Konsul treats a Consul setting. */
-export type Fate =
-  | { readonly kind: "kept"; readonly as: string }
-  | { readonly kind: "idle" }
-  | ({ readonly kind: "guard" } & Guard);
+export type Treatment =
+  | { readonly kind: "mapped"; readonly as: string }
+  | { readonly kind: "ignored" }
+  | ({ readonly kind: "unenforceable" } & Restriction);
 
 /** Every setting in Consul's documentation, by its path. A setting that is not here is misspelt. */
-export const FATES: ReadonlyMap<string, Fate> = new Map<string, Fate>([
-  ...Object.entries(KEPT).map(([name, as]) => [name, { kind: "kept", as }] as const),
-  ...IDLE.map((name) => [name, { kind: "idle" }] as const),
-  ...Object.entries(GUARDS).map(([name, guard]) => [name, { kind: "guard", ...guard }] as const),
+export const SETTINGS_TABLE: ReadonlyMap<string, Treatment> = new Map<string, Treatment>([
+  ...Object.entries(MAPPED).map(([name, as]) => [name, { kind: "mapped", as }] as const),
+  ...IGNORED.map((name) => [name, { kind: "ignored" }] as const),
+  ...Object.entries(UNENFORCEABLE).map(([name, guard]) => [name, { kind: "unenforceable", ...guard }] as const),
 ]);
 
-const NAMES = [...FATES.keys()];
+const NAMES = [...SETTINGS_TABLE.keys()];
 
 /** The settings in a group; `acl` has `acl.tokens`, `acl.enabled` and more. */
 export function namesIn(group: string): readonly string[] {
@@ -27,7 +27,7 @@ export function namesIn(group: string): readonly string[] {
 
 /** The name of the setting in the table for a path in a file: `node_meta.*` for `node_meta`. Undefined: there is none. */
 export function settingAt(path: string): string | undefined {
-  return [path, `${path}.*`].find((name) => FATES.has(name));
+  return [path, `${path}.*`].find((name) => SETTINGS_TABLE.has(name));
 }
 
 export function isGroup(path: string): boolean {
@@ -42,11 +42,11 @@ export function hintFor(group: string, name: string): string {
  * The settings without effect among the given ones. A group that has no effect as a whole is named instead of its
  * settings.
  */
-export function withoutEffect(given: Iterable<string>): readonly string[] {
-  const idle = [...given].filter((name) => FATES.get(name)?.kind === "idle");
-  const shown = idle.map((name) => {
+export function ignoredSettings(given: Iterable<string>): readonly string[] {
+  const ignored = [...given].filter((name) => SETTINGS_TABLE.get(name)?.kind === "ignored");
+  const shown = ignored.map((name) => {
     const [top = ""] = name.split(".");
-    return NAMES.every((one) => !one.startsWith(`${top}.`) || FATES.get(one)?.kind === "idle") ? top : name;
+    return NAMES.every((one) => !one.startsWith(`${top}.`) || SETTINGS_TABLE.get(one)?.kind === "ignored") ? top : name;
   });
   return [...new Set(shown)].toSorted();
 }

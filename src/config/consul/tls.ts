@@ -1,17 +1,17 @@
 import type { Settings } from "./settings.ts";
 
 /** The legacy names of each protocol's TLS settings. */
-const OLD_NAMES: Readonly<Record<Side, Readonly<Record<string, string>>>> = {
+const LEGACY_NAMES: Readonly<Record<Protocol, Readonly<Record<string, string>>>> = {
   internal_rpc: { verify_incoming: "verify_incoming_rpc", verify_server_hostname: "verify_server_hostname" },
   https: { verify_incoming: "verify_incoming_https" },
 };
 
-type Side = "internal_rpc" | "https";
+type Protocol = "internal_rpc" | "https";
 
 /** The setting in effect for a protocol: its own, that of `tls.defaults`, or the legacy top-level name. */
-function nameOf(settings: Settings, side: Side, name: string): string {
-  const names = [`tls.${side}.${name}`, OLD_NAMES[side][name] ?? "", `tls.defaults.${name}`, name];
-  return names.find((one) => settings.has(one)) ?? `tls.${side}.${name}`;
+function nameOf(settings: Settings, protocol: Protocol, name: string): string {
+  const names = [`tls.${protocol}.${name}`, LEGACY_NAMES[protocol][name] ?? "", `tls.defaults.${name}`, name];
+  return names.find((one) => settings.has(one)) ?? `tls.${protocol}.${name}`;
 }
 
 /** Each of these turns TLS between servers on. */
@@ -21,17 +21,19 @@ const REASONS = ["verify_incoming", "verify_outgoing", "verify_server_hostname"]
 export function tlsSource(settings: Settings, key: string): string | undefined {
   if (key === "tls.enabled") return "ports.https";
   if (key === "raft.tls.enabled")
-    return REASONS.map((name) => nameOf(settings, "internal_rpc", name)).find((name) => settings.truth(name) === true);
+    return REASONS.map((name) => nameOf(settings, "internal_rpc", name)).find(
+      (name) => settings.boolean(name) === true,
+    );
   const [, peer, name = ""] = /^(raft\.)?tls\.(\w+_file)$/.exec(key) ?? [];
   return name === "" ? undefined : nameOf(settings, peer === undefined ? "https" : "internal_rpc", name);
 }
 
 /** Konsul needs a single CA file. @throws SettingsError */
-function authorities(settings: Settings, side: Side): string | undefined {
-  const file = settings.text(nameOf(settings, side, "ca_file"));
-  const folder = nameOf(settings, side, "ca_path");
-  if (file !== undefined || settings.text(folder) === undefined) return file;
-  throw settings.wrong(folder, "is a directory: concatenate its certificates into one file, and set ca_file to it");
+function caFile(settings: Settings, protocol: Protocol): string | undefined {
+  const file = settings.text(nameOf(settings, protocol, "ca_file"));
+  const directory = nameOf(settings, protocol, "ca_path");
+  if (file !== undefined || settings.text(directory) === undefined) return file;
+  throw settings.error(directory, "is a directory: concatenate its certificates into one file, and set ca_file to it");
 }
 
 /** Consul lowercases the datacenter name. */
@@ -47,13 +49,13 @@ type Values = Readonly<Record<string, unknown>>;
  */
 export function peerTls(settings: Settings): Values {
   const of = (name: string): string => nameOf(settings, "internal_rpc", name);
-  const is = (name: string): boolean => settings.truth(of(name)) === true;
+  const is = (name: string): boolean => settings.boolean(of(name)) === true;
   const [incoming, isNamed] = [is("verify_incoming"), is("verify_server_hostname")];
   if (!REASONS.some(is)) return {};
   const domain = (settings.text("domain") ?? "consul").replace(/\.$/, "");
   return {
     "raft.tls.enabled": true,
-    "raft.tls.ca_file": authorities(settings, "internal_rpc"),
+    "raft.tls.ca_file": caFile(settings, "internal_rpc"),
     "raft.tls.cert_file": settings.text(of("cert_file")),
     "raft.tls.key_file": settings.text(of("key_file")),
     "raft.tls.accept_plain": !incoming,
@@ -69,20 +71,20 @@ export function apiTls(settings: Settings): Values | undefined {
   if (cert === undefined || key === undefined) return undefined;
   const version = settings.text(of("tls_min_version"))?.toLowerCase();
   if (version === "tlsv1_3" || version === "tls13")
-    throw settings.wrong(
+    throw settings.error(
       of("tls_min_version"),
       "is not supported: HTTPS also accepts TLS 1.2. Remove it, or terminate HTTPS in a proxy",
     );
   if (settings.text(of("tls_cipher_suites")) !== undefined)
-    throw settings.wrong(
+    throw settings.error(
       of("tls_cipher_suites"),
       "is not supported for HTTPS: remove it, or terminate HTTPS in a proxy",
     );
-  const areClientsChecked = settings.truth(of("verify_incoming")) === true;
+  const areClientsChecked = settings.boolean(of("verify_incoming")) === true;
   return {
     "tls.enabled": true,
     "tls.cert_file": cert,
     "tls.key_file": key,
-    ...(areClientsChecked ? { "tls.client_auth": "require", "tls.ca_file": authorities(settings, "https") } : {}),
+    ...(areClientsChecked ? { "tls.client_auth": "require", "tls.ca_file": caFile(settings, "https") } : {}),
   };
 }

@@ -1,7 +1,7 @@
 import { bracketed, clientAddress, hostsIn, joinsIn, peerAddresses, type PeerAddresses } from "./addresses.ts";
 import { scriptsOf } from "./definitions.ts";
-import { KEPT } from "./kept.ts";
-import type { OwnAddress } from "./own-addresses.ts";
+import { MAPPED } from "./mapped.ts";
+import type { InterfaceAddress } from "./interface-addresses.ts";
 import type { Settings } from "./settings.ts";
 import { apiTls, datacenterOf, peerTls } from "./tls.ts";
 
@@ -48,11 +48,11 @@ export interface Role {
 /** @throws SettingsError that names the unsupported Consul setting */
 export function toKonsul(
   settings: Settings,
-  { own, ...role }: Role & { readonly own: readonly OwnAddress[] },
+  { own, ...role }: Role & { readonly own: readonly InterfaceAddress[] },
 ): Translated {
   const { isDev } = role;
   const same = SAME.filter((name) => !settings.isEmpty(name)).map(
-    (name) => [KEPT[name] ?? name, settings.value(name)] as const,
+    (name) => [MAPPED[name] ?? name, settings.value(name)] as const,
   );
   const level = settings.text("log_level")?.toLowerCase();
   const { peers, values } = raftOf(settings, role, own);
@@ -64,17 +64,17 @@ export function toKonsul(
       insecure: true,
       datacenter: datacenterOf(settings),
       "dns.domain": domainOf(settings),
-      ...(settings.truth("dns_config.allow_stale") === false ? { "dns.max_stale": "0s" } : {}),
+      ...(settings.boolean("dns_config.allow_stale") === false ? { "dns.max_stale": "0s" } : {}),
       data_dir: isDev ? undefined : settings.text("data_dir"),
       log_level: level === undefined ? undefined : (LEVELS[level] ?? level),
-      log_format: settings.truth("log_json") === true ? "json" : undefined,
-      "http.ui": settings.truth("ui_config.enabled") ?? settings.truth("ui"),
+      log_format: settings.boolean("log_json") === true ? "json" : undefined,
+      "http.ui": settings.boolean("ui_config.enabled") ?? settings.boolean("ui"),
       "http.cors_origins": originsOf(settings),
       ...listeningOf(settings, own),
       ...accessOf(settings),
       "checks.allow": ["0.0.0.0/0", "::/0"],
-      "checks.scripts": settings.truth("enable_script_checks"),
-      "checks.commands": settings.truth("enable_local_script_checks") === true ? scriptsOf(settings) : undefined,
+      "checks.scripts": settings.boolean("enable_script_checks"),
+      "checks.commands": settings.boolean("enable_local_script_checks") === true ? scriptsOf(settings) : undefined,
       ...values,
     },
   };
@@ -94,7 +94,7 @@ function originsOf(settings: Settings): readonly string[] | undefined {
   const headers = new Map(Object.entries(settings.map(name)).map(([header, value]) => [header.toLowerCase(), value]));
   const other = headers.keys().find((header) => !header.startsWith("access-control-"));
   if (other !== undefined)
-    throw settings.wrong(name, `can only have Access-Control- headers here: have a proxy before the API add ${other}`);
+    throw settings.error(name, `can only have Access-Control- headers here: have a proxy before the API add ${other}`);
   const origin = headers.get("access-control-allow-origin");
   return origin === undefined ? undefined : [origin];
 }
@@ -103,7 +103,7 @@ function accessOf(settings: Settings): Values {
   const first = ["acl.tokens.initial_management", "acl.tokens.master", "acl_master_token"];
   return {
     // Before the `acl` block existed, `acl_datacenter` enabled ACLs.
-    "acl.enabled": settings.truth("acl.enabled") ?? settings.text("acl_datacenter") !== undefined,
+    "acl.enabled": settings.boolean("acl.enabled") ?? settings.text("acl_datacenter") !== undefined,
     "acl.default_policy": settings.text("acl.default_policy") ?? settings.text("acl_default_policy") ?? "allow",
     "acl.initial_management_token": first.map((name) => settings.text(name)).find((token) => token !== undefined),
   };
@@ -113,7 +113,7 @@ const HTTP_PORT = 8500;
 const DNS_PORT = 8600;
 
 /** Where API and DNS listen. @throws SettingsError */
-function listeningOf(settings: Settings, own: readonly OwnAddress[]): Values {
+function listeningOf(settings: Settings, own: readonly InterfaceAddress[]): Values {
   const hostsOf = (name: string): readonly string[] => {
     const given = hostsIn(settings, settings.has(name) ? name : "client_addr", own);
     return given.length === 0 ? ["127.0.0.1"] : given;
@@ -128,7 +128,7 @@ function listeningOf(settings: Settings, own: readonly OwnAddress[]): Values {
   const tls = https > 0 ? apiTls(settings) : undefined;
   const plain = { host: hostsOf("addresses.http"), port: http };
   if (tls === undefined) {
-    if (http <= 0) throw settings.wrong("ports.http", "cannot be off without HTTPS: the agent would have no API");
+    if (http <= 0) throw settings.error("ports.http", "cannot be off without HTTPS: the agent would have no API");
     return { ...dns, ...plain };
   }
   const both = http > 0 ? { "tls.plain_port": http, "tls.plain_host": plain.host } : {};
@@ -136,9 +136,9 @@ function listeningOf(settings: Settings, own: readonly OwnAddress[]): Values {
 }
 
 /** The peer port and bootstrap settings. @throws SettingsError */
-function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly OwnAddress[]): Translated {
+function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly InterfaceAddress[]): Translated {
   const factor = settings.number("performance.raft_multiplier") ?? 0;
-  if (factor < 0 || factor > 10) throw settings.wrong("performance.raft_multiplier", "must be from 1 to 10");
+  if (factor < 0 || factor > 10) throw settings.error("performance.raft_multiplier", "must be from 1 to 10");
   const timing =
     factor === 0
       ? {}
@@ -151,9 +151,9 @@ function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly Own
   if (!isServer) return { values: { ...timing, ...clientOf(settings, own) }, peers: undefined };
   if (isDev && !settings.has("ports.server")) return { values: timing, peers: undefined };
   const expected = settings.number("bootstrap_expect") ?? 0;
-  const isFirst = isDev || settings.truth("bootstrap") === true || expected === 1;
-  if (settings.truth("bootstrap") === true && expected > 0)
-    throw settings.wrong("bootstrap_expect", "and bootstrap are mutually exclusive: set one of them");
+  const isFirst = isDev || settings.boolean("bootstrap") === true || expected === 1;
+  if (settings.boolean("bootstrap") === true && expected > 0)
+    throw settings.error("bootstrap_expect", "and bootstrap are mutually exclusive: set one of them");
   const hasOthers = settings.has("retry_join") || settings.has("start_join");
   const peers = peerAddresses(settings, own, isFirst && !hasOthers);
   return {
@@ -179,12 +179,12 @@ function joinTokens(settings: Settings): readonly string[] {
 }
 
 /** A machine that is no server. Without servers to join, only a part of the settings is known. @throws SettingsError */
-function clientOf(settings: Settings, own: readonly OwnAddress[]): Values {
+function clientOf(settings: Settings, own: readonly InterfaceAddress[]): Values {
   const joins = joinsIn(settings, own);
   if (joins.length === 0) return {};
   const address = clientAddress(settings, own);
-  const leaves = settings.truth("leave_on_terminate");
-  const stays = leaves === undefined && settings.truth("skip_leave_on_interrupt") === true;
+  const leaves = settings.boolean("leave_on_terminate");
+  const stays = leaves === undefined && settings.boolean("skip_leave_on_interrupt") === true;
   return {
     ...peerTls(settings),
     client: true,

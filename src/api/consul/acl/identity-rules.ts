@@ -1,7 +1,7 @@
 import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 
-const SEES_ALL = [rule("service_prefix", "", "read"), rule("node_prefix", "", "read")];
+const READ_CATALOG = [rule("service_prefix", "", "read"), rule("node_prefix", "", "read")];
 const OF_NOMAD = [
   rule("agent_prefix", "", "read"),
   rule("node_prefix", "", "read"),
@@ -12,8 +12,8 @@ const OF_NOMAD = [
 const TEMPLATES: ReadonlyMap<string, (name: string) => readonly string[]> = new Map([
   ["builtin/service", ofService],
   ["builtin/node", ofNode],
-  ["builtin/dns", () => SEES_ALL],
-  ["builtin/api-gateway", (name) => [rule("service", name, "write"), ...SEES_ALL]],
+  ["builtin/dns", () => READ_CATALOG],
+  ["builtin/api-gateway", (name) => [rule("service", name, "write"), ...READ_CATALOG]],
   ["builtin/nomad-client", () => [...OF_NOMAD, rule("key_prefix", "", "read")]],
   ["builtin/nomad-server", () => [...OF_NOMAD, 'acl = "write"']],
 ]);
@@ -24,7 +24,7 @@ const TEMPLATES: ReadonlyMap<string, (name: string) => readonly string[]> = new 
  */
 export function identityRules(fields: Fields, datacenter: string): readonly string[] {
   const countsHere = (one: Fields): boolean => {
-    const wanted = [...one.texts("Datacenters"), one.text("Datacenter")].filter((name) => name !== "");
+    const wanted = [...one.strings("Datacenters"), one.text("Datacenter")].filter((name) => name !== "");
     return wanted.length === 0 || wanted.includes(datacenter);
   };
   const each = (list: string, toRules: (one: Fields) => readonly string[]): readonly string[] =>
@@ -44,7 +44,7 @@ function templateOf(policy: Fields): (name: string) => readonly string[] {
 }
 
 function ofService(name: string): readonly string[] {
-  return [rule("service", name, "write"), rule("service", `${name}-sidecar-proxy`, "write"), ...SEES_ALL];
+  return [rule("service", name, "write"), rule("service", `${name}-sidecar-proxy`, "write"), ...READ_CATALOG];
 }
 
 function ofNode(name: string): readonly string[] {

@@ -98,7 +98,7 @@ export function accessorOf(id: string): string {
   return id === ANONYMOUS_ID ? ANONYMOUS : id;
 }
 
-const NOBODY: AclTokenRow = {
+const ANONYMOUS_ROW: AclTokenRow = {
   secretHash: "",
   description: "Anonymous Token",
   policies: [],
@@ -111,12 +111,12 @@ export type TokenEntry = readonly [accessor: string, row: AclTokenRow];
 
 /** All tokens. The anonymous token always exists. */
 export function* tokens(acl: AclRows): Generator<TokenEntry> {
-  if (acl.token(ANONYMOUS) === undefined) yield [ANONYMOUS, NOBODY];
+  if (acl.token(ANONYMOUS) === undefined) yield [ANONYMOUS, ANONYMOUS_ROW];
   yield* acl.tokens();
 }
 
 export function tokenWith(acl: AclLook, accessor: string): TokenEntry | undefined {
-  const row = acl.token(accessor) ?? (accessor === ANONYMOUS ? NOBODY : undefined);
+  const row = acl.token(accessor) ?? (accessor === ANONYMOUS ? ANONYMOUS_ROW : undefined);
   return row === undefined ? undefined : [accessor, row];
 }
 

@@ -49,18 +49,18 @@ export function toSnapshotArchive(
 
 /**
  * Extracts the backup from an archive; the restore verifies it before replacing anything. If the archive is invalid,
- * `onDamage` gets the reason, and the stream aborts as if the client had disconnected.
+ * `onCorrupt` gets the reason, and the stream aborts as if the client had disconnected.
  */
 export function fromSnapshotArchive(
   archive: ReadableStream<Uint8Array>,
-  onDamage: (reason: string) => void,
+  onCorrupt: (reason: string) => void,
 ): ReadableStream<Uint8Array> {
   async function* state(): AsyncGenerator<Uint8Array> {
     try {
       const unzipped = zipped(archive, new DecompressionStream("gzip"));
       for await (const { name, bytes } of readTar(unzipped)) if (name.startsWith(STATE)) yield bytes;
     } catch (cause) {
-      onDamage(messageOf(cause));
+      onCorrupt(messageOf(cause));
       throw new DOMException("The archive is damaged", "AbortError");
     }
   }

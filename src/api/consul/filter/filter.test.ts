@@ -1,20 +1,20 @@
 import { expect, test } from "bun:test";
 import { createPrng, type Prng } from "../../../base/index.ts";
 import { compileFilter, InvalidFilter } from "./filter.ts";
-import { list, map, number, object, text, textMap, texts, truth } from "./shape.ts";
+import { list, map, number, object, string, stringMap, strings, boolean } from "./shape.ts";
 
-const node = object({ Node: text, Address: text, Meta: textMap });
+const node = object({ Node: string, Address: string, Meta: stringMap });
 const service = object({
-  ID: text,
-  Service: text,
+  ID: string,
+  Service: string,
   Port: number,
-  Tags: texts,
-  Meta: textMap,
-  EnableTagOverride: truth,
+  Tags: strings,
+  Meta: stringMap,
+  EnableTagOverride: boolean,
   Weights: object({ Passing: number }),
-  TaggedAddresses: map(object({ Address: text })),
+  TaggedAddresses: map(object({ Address: string })),
 });
-const SHAPE = object({ Node: node, Service: service, Checks: list(object({ CheckID: text, Status: text })) });
+const SHAPE = object({ Node: node, Service: service, Checks: list(object({ CheckID: string, Status: string })) });
 const ROW = {
   Node: { Node: "n1", Address: "10.0.0.1", Meta: { os: "linux", "external-source": "nomad" } },
   Service: {
@@ -118,7 +118,7 @@ type Tree =
 
 test("operator precedence follows the grammar (seed 3)", () => {
   const prng = createPrng(3);
-  const shape = object({ a: text, b: text });
+  const shape = object({ a: string, b: string });
   for (let round = 0; round < 2000; round += 1) {
     const tree = randomTree(prng, 4);
     const row = { a: prng.pick(["x", "y"]), b: prng.pick(["x", "y"]) };

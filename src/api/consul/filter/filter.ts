@@ -1,4 +1,6 @@
 import { isObject, truthOf, unreachable } from "../../../base/index.ts";
+import { serverError } from "../consul-error.ts";
+import type { Call } from "../route.ts";
 import { parseExpression, type Expression, type Match } from "./expression.ts";
 import { Pattern } from "./pattern.ts";
 import type { Shape } from "./shape.ts";
@@ -88,19 +90,19 @@ type Test = (value: unknown) => boolean;
 /** The comparison without its negation. @throws InvalidFilter */
 function testOf({ operator, value }: Match, { shape, isOfMap, name }: End): Test {
   const { kind } = shape;
-  const isMany = kind === "texts" || kind === "map" || kind === "list";
+  const isMany = kind === "strings" || kind === "map" || kind === "list";
   if (operator === "is-empty" && (isMany || isOfMap)) return isEmpty;
-  if (operator === "contains" && kind === "texts") return (given) => Array.isArray(given) && given.includes(value);
+  if (operator === "contains" && kind === "strings") return (given) => Array.isArray(given) && given.includes(value);
   if (operator === "contains" && kind === "map") return (given) => isObject(given) && Object.hasOwn(given, value);
-  if (kind === "text") {
+  if (kind === "string") {
     if (operator === "equals") return (given) => (given ?? "") === value;
     if (operator === "contains") return (given) => textOf(given).includes(value);
     if (operator === "matches") {
       const pattern = new Pattern(value);
-      return (given) => pattern.isIn(textOf(given));
+      return (given) => pattern.matches(textOf(given));
     }
   }
-  if (operator === "equals" && (kind === "number" || kind === "truth")) {
+  if (operator === "equals" && (kind === "number" || kind === "boolean")) {
     const wanted = kind === "number" ? toNumber(value) : truthOf(value);
     if (wanted === undefined) throw new InvalidFilter(`Value "${value}" does not fit the selector "${name}"`);
     return (given) => (given ?? (kind === "number" ? 0 : false)) === wanted;
@@ -135,4 +137,19 @@ function isEmpty(value: unknown): boolean {
 
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
+}
+
+/**
+ * The predicate for `?filter=`; without one, every row matches. A filter is never ignored. @throws ConsulError if it
+ * cannot be parsed
+ */
+export function filterOf({ query }: Call, shape: Shape): Filter {
+  const text = query.text("filter");
+  if (text === undefined) return () => true;
+  try {
+    return compileFilter(text, shape);
+  } catch (cause) {
+    if (!(cause instanceof InvalidFilter)) throw cause;
+    throw serverError(`Failed to create boolean expression evaluator: ${cause.message}`);
+  }
 }

@@ -8,7 +8,7 @@ test("Pattern matches what the runtime's RegExp matches (seed 12)", () => {
   for (let round = 0; round < 3000; round += 1) {
     const pattern = randomPattern(prng, 3);
     const text = Array.from({ length: prng.between(0, 8) }, () => prng.pick(["a", "b", "-", "\n"])).join("");
-    if (new Pattern(pattern).isIn(text) !== new RegExp(pattern).test(text)) wrong.push([pattern, text]);
+    if (new Pattern(pattern).matches(text) !== new RegExp(pattern).test(text)) wrong.push([pattern, text]);
   }
   expect(wrong).toEqual([]);
 });
@@ -25,7 +25,7 @@ function randomPattern(prng: Prng, depth: number): string {
 }
 
 test("Pattern does not backtrack catastrophically", () => {
-  expect(new Pattern("(a*)*(a|a)+$").isIn(`${"a".repeat(5000)}b`)).toBe(false);
+  expect(new Pattern("(a*)*(a|a)+$").matches(`${"a".repeat(5000)}b`)).toBe(false);
   expect(() => new Pattern("((a{1000}){1000}){1000}")).toThrow("invalid repeat count: `{1000}`");
   expect(() => new Pattern("(((){1000}){1000}){1000}")).toThrow("expression too large");
   expect(() => new Pattern(`${"(".repeat(5000)}${")".repeat(5000)}`)).toThrow("expression nests too deeply");
@@ -47,7 +47,7 @@ test("Pattern supports RE2 syntax", () => {
     ["^\\p{Greek}+$", "αβγ", true],
     ["\\Qa.b\\E", "a-b", false],
   ] as const) {
-    expect([pattern, new Pattern(pattern).isIn(text)]).toEqual([pattern, isFound]);
+    expect([pattern, new Pattern(pattern).matches(text)]).toEqual([pattern, isFound]);
   }
   for (const pattern of ["(", "a)", "*", "a**", "[b-a]", "[a", "\\", "\\q", "(?=a)", "a{2,1}", "(?<=a)b", "\\1"]) {
     expect(() => new Pattern(pattern)).toThrow(SyntaxError);

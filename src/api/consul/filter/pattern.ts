@@ -15,7 +15,7 @@ export class Pattern {
   }
 
   /** Whether the expression matches anywhere in the text. */
-  isIn(text: string): boolean {
+  matches(text: string): boolean {
     return this.#expression.test(text);
   }
 }

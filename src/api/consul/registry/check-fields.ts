@@ -1,15 +1,17 @@
 import { NANOSECONDS_PER_MS } from "../../../base/index.ts";
+import type { CheckInput } from "../../../fsm/index.ts";
 import { badRequest, type ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
+import type { Call } from "../route.ts";
 
 const COUNT_MAX = 65_535;
 
 /** The fields of a check in responses. Clients send them back. */
-export const SHOWN_FIELDS = `Node CheckID Name Notes Status Output ServiceID ServiceName ServiceTags Type Interval Timeout
+export const RESPONSE_FIELDS = `Node CheckID Name Notes Status Output ServiceID ServiceName ServiceTags Type Interval Timeout
   ExposedPort PeerName Definition`;
 
 /** All fields of a check that an agent runs. Those of another check type have no effect, as in Consul. */
-const FIELDS = `${SHOWN_FIELDS} ID Token TTL DeregisterCriticalServiceAfter OutputMaxSize
+const FIELDS = `${RESPONSE_FIELDS} ID Token TTL DeregisterCriticalServiceAfter OutputMaxSize
   SuccessBeforePassing FailuresBeforeWarning FailuresBeforeCritical
   HTTP Header Method Body DisableRedirects TCP TCPUseTLS UDP GRPC GRPCUseTLS H2PING H2PingUseTLS
   TLSServerName TLSSkipVerify Args ScriptArgs Shell AliasNode AliasService`;
@@ -23,9 +25,9 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** @throws ConsulError if the check could not be run as specified */
-export function refuseUnknown(fields: Fields): void {
-  for (const [field, refusal] of UNSUPPORTED) if (fields.isSet(field)) throw invalid(refusal);
-  fields.refuseOthers(`${FIELDS} ${[...UNSUPPORTED.keys()].join(" ")}`);
+export function rejectUnsupported(fields: Fields): void {
+  for (const [field, rejection] of UNSUPPORTED) if (fields.isSet(field)) throw invalid(rejection);
+  fields.rejectUnknown(`${FIELDS} ${[...UNSUPPORTED.keys()].join(" ")}`);
 }
 
 /** Reads a duration; 0 if it is missing. @throws ConsulError */
@@ -48,4 +50,12 @@ export function countOf(fields: Fields, name: string, countMax = COUNT_MAX): num
 
 export function invalid(why: string): ConsulError {
   return badRequest(`Invalid check: ${why}`);
+}
+
+/** Rejects a check that no agent would run, and names the setting that it needs. @throws ConsulError */
+export function rejectUnrunnableChecks({ context }: Call, checks: readonly CheckInput[]): void {
+  for (const { definition } of checks) {
+    const rejection = context.refuseDefinition(definition);
+    if (rejection !== undefined) throw badRequest(`Invalid check: ${rejection}`);
+  }
 }

@@ -1,11 +1,11 @@
 import { localNode } from "../../../app/index.ts";
 import { SERVERS, type CheckRow, type PlacedInstance } from "../../../fsm/index.ts";
 import { ConsulError } from "../consul-error.ts";
-import { prepare } from "../reads.ts";
+import { awaitConsistency } from "../reads.ts";
 import type { Call } from "../route.ts";
 
 /** The nodes to search for an ID: this agent's node first, then those of the servers. */
-function* places(call: Call): IterableIterator<string> {
+function* candidateNodes(call: Call): IterableIterator<string> {
   const { context } = call;
   yield localNode(context, call);
   for (const { node } of context.replica.fsm.registry.instancesOf(SERVERS))
@@ -15,7 +15,7 @@ function* places(call: Call): IterableIterator<string> {
 /** Finds a service by ID, whichever server it was registered at: any server can renew, update and deregister it. */
 export function findInstance(call: Call, id: string): PlacedInstance | undefined {
   const { registry } = call.context.replica.fsm;
-  for (const node of places(call)) {
+  for (const node of candidateNodes(call)) {
     const found = registry.instanceOn(node, id);
     if (found !== undefined) return found;
   }
@@ -37,7 +37,7 @@ export function instanceNamed(call: Call): PlacedInstance {
 /** A check by its id. @throws ConsulError 404 */
 export function checkNamed(call: Call, id = call.name): CheckRow {
   const { registry } = call.context.replica.fsm;
-  for (const node of places(call)) {
+  for (const node of candidateNodes(call)) {
     const found = registry.checkOn(node, id);
     if (found !== undefined) return found;
   }
@@ -52,7 +52,7 @@ export function checkNamed(call: Call, id = call.name): CheckRow {
 }
 
 /** Finds a service on this agent's node only, as Consul's `agent/` routes do. */
-export function ownInstance(call: Call): PlacedInstance | undefined {
+export function localInstance(call: Call): PlacedInstance | undefined {
   const { context, name } = call;
   const found = context.replica.fsm.registry.instanceOn(localNode(context, call), name);
   return found?.instance.origin === "server" ? undefined : found;
@@ -70,6 +70,6 @@ export async function findOrCatchUp<T>(call: Call, find: () => T): Promise<T> {
     const isUnknown = cause instanceof ConsulError && cause.status === 404;
     if (!isUnknown || replica.isSettledLeader()) throw cause;
   }
-  await prepare(call, "consistent");
+  await awaitConsistency(call, "consistent");
   return find();
 }

@@ -2,7 +2,7 @@ import { formatGoDuration } from "../../../base/index.ts";
 import { checkDefinition, type CheckInput } from "../../../fsm/index.ts";
 import { badRequest } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
-import { SHOWN_FIELDS } from "./check-fields.ts";
+import { RESPONSE_FIELDS } from "./check-fields.ts";
 import { statusOf } from "./read-check.ts";
 
 /**
@@ -10,7 +10,7 @@ import { statusOf } from "./read-check.ts";
  * definition is returned unchanged. @throws ConsulError
  */
 export function readCatalogCheck(fields: Fields): CheckInput {
-  fields.refuseOthers(SHOWN_FIELDS);
+  fields.rejectUnknown(RESPONSE_FIELDS);
   const name = fields.text("Name");
   const id = fields.text("CheckID") || name;
   if (id === "") throw badRequest("Must provide a check name or a check ID");
@@ -25,7 +25,7 @@ export function readCatalogCheck(fields: Fields): CheckInput {
     type,
     definition: checkDefinition(session === "" ? {} : { kind: "session", target: session }),
     runner: session === "" ? "nobody" : "leader",
-    extra: definition === undefined ? "" : JSON.stringify({ Definition: shownDefinition(fields.value("Definition")) }),
+    extra: definition === undefined ? "" : JSON.stringify({ Definition: formatDefinition(fields.value("Definition")) }),
     output: fields.text("Output"),
     status: statusOf(fields) ?? "critical",
   };
@@ -42,7 +42,7 @@ function typeOf(definition: Fields | undefined): string {
 const DURATIONS: ReadonlySet<string> = new Set(["interval", "timeout", "deregistercriticalserviceafter"]);
 
 /** Durations are returned in Go's format. Unset ones are omitted, because typed clients reject an empty string. */
-function shownDefinition(value: unknown): Readonly<Record<string, unknown>> {
+function formatDefinition(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return {};
   const shown: Record<string, unknown> = {};
   const entries: readonly (readonly [string, unknown])[] = Object.entries(value);

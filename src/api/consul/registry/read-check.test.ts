@@ -19,7 +19,7 @@ describe("a check of Consul's API", () => {
     [{ TCP: "a:1", Interval: "1s", Timeout: "-5s" }, "Timeout"],
     [{ TTL: "10s", DeregisterCriticalServiceAfter: 90 }, 'write "90s"'],
     [{ TTL: "10s", Interval: "1s" }, "Interval and TTL"],
-    [{ TCP: "a:1", UDP: "a:1", Interval: "1s" }, "several kinds"],
+    [{ TCP: "a:1", UDP: "a:1", Interval: "1s" }, "more than one check type"],
     [{ TTL: "10s", Status: "fine" }, "Status"],
     [{ TTL: "10s", SuccessBeforePassing: -1 }, "SuccessBeforePassing"],
     [{ TTL: "10s", FailuresBeforeCritical: 70_000 }, "FailuresBeforeCritical"],

@@ -1,7 +1,7 @@
 import { checkDefinition, type CheckDefinition, type CheckInput, type CheckKind } from "../../../fsm/index.ts";
 import { badRequest } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
-import { countOf, invalid, msOf, refuseUnknown } from "./check-fields.ts";
+import { countOf, invalid, msOf, rejectUnsupported } from "./check-fields.ts";
 
 const TIMEOUT_MS = 10_000;
 const SCRIPT_TIMEOUT_MS = 30_000;
@@ -43,15 +43,15 @@ export function statusOf(fields: Fields, name = "Status"): Status | undefined {
 }
 
 /** Defaults for a check's ID, name and service. */
-export interface CheckPlace {
+export interface CheckDefaults {
   readonly id: string;
   readonly name: string;
   readonly serviceId: string;
 }
 
 /** Reads a check that an agent runs, or a TTL check. @throws ConsulError */
-export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckPlace): CheckInput {
-  refuseUnknown(fields);
+export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckDefaults): CheckInput {
+  rejectUnsupported(fields);
   const [kind, type, target] = readKind(fields);
   const status = statusOf(fields);
   const definition = checkDefinition({
@@ -64,11 +64,11 @@ export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckPla
       countOf(fields, "OutputMaxSize", Number.MAX_SAFE_INTEGER) || OUTPUT_BYTES,
       OUTPUT_BYTES_MAX,
     ),
-    ...(kind === "http" ? httpTerms(fields) : {}),
+    ...(kind === "http" ? httpOptions(fields) : {}),
     usesTls: usesTls(fields, kind),
-    skipsTlsVerify: fields.truth("TLSSkipVerify"),
+    skipsTlsVerify: fields.boolean("TLSSkipVerify"),
     tlsServerName: fields.text("TLSServerName"),
-    args: kind === "script" ? [...fields.texts("Args"), ...fields.texts("ScriptArgs")] : [],
+    args: kind === "script" ? [...fields.strings("Args"), ...fields.strings("ScriptArgs")] : [],
   });
   return {
     id,
@@ -128,21 +128,21 @@ function thresholds(
   };
 }
 
-function httpTerms(fields: Fields): Pick<CheckDefinition, "method" | "headers" | "body" | "followsRedirects"> {
+function httpOptions(fields: Fields): Pick<CheckDefinition, "method" | "headers" | "body" | "followsRedirects"> {
   const method = fields.text("Method") || "GET";
   if (!TOKEN.test(method)) throw invalid(`Method must be a word, not ${JSON.stringify(method)}`);
   return {
     method,
     headers: headersOf(fields),
     body: fields.text("Body"),
-    followsRedirects: !fields.truth("DisableRedirects"),
+    followsRedirects: !fields.boolean("DisableRedirects"),
   };
 }
 
 function usesTls(fields: Fields, kind: CheckKind): boolean {
-  if (kind === "tcp") return fields.truth("TCPUseTLS");
-  if (kind === "grpc") return fields.truth("GRPCUseTLS");
-  return kind === "h2ping" && (!fields.has("H2PingUseTLS") || fields.truth("H2PingUseTLS"));
+  if (kind === "tcp") return fields.boolean("TCPUseTLS");
+  if (kind === "grpc") return fields.boolean("GRPCUseTLS");
+  return kind === "h2ping" && (!fields.has("H2PingUseTLS") || fields.boolean("H2PingUseTLS"));
 }
 
 /** A single value needs no list. Each must be a valid header value. */

@@ -1,10 +1,10 @@
 import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registryScope, type OutputGate, type RegistryMoment, type RegistryScope } from "../../../fsm/index.ts";
 import type { ListMetadata } from "../../../replica/index.ts";
-import type { Answer } from "../answer.ts";
-import { filterOf } from "../filter/filter-rows.ts";
+import { filterOf } from "../filter/filter.ts";
 import type { Shape } from "../filter/shape.ts";
-import { localList, readList, type Sees } from "../lists.ts";
+import { localList, readList, type Allows } from "../lists.ts";
+import type { Reply } from "../reply.ts";
 import type { Call } from "../route.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -14,30 +14,30 @@ export interface RegistryList<Row> {
   /** The fields that `?filter=` may name. */
   readonly shape: Shape;
   /** The candidate rows, lazily. */
-  readonly find: (moment: RegistryMoment) => Iterable<Row>;
+  readonly find: (snapshot: RegistryMoment) => Iterable<Row>;
   /** Undefined: the row is denied by ACLs, or does not match the query. */
-  readonly show: (row: Row, moment: RegistryMoment) => Fields | undefined;
+  readonly show: (row: Row, snapshot: RegistryMoment) => Fields | undefined;
 }
 
 /** Serves a list of registry rows. */
 export async function readRegistry<Row>(
   call: Call,
   scope: RegistryScope,
-  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
-): Promise<Answer> {
-  const text = (sees: Sees, gate: OutputGate): Texts<ListMetadata> =>
-    atMoment(call, (moment) => listText(registryRows(call, moment, list(sees, gate))));
+  list: (allows: Allows, gate: OutputGate) => RegistryList<Row>,
+): Promise<Reply> {
+  const text = (allows: Allows, gate: OutputGate): Texts<ListMetadata> =>
+    withSnapshot(call, (snapshot) => listText(registryRows(call, snapshot, list(allows, gate))));
   return readList(call, { scope, text });
 }
 
 /** Serves this agent's own rows, as an object keyed by the field `id`. */
 export async function localRegistry<Row>(
   call: Call,
-  list: (sees: Sees, gate: OutputGate) => RegistryList<Row>,
+  list: (allows: Allows, gate: OutputGate) => RegistryList<Row>,
   id: string,
-): Promise<Answer> {
-  const text = (sees: Sees, gate: OutputGate): Texts<ListMetadata> =>
-    atMoment(call, (moment) => objectText(by(id, registryRows(call, moment, list(sees, gate)))));
+): Promise<Reply> {
+  const text = (allows: Allows, gate: OutputGate): Texts<ListMetadata> =>
+    withSnapshot(call, (snapshot) => objectText(by(id, registryRows(call, snapshot, list(allows, gate)))));
   return localList(call, { scope: registryScope.everything, text });
 }
 
@@ -49,20 +49,20 @@ export function* by(id: string, rows: Rows<Fields>): Rows<readonly [string, Fiel
 /** The rows that pass ACLs, the query parameters and `?filter=`. */
 export function* registryRows<Row>(
   call: Call,
-  moment: RegistryMoment,
+  snapshot: RegistryMoment,
   { shape, find, show }: RegistryList<Row>,
 ): Generator<Fields | undefined, void> {
-  const fits = filterOf(call, shape);
-  for (const row of find(moment)) {
-    const fields = show(row, moment);
-    yield fields !== undefined && fits(fields) ? fields : undefined;
+  const passesFilter = filterOf(call, shape);
+  for (const row of find(snapshot)) {
+    const fields = show(row, snapshot);
+    yield fields !== undefined && passesFilter(fields) ? fields : undefined;
   }
 }
 
 /** The snapshot is taken in the first step. */
-export function* atMoment(
+export function* withSnapshot(
   { context }: Call,
-  text: (moment: RegistryMoment) => Texts<ListMetadata>,
+  text: (snapshot: RegistryMoment) => Texts<ListMetadata>,
 ): Texts<ListMetadata> {
   return yield* text(context.replica.fsm.registry.moment());
 }

@@ -22,7 +22,7 @@ const FIELDS = `${EXTRA.join(" ")} ID Address Port Tags Meta TaggedAddresses Wei
 
 /** @throws ConsulError */
 export function metaOf(fields: Fields, name: string): Readonly<Record<string, string>> {
-  const meta = fields.textMap(name);
+  const meta = fields.stringMap(name);
   const pairs = Object.entries(meta);
   if (pairs.length > META_PAIRS_MAX) {
     throw badRequest(`Invalid Service Meta: Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`);
@@ -79,7 +79,7 @@ function extraText(fields: Fields): string {
 }
 
 /** The ID appears in this API's URL paths, and the name in the native API's. @throws ConsulError */
-export function refuseFolders({ id, service }: Pick<InstanceInput, "id" | "service">): void {
+export function rejectDotNames({ id, service }: Pick<InstanceInput, "id" | "service">): void {
   if (isFolderName(id) || isFolderName(service))
     throw badRequest('Invalid service name or ID: "." and ".." cannot be used in a URL path');
 }
@@ -87,11 +87,11 @@ export function refuseFolders({ id, service }: Pick<InstanceInput, "id" | "servi
 /** Reads the service of an agent or catalog registration. @throws ConsulError */
 export function readInstance(fields: Fields, origin: "agent" | "catalog"): InstanceInput {
   const isAgent = origin === "agent";
-  fields.refuseOthers(`${FIELDS} ${isAgent ? "Name Token Check Checks" : "Service LocallyRegisteredAsSidecar"}`);
+  fields.rejectUnknown(`${FIELDS} ${isAgent ? "Name Token Check Checks" : "Service LocallyRegisteredAsSidecar"}`);
   const service = fields.text(isAgent ? "Name" : "Service");
   if (service === "") throw badRequest("Missing service name");
   const id = fields.text("ID") || service;
-  refuseFolders({ id, service });
+  rejectDotNames({ id, service });
   const address = fields.text("Address");
   if (["0.0.0.0", "::", "[::]"].includes(address)) throw badRequest("Invalid service address");
   const port = fields.number("Port");
@@ -100,11 +100,11 @@ export function readInstance(fields: Fields, origin: "agent" | "catalog"): Insta
     id,
     address,
     port,
-    tags: fields.texts("Tags"),
+    tags: fields.strings("Tags"),
     meta: pairsOf(metaOf(fields, "Meta")),
     taggedAddresses: addressesOf(fields, isAgent ? isIP(address) : 0, { address, port }),
     weights: weightsOf(fields),
-    enableTagOverride: fields.truth("EnableTagOverride"),
+    enableTagOverride: fields.boolean("EnableTagOverride"),
     origin,
     extra: extraText(fields),
   });
@@ -129,7 +129,7 @@ export function readServices(fields: Fields): readonly ReadService[] {
     port: sidecar.number("Port"),
     extra: JSON.stringify({ Kind: "connect-proxy" }),
   };
-  refuseFolders(beside);
+  rejectDotNames(beside);
   return [own, { service: beside, checks: readServiceChecks(sidecar, beside) }];
 }
 
@@ -151,8 +151,8 @@ export function readNode(fields: Fields, metaField: "Meta" | "NodeMeta"): NodeIn
     name: fields.text("Node"),
     id: fields.text("ID").toLowerCase(),
     address: fields.text("Address"),
-    taggedAddresses: pairsOf(fields.textMap("TaggedAddresses")),
-    meta: pairsOf(fields.textMap(metaField)),
+    taggedAddresses: pairsOf(fields.stringMap("TaggedAddresses")),
+    meta: pairsOf(fields.stringMap(metaField)),
     kind: "registered",
     extra: "",
   };

@@ -2,14 +2,14 @@ import { unexpected, type AclLook } from "../../../app/index.ts";
 import type { AclQueries, AclResult } from "../../../fsm/index.ts";
 import { toNativeRules } from "../acl/native-rules.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
-import { readAcl } from "../acl/read-acl.ts";
-import { json, type Answer } from "../answer.ts";
 import { readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { readAcl } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
-import { edit } from "../writes.ts";
+import { writeAclEdit } from "../writes.ts";
 
 const POLICY = "Name, Description, Rules and Datacenters";
 
@@ -20,7 +20,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "All policies without their rules",
     query: READ,
-    answer: listPolicies,
+    handle: listPolicies,
   },
   {
     method: "PUT",
@@ -28,7 +28,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Creates a policy",
     body: { json: POLICY },
-    answer: async (call) => putPolicy(call, undefined),
+    handle: async (call) => putPolicy(call, undefined),
   },
   {
     method: "GET",
@@ -36,7 +36,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "A policy by its name",
     query: READ,
-    answer: (call) => onePolicy(call, (acl) => policyNamed(acl, decoded(call.name))),
+    handle: (call) => onePolicy(call, (acl) => policyNamed(acl, decoded(call.name))),
   },
   {
     method: "GET",
@@ -44,7 +44,7 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "A policy by its ID",
     query: READ,
-    answer: (call) => onePolicy(call, (acl) => policyWithId(acl, call.name)),
+    handle: (call) => onePolicy(call, (acl) => policyWithId(acl, call.name)),
   },
   {
     method: "PUT",
@@ -52,14 +52,14 @@ export const POLICY_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Updates a policy",
     body: { json: POLICY },
-    answer: async (call) => putPolicy(call, call.name),
+    handle: async (call) => putPolicy(call, call.name),
   },
   {
     method: "DELETE",
     path: "acl/policy/{id}",
     needs: ["acl", "write"],
     summary: "Deletes a policy",
-    answer: deletePolicy,
+    handle: deletePolicy,
   },
 ];
 
@@ -76,7 +76,7 @@ function decoded(name: string): string {
   }
 }
 
-async function listPolicies(call: Call): Promise<Answer> {
+async function listPolicies(call: Call): Promise<Reply> {
   return readAcl(call, function* (acl) {
     for (const { fields } of policies(acl)) {
       const { Rules: _rules, ...shown } = fields;
@@ -85,10 +85,10 @@ async function listPolicies(call: Call): Promise<Answer> {
   });
 }
 
-function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): Answer | Promise<Answer> {
+function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): Reply | Promise<Reply> {
   return read(call, {
     scope: ALL,
-    answer: () => {
+    handle: () => {
       const found = find(call.context.replica.fsm.acl);
       if (found === undefined) throw new ConsulError(404, "Requested policy does not exist: ACL not found");
       return json(found.fields);
@@ -96,13 +96,13 @@ function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): A
   });
 }
 
-async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
+async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
   const fields = await readAclFields(call.request);
   const { acl } = call.context.replica.fsm;
   const given = fields.text("ID");
   if (id === undefined && given !== "") throw badRequest("Cannot specify the ID when creating a new policy");
   if (id !== undefined && given !== "" && given !== id) throw badRequest("Policy ID in URL and payload do not match");
-  const datacenters = fields.texts("Datacenters");
+  const datacenters = fields.strings("Datacenters");
   if (datacenters.length > 0 && !datacenters.includes(call.context.datacenter))
     throw serverError(
       `Invalid Policy: it applies only to other datacenters, and the only one is ${call.context.datacenter}`,
@@ -110,7 +110,7 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Answer> {
   const rules = fields.text("Rules");
   const detail = { id: id ?? crypto.randomUUID(), rules, datacenters };
   const policy = { description: fields.text("Description"), rules: nativeRules(rules), detail: JSON.stringify(detail) };
-  const result = await edit(call, (look) => {
+  const result = await writeAclEdit(call, (look) => {
     const before = id === undefined ? undefined : policyWithId(acl, id, look)?.name;
     const name = newName(look, { id, before, given: fields.text("Name") });
     const change = { kind: "acl-policy-write", name, ...policy } as const;
@@ -153,9 +153,9 @@ function nativeRules(text: string): ReturnType<typeof toNativeRules> {
   }
 }
 
-async function deletePolicy(call: Call): Promise<Answer> {
+async function deletePolicy(call: Call): Promise<Reply> {
   const { acl } = call.context.replica.fsm;
-  const result = await edit(call, (look) => {
+  const result = await writeAclEdit(call, (look) => {
     const found = policyWithId(acl, call.name, look);
     if (found === undefined) throw new ConsulError(404, "Cannot find policy to delete: ACL not found");
     const { id, name } = found;

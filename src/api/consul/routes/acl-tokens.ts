@@ -16,15 +16,15 @@ import {
   type Policy,
   type TokenEntry,
 } from "../acl/objects.ts";
-import { readAcl } from "../acl/read-acl.ts";
-import { json, type Answer } from "../answer.ts";
 import { readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
+import { readAcl } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
-import { edit, write } from "../writes.ts";
+import { write, writeAclEdit } from "../writes.ts";
 
 const TOKEN =
   "Description, Policies, ServiceIdentities, NodeIdentities, TemplatedPolicies and ExpirationTTL, all optional";
@@ -36,7 +36,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: "Creates the bootstrap token, which has all permissions",
     body: { json: "BootstrapSecret, optional" },
-    answer: bootstrap,
+    handle: bootstrap,
   },
   {
     method: "GET",
@@ -48,7 +48,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
       policy: "only tokens with the policy of this ID",
       servicename: "only tokens with the identity of this service",
     },
-    answer: listTokens,
+    handle: listTokens,
   },
   {
     method: "PUT",
@@ -56,14 +56,14 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Creates a token",
     body: { json: TOKEN },
-    answer: async (call) => putToken(call, undefined),
+    handle: async (call) => putToken(call, undefined),
   },
   {
     method: "GET",
     path: "acl/token/self",
     needs: "nothing",
     summary: "The token of the request",
-    answer: ownToken,
+    handle: ownToken,
   },
   {
     method: "GET",
@@ -71,7 +71,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "read"],
     summary: "A token by its accessor ID",
     query: { ...READ, expanded: "includes the full policies" },
-    answer: oneToken,
+    handle: oneToken,
   },
   {
     method: "PUT",
@@ -79,7 +79,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Clones a token",
     body: { json: "Description, optional" },
-    answer: cloneToken,
+    handle: cloneToken,
   },
   {
     method: "PUT",
@@ -87,26 +87,26 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Updates a token",
     body: { json: TOKEN },
-    answer: async (call) => putToken(call, accessorOf(call.name)),
+    handle: async (call) => putToken(call, accessorOf(call.name)),
   },
   {
     method: "DELETE",
     path: "acl/token/{accessor}",
     needs: ["acl", "write"],
     summary: "Deletes a token",
-    answer: deleteToken,
+    handle: deleteToken,
   },
 ];
 
 const ALL = { all: "acl" } as const;
 
-async function bootstrap(call: Call): Promise<Answer> {
+async function bootstrap(call: Call): Promise<Reply> {
   const fields = await readAclFields(call.request, true);
   const secret = fields.text("BootstrapSecret") || crypto.randomUUID();
   const accessor = crypto.randomUUID();
   const detail = { ...NEW_TOKEN, secret, createTime: now(call) };
   const token = { accessor, description: "Bootstrap Token (Global Management)", policies: [MANAGEMENT_POLICY] };
-  const result = await edit(call, () => [
+  const result = await writeAclEdit(call, () => [
     { kind: "acl-bootstrap", accessor, secretHash: hashOf(secret), resetIndex: 0 },
     toCommand({ ...token, expiresAt: 0, detail }),
   ]);
@@ -114,7 +114,7 @@ async function bootstrap(call: Call): Promise<Answer> {
     throw new ConsulError(403, `Permission denied: ACL bootstrap no longer allowed (reset index: ${result.index})`);
   }
   if (result.kind !== "acl-changed") throw unexpected(result);
-  return json({ ...tokenAnswer(call, accessor), ID: secret });
+  return json({ ...tokenResponse(call, accessor), ID: secret });
 }
 
 const NEW_TOKEN: TokenDetail = {
@@ -136,20 +136,20 @@ function rowOf({ context }: Call, accessor: string): TokenEntry | undefined {
   return tokenWith(context.replica.fsm.acl, accessor);
 }
 
-function tokenAnswer(call: Call, accessor: string): Readonly<Record<string, unknown>> {
+function tokenResponse(call: Call, accessor: string): Readonly<Record<string, unknown>> {
   const row = rowOf(call, accessor);
   if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
   return tokenFields(call.context.replica.fsm.acl, row, true);
 }
 
-async function listTokens(call: Call): Promise<Answer> {
+async function listTokens(call: Call): Promise<Reply> {
   const { query } = call;
   const given = ["policy", "role", "authmethod", "servicename"].filter((name) => query.has(name));
   if (given.length > 1) throw badRequest("can only filter by one of: policy, role, authmethod, servicename");
   const policy = policyWithId(call.context.replica.fsm.acl, query.text("policy") ?? "")?.name;
   const service = JSON.stringify(query.text("servicename") ?? "");
-  return readAcl(call, function* (acl, sees) {
-    const showsSecret = sees({ resource: "acl", level: "write", name: "" });
+  return readAcl(call, function* (acl, allows) {
+    const showsSecret = allows({ resource: "acl", level: "write", name: "" });
     for (const token of tokens(acl)) {
       const [accessor, row] = token;
       const identities = JSON.stringify(tokenDetail(acl, accessor)?.serviceIdentities ?? []);
@@ -162,10 +162,10 @@ async function listTokens(call: Call): Promise<Answer> {
   });
 }
 
-function oneToken(call: Call): Answer | Promise<Answer> {
+function oneToken(call: Call): Reply | Promise<Reply> {
   return read(call, {
     scope: ALL,
-    answer: () => {
+    handle: () => {
       const accessor = accessorOf(call.name);
       const showsSecret = call.access.allows({ resource: "acl", level: "write", name: "" });
       const row = rowOf(call, accessor);
@@ -179,13 +179,13 @@ function oneToken(call: Call): Answer | Promise<Answer> {
   });
 }
 
-function ownToken(call: Call): Answer {
+function ownToken(call: Call): Reply {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
   // Native tokens store only a hash of the secret, but the caller has just presented it.
   const secret = call.caller.secret === undefined ? {} : { SecretID: call.caller.secret };
   return json(
-    { ...tokenAnswer(call, accessor), ...secret },
+    { ...tokenResponse(call, accessor), ...secret },
     {
       state: { consistency: "leader", index: call.context.replica.fsm.indexOf(ALL) },
     },
@@ -220,13 +220,13 @@ function toCommand({ detail, ...token }: Written): AclCommand<"acl-token-write">
 }
 
 async function editToken(call: Call, compute: (look: AclLook) => Written): Promise<void> {
-  const result = await edit(call, (look) => [toCommand(compute(look))]);
+  const result = await writeAclEdit(call, (look) => [toCommand(compute(look))]);
   if (result.kind === "acl-exists") throw serverError("Invalid Token: AccessorID is already in use");
   if (result.kind === "acl-not-found") throw new ConsulError(404, "Cannot find token to update: ACL not found");
   if (result.kind !== "acl-changed") throw unexpected(result);
 }
 
-async function putToken(call: Call, known: string | undefined): Promise<Answer> {
+async function putToken(call: Call, known: string | undefined): Promise<Reply> {
   const { replica, clock } = call.context;
   const fields = await readAclFields(call.request, true);
   const accessor = known ?? (fields.text("AccessorID") || crypto.randomUUID());
@@ -251,7 +251,7 @@ async function putToken(call: Call, known: string | undefined): Promise<Answer> 
       detail: {
         secret,
         createTime: before?.createTime ?? now(call),
-        isLocal: before?.isLocal ?? fields.truth("Local"),
+        isLocal: before?.isLocal ?? fields.boolean("Local"),
         serviceIdentities: fields.list("ServiceIdentities"),
         nodeIdentities: fields.list("NodeIdentities"),
         templatedPolicies: fields.list("TemplatedPolicies"),
@@ -260,10 +260,10 @@ async function putToken(call: Call, known: string | undefined): Promise<Answer> 
       },
     };
   });
-  return json(tokenAnswer(call, accessor));
+  return json(tokenResponse(call, accessor));
 }
 
-async function cloneToken(call: Call): Promise<Answer> {
+async function cloneToken(call: Call): Promise<Reply> {
   const source = accessorOf(call.name);
   const fields = await readAclFields(call.request, true);
   const [accessor, secret] = [crypto.randomUUID(), crypto.randomUUID()];
@@ -279,10 +279,10 @@ async function cloneToken(call: Call): Promise<Answer> {
       detail: { ...(tokenDetail(look, source) ?? NEW_TOKEN), secret, createTime: now(call) },
     };
   });
-  return json(tokenAnswer(call, accessor));
+  return json(tokenResponse(call, accessor));
 }
 
-async function deleteToken(call: Call): Promise<Answer> {
+async function deleteToken(call: Call): Promise<Reply> {
   const accessor = accessorOf(call.name);
   if (accessor === ANONYMOUS) throw serverError("Delete operation not permitted on the anonymous token");
   if (accessor === call.caller.accessor)

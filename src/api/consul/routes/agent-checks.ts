@@ -1,18 +1,18 @@
 import { isHeard, localNode, retryWithoutLeader, unexpected, withoutIdempotency } from "../../../app/index.ts";
 import { firstBytes } from "../../../base/index.ts";
 import { nodeInput, registration, SERF_HEALTH, type CheckStatus } from "../../../fsm/index.ts";
-import { EMPTY, type Answer } from "../answer.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { FILTER } from "../parameters.ts";
+import { checkPermission } from "../registry/access-filters.ts";
+import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
 import { checkNamed, findInstance, findOrCatchUp } from "../registry/find.ts";
 import { readAgentCheck, statusOf } from "../registry/read-check.ts";
 import { localRegistry } from "../registry/read-registry.ts";
-import { refuseChecks } from "../registry/refuse-checks.ts";
 import { checkFields } from "../registry/rows.ts";
 import { CHECK } from "../registry/shapes.ts";
-import { checkRight } from "../registry/visible.ts";
-import { rightsOnRows } from "../registry/write-rights.ts";
+import { permissionsForRows } from "../registry/write-permissions.ts";
+import { EMPTY, type Reply } from "../reply.ts";
 import type { Call, Method, Route } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -23,29 +23,29 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     method: "GET",
     path: "agent/checks",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The checks of this agent's node and services, by ID",
     query: FILTER,
-    answer: list,
+    handle: list,
   },
   {
     method: "PUT",
     path: "agent/check/register",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Registers a check of a service, or of this agent's node",
     body: { json: "the check: Name, a type such as HTTP, TCP or TTL, and ServiceID for a service check" },
-    answer: register,
+    handle: register,
   },
   {
     method: "PUT",
     path: "agent/check/deregister/{id}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Deregisters a check",
-    answer: async (call) => {
+    handle: async (call) => {
       const check = await findOrCatchUp(call, () => checkNamed(call));
-      call.access.demand(checkRight(check, "write"));
+      call.access.authorize(checkPermission(check, "write"));
       await write(call, { kind: "registry-deregister", node: check.node, checkId: check.id });
       return EMPTY;
     },
@@ -58,10 +58,10 @@ export const AGENT_CHECK_ROUTES: readonly Route[] = [
     path: "agent/check/update/{id}",
     atClient: "local",
     effect: "heartbeat",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Reports the status and the output of a TTL check",
     body: { json: "Status and Output" },
-    answer: async (call) => {
+    handle: async (call) => {
       const fields = await readFields(call.request);
       const status = statusOf(fields);
       if (status === undefined) throw badRequest(`Invalid check status: ''`);
@@ -77,26 +77,26 @@ function reportRoute(method: Method, word: string, status: CheckStatus): Route {
     path: `agent/check/${word}/{id}`,
     atClient: "local",
     effect: "heartbeat",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: `Reports that a TTL check is ${status}`,
     query: { note: "the output of the check" },
-    answer: async (call) => report(call, status, call.query.text("note") ?? ""),
+    handle: async (call) => report(call, status, call.query.text("note") ?? ""),
   };
 }
 
-async function report(call: Call, status: CheckStatus, text: string): Promise<Answer> {
+async function report(call: Call, status: CheckStatus, text: string): Promise<Reply> {
   // Old clients report by GET, but a cross-origin image request must not.
   const site = call.method === "GET" ? (call.request.headers.get("sec-fetch-site") ?? "none") : "none";
   if (!["none", "same-origin"].includes(site)) throw new ConsulError(403, "Permission denied");
   const check = await findOrCatchUp(call, () => checkNamed(call));
-  call.access.demand(checkRight(check, "write"));
+  call.access.authorize(checkPermission(check, "write"));
   if (check.definition.kind !== "ttl")
     throw serverError(`CheckID ${JSON.stringify(check.id)} does not have associated TTL`);
   const output = shortened(text, check.definition.outputBytesMax);
   const { registry, clock } = call.context;
   const given = { node: check.node, checkId: check.id, status, output };
-  const terms = { forwards: true, confirm: withoutIdempotency(call.context, call).confirm };
-  if (await retryWithoutLeader(clock, async () => isHeard(await registry.report(given, terms)))) return EMPTY;
+  const options = { forwards: true, confirm: withoutIdempotency(call.context, call).confirm };
+  if (await retryWithoutLeader(clock, async () => isHeard(await registry.report(given, options)))) return EMPTY;
   throw new ConsulError(
     404,
     `Unknown check ID ${JSON.stringify(check.id)}. Ensure that the check ID is passed, not the check name.`,
@@ -109,7 +109,7 @@ function shortened(output: string, bytesMax: number): string {
   return size <= bytesMax ? output : `${firstBytes(output, bytesMax)} ... (captured ${bytesMax} of ${size} bytes)`;
 }
 
-async function register(call: Call): Promise<Answer> {
+async function register(call: Call): Promise<Reply> {
   const { request, access, context } = call;
   const fields = await readFields(request);
   const name = fields.text("Name");
@@ -125,22 +125,22 @@ async function register(call: Call): Promise<Answer> {
   const check = readAgentCheck(fields, { id, name, serviceId });
   const given = nodeInput(node, { kind: "derived" });
   const command = registration(given, { checks: [check], skipNodeUpdate: true, keepStatus: true });
-  for (const right of rightsOnRows(context.replica.fsm.registry, command)) access.demand(right);
-  refuseChecks(call, [check]);
+  for (const permission of permissionsForRows(context.replica.fsm.registry, command)) access.authorize(permission);
+  rejectUnrunnableChecks(call, [check]);
   const result = await write(call, command);
   if (result.kind !== "registry-registered") throw unexpected(result);
   return EMPTY;
 }
 
-async function list(call: Call): Promise<Answer> {
+async function list(call: Call): Promise<Reply> {
   return localRegistry(
     call,
-    (sees, gate) => ({
+    (allows, gate) => ({
       shape: CHECK,
-      find: (moment) => moment.checksOn(localNode(call.context, call)),
-      show: (check, moment) => {
-        const instance = moment.instanceWith(check);
-        if (check.id === SERF_HEALTH || instance?.origin === "server" || !sees(checkRight(check, "read")))
+      find: (snapshot) => snapshot.checksOn(localNode(call.context, call)),
+      show: (check, snapshot) => {
+        const instance = snapshot.instanceWith(check);
+        if (check.id === SERF_HEALTH || instance?.origin === "server" || !allows(checkPermission(check, "read")))
           return undefined;
         return { ...checkFields(check, instance?.tags ?? [], gate), CreateIndex: 0, ModifyIndex: 0 };
       },

@@ -2,12 +2,12 @@ import { localNode } from "../../../app/index.ts";
 import { listText, type Texts } from "../../../base/index.ts";
 import { registryScope, type OutputGate, type PlacedInstance, type RegistryMoment } from "../../../fsm/index.ts";
 import type { ListMetadata } from "../../../replica/index.ts";
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { localList } from "../lists.ts";
-import { ownInstance } from "../registry/find.ts";
-import { atMoment } from "../registry/read-registry.ts";
+import { localInstance } from "../registry/find.ts";
+import { withSnapshot } from "../registry/read-registry.ts";
 import { agentServiceFields, checkFields } from "../registry/rows.ts";
-import { serviceRight } from "../registry/visible.ts";
+import { servicePermission } from "../registry/access-filters.ts";
 import { PLAIN_TEXT } from "../respond.ts";
 import type { Call, Route } from "../route.ts";
 
@@ -18,19 +18,19 @@ export const AGENT_HEALTH_ROUTES: readonly Route[] = [
     method: "GET",
     path: "agent/health/service/id/{id}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The health of a local service by ID, also as the HTTP status",
     query: FORMAT,
-    answer: healthOfOne,
+    handle: healthOfOne,
   },
   {
     method: "GET",
     path: "agent/health/service/name/{name}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The health of a service's local instances; the HTTP status is that of the worst",
     query: FORMAT,
-    answer: healthOfAll,
+    handle: healthOfAll,
   },
 ];
 
@@ -39,10 +39,10 @@ type Health = "passing" | "warning" | "critical" | "maintenance";
 const CODES: Readonly<Record<Health, number>> = { passing: 200, warning: 429, critical: 503, maintenance: 503 };
 const ORDER: readonly Health[] = ["maintenance", "critical", "warning", "passing"];
 
-function healthOfOne(call: Call): Answer {
-  const placed = ownInstance(call);
+function healthOfOne(call: Call): Reply {
+  const placed = localInstance(call);
   if (placed === undefined) call.caller.open();
-  else call.access.demand(serviceRight(placed.instance, "read"));
+  else call.access.authorize(servicePermission(placed.instance, "read"));
   const health = placed && healthOf(placed);
   const status = codeOf(health);
   if (wantsText(call)) return { status, body: { text: health ?? "critical" } };
@@ -50,15 +50,15 @@ function healthOfOne(call: Call): Answer {
   return json(placed === undefined ? nothing : healthFields(call, placed, call.caller.gate), { status });
 }
 
-async function healthOfAll(call: Call): Promise<Answer> {
-  call.access.demand({ resource: "service", level: "read", name: call.name });
+async function healthOfAll(call: Call): Promise<Reply> {
+  call.access.authorize({ resource: "service", level: "read", name: call.name });
   const isText = wantsText(call);
-  const text = function* (moment: RegistryMoment, gate: OutputGate): Texts<ListMetadata> {
+  const text = function* (snapshot: RegistryMoment, gate: OutputGate): Texts<ListMetadata> {
     const found = new Set<Health>();
-    const rows = moment.instancesOn(localNode(call.context, call)).map((located) => {
+    const rows = snapshot.instancesOn(localNode(call.context, call)).map((located) => {
       const { service, origin } = located.instance;
       if (service !== call.name || origin === "server") return undefined;
-      const placed = moment.place(located);
+      const placed = snapshot.place(located);
       found.add(healthOf(placed));
       return healthFields(call, placed, gate);
     });
@@ -70,7 +70,7 @@ async function healthOfAll(call: Call): Promise<Answer> {
   };
   return localList(call, {
     scope: registryScope.everything,
-    text: (_, gate) => atMoment(call, (moment) => text(moment, gate)),
+    text: (_, gate) => withSnapshot(call, (snapshot) => text(snapshot, gate)),
     ...(isText ? { type: PLAIN_TEXT } : {}),
   });
 }

@@ -10,19 +10,19 @@ import {
   type PlacedInstance,
   type RegistryRegister,
 } from "../../../fsm/index.ts";
-import { EMPTY, json, type Answer } from "../answer.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { FILTER } from "../parameters.ts";
 import { readUntil } from "../reads.ts";
-import { findInstance, findOrCatchUp, instanceNamed, ownInstance } from "../registry/find.ts";
+import { servicePermission } from "../registry/access-filters.ts";
+import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
+import { findInstance, findOrCatchUp, instanceNamed, localInstance } from "../registry/find.ts";
 import { localRegistry } from "../registry/read-registry.ts";
 import { readServices, type ReadService } from "../registry/read-service.ts";
-import { refuseChecks } from "../registry/refuse-checks.ts";
 import { agentServiceFields } from "../registry/rows.ts";
 import { SERVICE } from "../registry/shapes.ts";
-import { serviceRight } from "../registry/visible.ts";
-import { rightsOnRows } from "../registry/write-rights.ts";
+import { permissionsForRows } from "../registry/write-permissions.ts";
+import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -33,30 +33,30 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "agent/service/register",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Registers a service with its checks on this agent",
     query: { "replace-existing-checks": "removes the checks that are not in the body" },
     body: { json: "the service: Name, ID, Address, Port, Tags, Meta, Check or Checks" },
-    answer: register,
+    handle: register,
   },
   {
     method: "PUT",
     path: "agent/service/deregister/{id}",
     atClient: "local",
-    needs: "Deregisters a service and its checks",
-    summary: "Removes a service and its checks",
-    answer: deregister,
+    needs: "checked-by-handler",
+    summary: "Deregisters a service and its checks",
+    handle: deregister,
   },
   {
     method: "PUT",
     path: "agent/service/maintenance/{id}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Enables or disables maintenance mode for a service, which adds a critical check",
     query: MAINTENANCE,
-    answer: async (call) => {
+    handle: async (call) => {
       const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
-      call.access.demand(serviceRight(instance, "write"));
+      call.access.authorize(servicePermission(instance, "write"));
       return maintain(call, instance.node, {
         id: `_service_maintenance:${instance.id}`,
         name: "Service Maintenance Mode",
@@ -68,12 +68,12 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "agent/maintenance",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Enables or disables maintenance mode for this agent's node, which adds a critical check",
     query: MAINTENANCE,
-    answer: async (call) => {
+    handle: async (call) => {
       const nodeName = localNode(call.context, call);
-      call.access.demand({ resource: "node", level: "write", name: nodeName });
+      call.access.authorize({ resource: "node", level: "write", name: nodeName });
       return maintain(call, nodeName, { id: "_node_maintenance", name: "Node Maintenance Mode", serviceId: "" });
     },
   },
@@ -81,17 +81,17 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     method: "GET",
     path: "agent/services",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The services of this agent's node, by ID",
     query: FILTER,
-    answer: async (call) =>
+    handle: async (call) =>
       localRegistry(
         call,
-        (sees, gate) => ({
+        (allows, gate) => ({
           shape: SERVICE,
-          find: (moment) => moment.instancesOn(localNode(call.context, call)),
+          find: (snapshot) => snapshot.instancesOn(localNode(call.context, call)),
           show: ({ instance }) =>
-            instance.origin !== "server" && sees({ resource: "service", level: "read", name: instance.service })
+            instance.origin !== "server" && allows({ resource: "service", level: "read", name: instance.service })
               ? agentServiceFields(instance, call.context.datacenter, gate)
               : undefined,
         }),
@@ -102,14 +102,14 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
     method: "GET",
     path: "agent/service/{id}",
     atClient: "local",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "A service of this agent's node, by ID",
     query: { hash: "waits while the service has this ContentHash", wait: "maximum wait, 5m by default" },
-    answer: oneService,
+    handle: oneService,
   },
 ];
 
-async function register(call: Call): Promise<Answer> {
+async function register(call: Call): Promise<Reply> {
   const { request, query, access, context } = call;
   const fields = await readFields(request);
   const read = readServices(fields);
@@ -117,8 +117,8 @@ async function register(call: Call): Promise<Answer> {
   const commands = read.map((one, at) => commandFor(call, { ...one, replaceChecks: at === 0 && flag === "true" }));
   // All permissions are checked before the first write, including those for services whose IDs would be taken over.
   for (const command of commands)
-    for (const right of rightsOnRows(context.replica.fsm.registry, command)) access.demand(right);
-  refuseChecks(
+    for (const permission of permissionsForRows(context.replica.fsm.registry, command)) access.authorize(permission);
+  rejectUnrunnableChecks(
     call,
     read.flatMap(({ checks }) => checks),
   );
@@ -134,7 +134,7 @@ interface Registered extends ReadService {
 }
 
 function commandFor(call: Call, registered: Registered): RegistryRegister {
-  const node = nodeInput(placeOf(call, registered.service), { kind: "derived" });
+  const node = nodeInput(nodeFor(call, registered.service), { kind: "derived" });
   return registration(node, { ...registered, skipNodeUpdate: true, keepStatus: true });
 }
 
@@ -142,16 +142,16 @@ function commandFor(call: Call, registered: Registered): RegistryRegister {
  * The node for a service: this agent's node. But if the same service with the same address is already registered
  * through another server, it stays there, because clients may reach all servers through one load balancer.
  */
-function placeOf(call: Call, { id, service, address, port }: InstanceInput): string {
+function nodeFor(call: Call, { id, service, address, port }: InstanceInput): string {
   const known = findInstance(call, id)?.instance;
   const isSame = known?.service === service && address !== "" && known.address === address && known.port === port;
   return known !== undefined && isSame && known.origin === "agent" ? known.node : localNode(call.context, call);
 }
 
-async function deregister(call: Call): Promise<Answer> {
+async function deregister(call: Call): Promise<Reply> {
   const { instance } = await findOrCatchUp(call, () => instanceNamed(call));
   const { access, context } = call;
-  access.demand(serviceRight(instance, "write"));
+  access.authorize(servicePermission(instance, "write"));
   const sidecar = context.replica.fsm.registry.instanceOn(instance.node, `${instance.id}-sidecar-proxy`)?.instance;
   await write(call, { kind: "registry-deregister", node: instance.node, serviceId: instance.id });
   // The service with this id may belong to another owner.
@@ -164,18 +164,18 @@ async function maintain(
   call: Call,
   node: string,
   { id, name, serviceId }: Pick<CheckInput, "id" | "name" | "serviceId">,
-): Promise<Answer> {
+): Promise<Reply> {
   const { query } = call;
   if (!query.has("enable")) throw badRequest("Missing value for enable");
-  if (query.truth("enable") !== true) {
+  if (query.boolean("enable") !== true) {
     await write(call, { kind: "registry-deregister", node, checkId: id });
     return EMPTY;
   }
-  const standard = `Maintenance mode is enabled for this ${serviceId === "" ? "node" : "service"}, but no reason was provided. This is a default message.`;
+  const defaultReason = `Maintenance mode is enabled for this ${serviceId === "" ? "node" : "service"}, but no reason was provided. This is a default message.`;
   const check = checkInput(id, {
     name,
     serviceId,
-    notes: query.text("reason") ?? standard,
+    notes: query.text("reason") ?? defaultReason,
     type: "maintenance",
     definition: checkDefinition({}),
     status: "critical",
@@ -188,11 +188,11 @@ async function maintain(
   return EMPTY;
 }
 
-async function oneService(call: Call): Promise<Answer> {
+async function oneService(call: Call): Promise<Reply> {
   const find = (): PlacedInstance => {
-    const placed = ownInstance(call);
+    const placed = localInstance(call);
     if (placed === undefined) throw new ConsulError(404, `unknown service ID: ${call.name}`);
-    call.access.demand(serviceRight(placed.instance, "read"));
+    call.access.authorize(servicePermission(placed.instance, "read"));
     return placed;
   };
   const look = (): { readonly hash: string; readonly fields: object } => {

@@ -2,15 +2,14 @@ import { arch, cpus, freemem, hostname, platform, totalmem, uptime } from "node:
 import { admitMember, isServer, leaveCluster, localNode, removeMember } from "../../../app/index.ts";
 import { COMMIT, CONSUL_VERSION, utf8 } from "../../../base/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
-import { EMPTY, json, type Answer } from "../answer.ts";
-import { atLeader, operate } from "../at-leader.ts";
+import { atLeader, operatorAction } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
-import { joinAddress, joinPort } from "../join-address.ts";
 import { memberNamed, members } from "../members.ts";
 import { FILTER } from "../parameters.ts";
+import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
-import { peerAddress } from "../servers.ts";
+import { joinAddress, joinPort, peerAddress } from "../servers.ts";
 import { write } from "../writes.ts";
 
 export const AGENT_ROUTES: readonly Route[] = [
@@ -19,27 +18,27 @@ export const AGENT_ROUTES: readonly Route[] = [
     path: "agent/self",
     atClient: "process",
     isAboutServers: true,
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "This agent's name, datacenter and version",
-    answer: self,
+    handle: self,
   },
   {
     method: "GET",
     path: "agent/members",
     atClient: "cache",
     isAboutServers: true,
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "All servers and client agents",
     query: { ...FILTER, wan: "appends the datacenter to each name" },
-    answer: members,
+    handle: members,
   },
   {
     method: "PUT",
     path: "agent/join/{address}",
     needs: ["agent", "write"],
     summary: "Lets the server at this address join the cluster",
-    answer: async (call) => {
-      const join = async (): Promise<Answer> => {
+    handle: async (call) => {
+      const join = async (): Promise<Reply> => {
         await admitMember(call.context, call, { address: joinAddress(call.name, ownAddress(call)) });
         return EMPTY;
       };
@@ -51,7 +50,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     path: "agent/force-leave/{node}",
     needs: ["operator", "write"],
     summary: "Removes a server from the cluster",
-    answer: async (call) => atLeader(call, async () => forceLeave(call)),
+    handle: async (call) => atLeader(call, async () => forceLeave(call)),
   },
   {
     method: "PUT",
@@ -60,7 +59,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["agent", "write"],
     summary: "Gracefully leaves the cluster and shuts down",
-    answer: leave,
+    handle: leave,
   },
   {
     method: "PUT",
@@ -69,7 +68,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["agent", "write"],
     summary: "Reloads the configuration",
-    answer: async ({ context }) => {
+    handle: async ({ context }) => {
       const problem = await context.reload();
       if (problem !== undefined) throw serverError(`Error reloading: ${problem}`);
       return EMPTY;
@@ -83,7 +82,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     needs: ["agent", "read"],
     summary: "Basic metrics of this agent",
     query: { format: "prometheus: all metrics, as text" },
-    answer: metrics,
+    handle: metrics,
   },
   {
     method: "GET",
@@ -92,7 +91,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["operator", "read"],
     summary: "Information about this agent's host",
-    answer: host,
+    handle: host,
   },
   {
     method: "GET",
@@ -101,22 +100,24 @@ export const AGENT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["agent", "read"],
     summary: "The Consul version whose API is implemented",
-    answer: () => json({ SHA: COMMIT, BuildDate: "0001-01-01T00:00:00Z", HumanVersion: CONSUL_VERSION, FIPS: "" }),
+    handle: () => json({ SHA: COMMIT, BuildDate: "0001-01-01T00:00:00Z", HumanVersion: CONSUL_VERSION, FIPS: "" }),
   },
   {
     method: "PUT",
     path: "agent/token/{kind}",
     atClient: "process",
     needs: ["agent", "write"],
-    summary: "Sets an agent token. The agent and replication tokens are accepted but not needed; other kinds are rejected",
+    summary:
+      "Sets an agent token. The agent and replication tokens are accepted but not needed; other kinds are rejected",
     body: { json: "Token" },
-    answer: takeToken,
+    handle: setToken,
   },
 ];
 
-const OF_NOBODY = "DNS and requests without a token have the permissions of the anonymous token: attach the policies to that token";
-const OF_RECOVERY = "There is no recovery token: use one with a policy for agents";
-const OF_FILES = "Set the token for services from files in the agent's configuration";
+const USE_ANONYMOUS =
+  "DNS and requests without a token have the permissions of the anonymous token: attach the policies to that token";
+const NO_RECOVERY = "There is no recovery token: use one with a policy for agents";
+const USE_CONFIG = "Set the token for services from files in the agent's configuration";
 
 /** Why a token would have no effect, by its current and legacy name. Empty: it is accepted, as the agent needs none. */
 const TOKENS: ReadonlyMap<string, string> = new Map([
@@ -124,16 +125,16 @@ const TOKENS: ReadonlyMap<string, string> = new Map([
   ["acl_agent_token", ""],
   ["replication", ""],
   ["acl_replication_token", ""],
-  ["default", OF_NOBODY],
-  ["acl_token", OF_NOBODY],
-  ["dns", OF_NOBODY],
-  ["agent_recovery", OF_RECOVERY],
-  ["agent_master", OF_RECOVERY],
-  ["acl_agent_master_token", OF_RECOVERY],
-  ["config_file_service_registration", OF_FILES],
+  ["default", USE_ANONYMOUS],
+  ["acl_token", USE_ANONYMOUS],
+  ["dns", USE_ANONYMOUS],
+  ["agent_recovery", NO_RECOVERY],
+  ["agent_master", NO_RECOVERY],
+  ["acl_agent_master_token", NO_RECOVERY],
+  ["config_file_service_registration", USE_CONFIG],
 ]);
 
-async function takeToken({ name, context, request }: Call): Promise<Answer> {
+async function setToken({ name, context, request }: Call): Promise<Reply> {
   if (!context.access.isEnabled) throw new ConsulError(401, "ACL support disabled");
   const why = TOKENS.get(name);
   if (why === undefined) throw new ConsulError(404, `Token ${JSON.stringify(name)} is unknown`);
@@ -150,10 +151,10 @@ function ownAddress({ context }: Call): string {
 /** The initial network coordinate of a node. Monitors that ping nodes compute with it. */
 const UNMEASURED = { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1.5, Adjustment: 0, Height: 0.00001 };
 
-function self(call: Call): Answer {
+function self(call: Call): Reply {
   const { datacenter } = call.context;
   const nodeName = localNode(call.context, call);
-  call.access.demand({ resource: "agent", level: "read", name: nodeName });
+  call.access.authorize({ resource: "agent", level: "read", name: nodeName });
   const member = memberNamed(call, nodeName)?.fields;
   const node = call.context.replica.fsm.registry.node(nodeName);
   return json({
@@ -208,16 +209,16 @@ function stats({ context }: Call): Readonly<Record<string, Readonly<Record<strin
   };
 }
 
-async function leave(call: Call): Promise<Answer> {
+async function leave(call: Call): Promise<Reply> {
   const { core, self: own } = call.context.replica.status();
   const isAlone = core.membership.voters.length === 1 && core.membership.voters[0] === own;
   // The last server cannot leave. Scripts use this route to stop it, and restart it with its data.
   if (isAlone) call.context.stopNode();
-  else await operate(leaveCluster(call.context, call));
+  else await operatorAction(leaveCluster(call.context, call));
   return EMPTY;
 }
 
-async function forceLeave(call: ServerCall): Promise<Answer> {
+async function forceLeave(call: ServerCall): Promise<Reply> {
   const found = memberNamed(call, call.name);
   if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
   // In Consul, a live server rejoins at once. Here it would lose its membership.
@@ -234,7 +235,7 @@ function gauge(name: string, Value: number): object {
   return { Name: `consul.${hostname()}.${name}`, Value, Labels: {} };
 }
 
-async function metrics(call: Call): Promise<Answer> {
+async function metrics(call: Call): Promise<Reply> {
   const format = call.query.text("format");
   const accepted = call.request.headers.get("accept") ?? "";
   if (format === "prometheus" || accepted.includes("openmetrics") || accepted.includes("version=0.0.4")) {
@@ -258,7 +259,7 @@ async function metrics(call: Call): Promise<Answer> {
   });
 }
 
-function host(call: Call): Answer {
+function host(call: Call): Reply {
   const total = totalmem();
   return json({
     Memory: { total, available: freemem(), used: total - freemem() },

@@ -1,13 +1,13 @@
 import { changeAutopilot } from "../../../app/index.ts";
 import { formatGoDuration, NANOSECONDS_PER_MS } from "../../../base/index.ts";
 import type { ServerState } from "../../../cluster/index.ts";
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { atLeader } from "../at-leader.ts";
 import { fieldsOf, readBytes } from "../body.ts";
 import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { CONSISTENCY } from "../parameters.ts";
-import { consistencyOf, prepare } from "../reads.ts";
+import { consistencyOf, awaitConsistency } from "../reads.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress } from "../servers.ts";
 
@@ -19,8 +19,8 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     needs: ["operator", "read"],
     summary: "The autopilot configuration",
     query: CONSISTENCY,
-    answer: async (call) => {
-      await prepare(call, consistencyOf(call));
+    handle: async (call) => {
+      await awaitConsistency(call, consistencyOf(call));
       return json(settingsOf(call));
     },
   },
@@ -32,7 +32,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     summary: "Updates the autopilot configuration",
     query: { cas: "only if the configuration has this ModifyIndex" },
     body: { json: "the configuration, as GET returns it" },
-    answer: async (call) => {
+    handle: async (call) => {
       const body = await readBytes(call.request, 8192);
       return atLeader(call, async () => putSettings(call, fieldsOf(body)), body);
     },
@@ -43,7 +43,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The health of all servers; status 429 if one is not healthy",
-    answer: async (call) => atLeader(call, async () => health(call)),
+    handle: async (call) => atLeader(call, async () => health(call)),
   },
   {
     method: "GET",
@@ -51,7 +51,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: ["operator", "read"],
     summary: "The autopilot state of all servers",
-    answer: async (call) => atLeader(call, async () => state(call)),
+    handle: async (call) => atLeader(call, async () => state(call)),
   },
 ];
 
@@ -80,7 +80,7 @@ function settingsOf({ context }: ServerCall): Readonly<Record<string, unknown>> 
  * Updates the configuration. Clients send every field, unset ones as `null`, 0 or "", so an unset duration is left
  * unchanged.
  */
-async function putSettings(call: ServerCall, given: Fields): Promise<Answer> {
+async function putSettings(call: ServerCall, given: Fields): Promise<Reply> {
   const known = call.query.index("cas", (text) => serverError(`invalid cas value ${text}`));
   if (known === 0) return json(false);
   // A configuration that was never changed has this index.
@@ -88,13 +88,13 @@ async function putSettings(call: ServerCall, given: Fields): Promise<Answer> {
   const contact = given.duration("LastContactThreshold") ?? 0;
   const stable = given.duration("ServerStabilizationTime") ?? 0;
   const body = {
-    cleanup_dead_servers: given.truth("CleanupDeadServers"),
+    cleanup_dead_servers: given.boolean("CleanupDeadServers"),
     ...(contact === 0 ? {} : { last_contact_threshold: msText(Math.max(contact, CONTACT_NANOSECONDS_MIN)) }),
     ...(stable === 0 ? {} : { server_stabilization_time: msText(stable) }),
     ...(given.number("MaxTrailingLogs") === 0 ? {} : { max_trailing_logs: given.number("MaxTrailingLogs") }),
     min_quorum: given.number("MinQuorum"),
     redundancy_zones: given.text("RedundancyZoneTag") !== "",
-    upgrade_migration: !given.truth("DisableUpgradeMigration"),
+    upgrade_migration: !given.boolean("DisableUpgradeMigration"),
   };
   const { kind } = await changeAutopilot(call.context, call, { body, index: isUnset ? 0 : known });
   return json(kind === "settings-changed");
@@ -104,11 +104,11 @@ function msText(nanoseconds: number): string {
   return `${Math.ceil(nanoseconds / NANOSECONDS_PER_MS)}ms`;
 }
 
-function health(call: ServerCall): Answer {
+function health(call: ServerCall): Reply {
   const { failureTolerance, servers } = call.context.autopilot.health();
   const seen = [...servers.values()].map((server) => seenServer(call, server));
   const isHealthy = seen.every(({ fields }) => fields.Healthy);
-  const answer = {
+  const reply = {
     Healthy: isHealthy,
     FailureTolerance: failureTolerance,
     Servers: seen.map(({ fields, role, isAlive }) => ({
@@ -118,10 +118,10 @@ function health(call: ServerCall): Answer {
       Voter: role === "leader" || role === "voter",
     })),
   };
-  return json(answer, { status: isHealthy ? 200 : 429 });
+  return json(reply, { status: isHealthy ? 200 : 429 });
 }
 
-function state(call: ServerCall): Answer {
+function state(call: ServerCall): Reply {
   const { isHealthy, failureTolerance, leader, voters, servers } = call.context.autopilot.health();
   const seen = [...servers.values()].map((server): readonly [string, unknown] => {
     const { fields, role, isAlive } = seenServer(call, server);

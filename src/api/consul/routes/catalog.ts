@@ -2,20 +2,20 @@ import { unexpected } from "../../../app/index.ts";
 import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
-import { json, type Answer } from "../answer.ts";
 import { readFields } from "../body.ts";
 import { serverError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
-import { filterOf } from "../filter/filter-rows.ts";
-import { readList, type Sees } from "../lists.ts";
+import { filterOf } from "../filter/filter.ts";
+import { readList, type Allows } from "../lists.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
+import { allowsInstance, checkPermission, instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
-import { atMoment, by, readRegistry, registryRows, type Fields as Row } from "../registry/read-registry.ts";
+import { by, readRegistry, registryRows, withSnapshot, type Fields as Row } from "../registry/read-registry.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";
 import { flatFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { FLAT, NODE, SERVICE } from "../registry/shapes.ts";
-import { asksFor, checkRight, seesInstance, withNodeMeta } from "../registry/visible.ts";
-import { rightsToRegister } from "../registry/write-rights.ts";
+import { permissionsToRegister } from "../registry/write-permissions.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -23,66 +23,66 @@ export const CATALOG_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "catalog/register",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Registers a node, optionally with a service and checks. The caller sets the status of the checks",
     body: { json: "Node and Address; optionally Service and Checks" },
-    answer: register,
+    handle: register,
   },
   {
     method: "PUT",
     path: "catalog/deregister",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Deregisters a service, a check, or a node with all its services and checks",
     body: { json: "Node, and with it a ServiceID or a CheckID" },
-    answer: deregister,
+    handle: deregister,
   },
   {
     method: "GET",
     path: "catalog/nodes",
     atClient: "cache",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "All nodes",
     query: ROWS,
-    answer: nodes,
+    handle: nodes,
   },
   {
     method: "GET",
     path: "catalog/services",
     atClient: "cache",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The names of all services, each with the tags of its instances",
     query: INSTANCES,
-    answer: services,
+    handle: services,
   },
   {
     method: "GET",
     path: "catalog/service/{name}",
     atClient: "cache",
-    needs: "asked-by-handler",
-    unnamed: "Missing service name",
+    needs: "checked-by-handler",
+    missingNameError: "Missing service name",
     summary: "The instances of a service",
     query: INSTANCES,
-    answer: instances,
+    handle: instances,
   },
   {
     method: "GET",
     path: "catalog/node/{name}",
     atClient: "cache",
-    needs: "asked-by-handler",
-    unnamed: "Missing node name",
+    needs: "checked-by-handler",
+    missingNameError: "Missing node name",
     summary: "A node with its services, by ID",
     query: INSTANCES,
-    answer: (call) => onNode(call, { absent: null, list: (rows) => objectText(by("ID", rows)) }),
+    handle: (call) => onNode(call, { absent: null, list: (rows) => objectText(by("ID", rows)) }),
   },
   {
     method: "GET",
     path: "catalog/node-services/{name}",
     atClient: "cache",
-    needs: "asked-by-handler",
-    unnamed: "Missing node name",
+    needs: "checked-by-handler",
+    missingNameError: "Missing node name",
     summary: "A node with a list of its services",
     query: INSTANCES,
-    answer: (call) => onNode(call, { absent: { Node: null, Services: null }, list: listText }),
+    handle: (call) => onNode(call, { absent: { Node: null, Services: null }, list: listText }),
   },
 ];
 
@@ -96,92 +96,92 @@ async function readForHere({ request, context }: Call): Promise<Fields> {
 const REGISTRATION = `Datacenter ID Node Address TaggedAddresses NodeMeta SkipNodeUpdate Service Check Checks
   Locality PeerName Token WriteRequest`;
 
-async function register(call: Call): Promise<Answer> {
+async function register(call: Call): Promise<Reply> {
   const { access, caller, context } = call;
   const fields = await readForHere(call);
-  fields.refuseOthers(REGISTRATION);
+  fields.rejectUnknown(REGISTRATION);
   const node = readNode(fields, "NodeMeta");
   if (node.name === "") throw serverError("Must provide node");
-  const skipNodeUpdate = fields.truth("SkipNodeUpdate");
+  const skipNodeUpdate = fields.boolean("SkipNodeUpdate");
   if (node.address === "" && !skipNodeUpdate) throw serverError("Must provide address if SkipNodeUpdate is not set");
   const given = fields.object("Service");
   const service = given === undefined ? undefined : readInstance(given, "catalog");
   const check = fields.object("Check");
   const checks = [...(check === undefined ? [] : [check]), ...fields.objects("Checks")].map(readCatalogCheck);
   const command = registration(node, { ...(service === undefined ? {} : { service }), checks, skipNodeUpdate });
-  const rights = rightsToRegister(context.replica.fsm.registry, command);
+  const permissions = permissionsToRegister(context.replica.fsm.registry, command);
   // The node already exists unchanged.
-  if (rights.length === 0) caller.open();
-  for (const right of rights) access.demand(right);
+  if (permissions.length === 0) caller.open();
+  for (const permission of permissions) access.authorize(permission);
   const result = await write(call, command);
   if (result.kind === "registry-no-service") throw serverError("Missing service registration");
   if (result.kind !== "registry-registered") throw unexpected(result);
   return json(true);
 }
 
-async function deregister(call: Call): Promise<Answer> {
+async function deregister(call: Call): Promise<Reply> {
   const fields = await readForHere(call);
   const node = fields.text("Node");
   if (node === "") throw serverError("Must provide node");
   const [serviceId, checkId] = [fields.text("ServiceID"), fields.text("CheckID")];
   const { registry } = call.context.replica.fsm;
   const owner = serviceId === "" ? registry.checkOn(node, checkId) : registry.instanceOn(node, serviceId)?.instance;
-  call.access.demand(checkRight({ node, service: owner?.service ?? "" }, "write"));
+  call.access.authorize(checkPermission({ node, service: owner?.service ?? "" }, "write"));
   const part = serviceId !== "" ? { serviceId } : checkId !== "" ? { checkId } : {};
   if (serviceId + checkId === "") await drainLargeNode(call.context.replica.fsm, node, async (one) => write(call, one));
   await write(call, { kind: "registry-deregister", node, ...part });
   return json(true);
 }
 
-async function nodes(call: Call): Promise<Answer> {
-  const hasMeta = withNodeMeta(call);
-  return readRegistry(call, registryScope.nodes, (sees) => ({
+async function nodes(call: Call): Promise<Reply> {
+  const hasMeta = nodeMetaMatcher(call);
+  return readRegistry(call, registryScope.nodes, (allows) => ({
     shape: NODE,
-    find: (moment) => moment.nodes(),
+    find: (snapshot) => snapshot.nodes(),
     show: (node) =>
-      hasMeta(node.meta) && sees({ resource: "node", level: "read", name: node.name })
+      hasMeta(node.meta) && allows({ resource: "node", level: "read", name: node.name })
         ? nodeFields(node, call.context.datacenter)
         : undefined,
   }));
 }
 
-async function instances(call: Call): Promise<Answer> {
-  const isAskedFor = asksFor(call);
-  return readRegistry(call, registryScope.service(call.name), (sees, gate) => ({
+async function instances(call: Call): Promise<Reply> {
+  const matches = instanceMatcher(call);
+  return readRegistry(call, registryScope.service(call.name), (allows, gate) => ({
     shape: FLAT,
-    find: (moment) => moment.instances(call.name),
+    find: (snapshot) => snapshot.instances(call.name),
     show: (placed) =>
-      isAskedFor(placed) && seesInstance(sees, placed) ? flatFields(placed, call.context.datacenter, gate) : undefined,
+      matches(placed) && allowsInstance(allows, placed) ? flatFields(placed, call.context.datacenter, gate) : undefined,
   }));
 }
 
-async function services(call: Call): Promise<Answer> {
+async function services(call: Call): Promise<Reply> {
   return readList(call, {
     scope: registryScope.services,
-    text: (sees, gate) => atMoment(call, (moment) => objectText(tagsByService(call, sees, moment, gate))),
+    text: (allows, gate) => withSnapshot(call, (snapshot) => objectText(tagsByService(call, allows, snapshot, gate))),
   });
 }
 
 /** Relies on the instances being sorted by service. */
 function* tagsByService(
   call: Call,
-  sees: Sees,
-  moment: RegistryMoment,
+  allows: Allows,
+  snapshot: RegistryMoment,
   gate: OutputGate,
 ): Generator<TagsOfService | undefined> {
-  const [isAskedFor, fits] = [asksFor(call), filterOf(call, FLAT)];
+  const [matches, passesFilter] = [instanceMatcher(call), filterOf(call, FLAT)];
   const hasFilter = call.query.has("filter");
   let name = "";
   let tags: Set<string> | undefined;
   const known = (): TagsOfService | undefined =>
     tags === undefined ? undefined : [gate.service(name), [...tags].toSorted()];
-  for (const placed of moment.instances()) {
+  for (const placed of snapshot.instances()) {
     const { instance } = placed;
     const isNext = instance.service !== name;
     yield isNext ? known() : undefined;
     if (isNext) [name, tags] = [instance.service, undefined];
-    if (!isAskedFor(placed) || !sees({ resource: "service", level: "read", name })) continue;
-    if (hasFilter && !fits(flatFields(placed, call.context.datacenter, gate))) continue;
+    if (!matches(placed) || !allows({ resource: "service", level: "read", name })) continue;
+    if (hasFilter && !passesFilter(flatFields(placed, call.context.datacenter, gate))) continue;
     tags ??= new Set();
     for (const tag of instance.tags) tags.add(tag);
   }
@@ -197,25 +197,25 @@ interface OnNode {
 }
 
 /** The path has the node's name or ID. */
-async function onNode(call: Call, { absent, list }: OnNode): Promise<Answer> {
+async function onNode(call: Call, { absent, list }: OnNode): Promise<Reply> {
   const { registry } = call.context.replica.fsm;
   const nameNow = (): string => (registry.node(call.name) ?? registry.nodeWithId(call.name))?.name ?? call.name;
-  const isAskedFor = asksFor(call);
+  const matches = instanceMatcher(call);
   return readList(call, {
     scope: registryScope.node(nameNow()),
-    text: (sees, gate) =>
-      atMoment(call, function* (moment) {
-        const node = moment.node(nameNow());
-        if (node === undefined || !sees({ resource: "node", level: "read", name: node.name })) {
+    text: (allows, gate) =>
+      withSnapshot(call, function* (snapshot) {
+        const node = snapshot.node(nameNow());
+        if (node === undefined || !allows({ resource: "node", level: "read", name: node.name })) {
           yield JSON.stringify(absent);
           return {};
         }
         yield `{"Node":${JSON.stringify(nodeFields(node, call.context.datacenter))},"Services":`;
-        const rows = registryRows(call, moment, {
+        const rows = registryRows(call, snapshot, {
           shape: SERVICE,
-          find: () => moment.instancesOn(node.name),
+          find: () => snapshot.instancesOn(node.name),
           show: (placed) =>
-            isAskedFor(placed) && seesInstance(sees, placed) ? serviceFields(placed.instance, gate) : undefined,
+            matches(placed) && allowsInstance(allows, placed) ? serviceFields(placed.instance, gate) : undefined,
         });
         yield* list(rows);
         yield "}";

@@ -1,13 +1,13 @@
 import { unexpected } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import type { UserEvent } from "../../../fsm/index.ts";
-import { json, type Answer } from "../answer.ts";
-import { base64 } from "../base64.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { Pattern } from "../filter/pattern.ts";
+import { base64 } from "../key-fields.ts";
 import { READ } from "../parameters.ts";
 import { readUntil } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -26,19 +26,19 @@ export const EVENT_ROUTES: readonly Route[] = [
       tag: "with service: only if one of its tags matches this regular expression",
     },
     body: { bytes: "the payload" },
-    answer: fire,
+    handle: fire,
   },
   {
     method: "GET",
     path: "event/list",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The last events that this server received for its node, the oldest first",
     query: { ...READ, name: "only events with this name" },
-    answer: list,
+    handle: list,
   },
 ];
 
-async function fire(call: Call): Promise<Answer> {
+async function fire(call: Call): Promise<Reply> {
   const { name, query, request, context } = call;
   if (name === "") throw badRequest("Missing name");
   const event = {
@@ -67,7 +67,7 @@ function checkFilters(event: Pick<UserEvent, "node" | "service" | "tag">): void 
   }
 }
 
-async function list(call: ServerCall): Promise<Answer> {
+async function list(call: ServerCall): Promise<Reply> {
   const { query, access, context } = call;
   const name = query.text("name");
   const find = (): readonly UserEvent[] => {

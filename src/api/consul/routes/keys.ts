@@ -1,11 +1,11 @@
 import { fullSession, unexpected } from "../../../app/index.ts";
 import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
-import { readList, type Sees } from "../lists.ts";
+import { readList, type Allows } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import type { Query } from "../query.ts";
 import { read } from "../reads.ts";
@@ -16,7 +16,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "kv/{key}",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "A key, or the keys that begin with the path",
     query: {
       ...READ,
@@ -25,7 +25,7 @@ export const KEY_ROUTES: readonly Route[] = [
       keys: "only the names of the keys that begin with the path",
       separator: "with keys: lists names only up to the next separator",
     },
-    answer: (call) => {
+    handle: (call) => {
       if (call.query.has("keys")) return readNames(call);
       return call.query.has("recurse") ? readTree(call) : readKey(call);
     },
@@ -42,32 +42,32 @@ export const KEY_ROUTES: readonly Route[] = [
       release: "unlocks the key with this session",
     },
     body: { bytes: "the value" },
-    answer: writeKey,
+    handle: writeKey,
   },
   {
     method: "DELETE",
     path: "kv/{key}",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Deletes a key, or the keys that begin with the path",
     query: { recurse: "all keys that begin with the path", cas: "only if the key has this ModifyIndex" },
-    answer: (call) => (call.query.has("recurse") ? deleteTree(call) : deleteKey(call)),
+    handle: (call) => (call.query.has("recurse") ? deleteTree(call) : deleteKey(call)),
   },
 ];
 
-const NONE: Answer = { status: 404, body: { text: "" } };
+const NONE: Reply = { status: 404, body: { text: "" } };
 
 /** Consul's format has no field for a TTL or lease. */
 const EXPIRES = { headers: { "X-Konsul-Expires": "true" } };
 
 const RAW_HEADERS = { "X-Content-Type-Options": "nosniff", "Content-Security-Policy": "sandbox" };
 
-function readKey(call: ServerCall): Answer | Promise<Answer> {
+function readKey(call: ServerCall): Reply | Promise<Reply> {
   const { name, context, query } = call;
   const key = keyOf(name);
-  call.access.demand({ resource: "key", level: "read", name });
+  call.access.authorize({ resource: "key", level: "read", name });
   return read(call, {
     scope: { key },
-    answer: () => {
+    handle: () => {
       context.kvCounters.get.increase();
       const row = context.replica.fsm.kv.get(key);
       if (row === undefined) return NONE;
@@ -79,24 +79,24 @@ function readKey(call: ServerCall): Answer | Promise<Answer> {
   });
 }
 
-async function readTree(call: ServerCall): Promise<Answer> {
-  return readKeys(call, NONE, function* (keys, sees, gate) {
+async function readTree(call: ServerCall): Promise<Reply> {
+  return readKeys(call, NONE, function* (keys, allows, gate) {
     for (const { key, row } of keys.pairs({ prefix: utf8(call.name) })) {
       const name = fromUtf8(key);
-      yield sees({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
+      yield allows({ resource: "key", level: "read", name }) ? keyFields(name, row, gate) : undefined;
     }
   });
 }
 
-async function readNames(call: ServerCall): Promise<Answer> {
+async function readNames(call: ServerCall): Promise<Reply> {
   const separator = call.query.text("separator") ?? call.query.text("seperator") ?? "";
-  return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, sees, gate) {
+  return readKeys(call, call.name === "" ? undefined : NONE, function* (keys, allows, gate) {
     let last: string | undefined;
     for (const key of keys.names({ prefix: utf8(call.name) })) {
       const name = fromUtf8(key);
       const at = separator === "" ? -1 : name.indexOf(separator, call.name.length);
       const cut = at === -1 ? name : name.slice(0, at + separator.length);
-      const isShown = cut !== last && sees({ resource: "key", level: "list", name });
+      const isShown = cut !== last && allows({ resource: "key", level: "list", name });
       if (isShown) gate.keyName(name);
       yield isShown ? cut : undefined;
       if (isShown) last = cut;
@@ -107,21 +107,21 @@ async function readNames(call: ServerCall): Promise<Answer> {
 /** Serves a list of the keys with the path as prefix. */
 async function readKeys(
   call: ServerCall,
-  none: Answer | undefined,
-  rows: (keys: KvRows, sees: Sees, gate: OutputGate) => Rows<unknown>,
-): Promise<Answer> {
-  const answer = await readList(call, {
+  none: Reply | undefined,
+  rows: (keys: KvRows, allows: Allows, gate: OutputGate) => Rows<unknown>,
+): Promise<Reply> {
+  const reply = await readList(call, {
     scope: { prefix: utf8(call.name) },
-    *text(sees, gate) {
-      return yield* listText(rows(call.context.replica.fsm.kv.moment(), sees, gate));
+    *text(allows, gate) {
+      return yield* listText(rows(call.context.replica.fsm.kv.moment(), allows, gate));
     },
     ...(none === undefined ? {} : { none }),
   });
   call.context.kvCounters.list.increase();
-  return answer;
+  return reply;
 }
 
-async function writeKey(call: ServerCall): Promise<Answer> {
+async function writeKey(call: ServerCall): Promise<Reply> {
   const { query, request, context } = call;
   const given = exclusive(query, ["cas", "acquire", "release"]);
   const key = writtenKeyOf(call);
@@ -144,10 +144,10 @@ const VERBS = {
   release: ["unlock", "release"],
 } as const;
 
-async function deleteKey(call: ServerCall): Promise<Answer> {
+async function deleteKey(call: ServerCall): Promise<Reply> {
   const { name, query, access } = call;
   const key = keyOf(name);
-  access.demand({ resource: "key", level: "write", name });
+  access.authorize({ resource: "key", level: "write", name });
   const index = query.index("cas", notNumber);
   const verb = query.has("cas") ? "delete-cas" : "delete";
   const operation = { verb, key, value: new Uint8Array(0), flags: 0n, index: index ?? 0, session: "" } as const;
@@ -156,10 +156,10 @@ async function deleteKey(call: ServerCall): Promise<Answer> {
   return json(isDone);
 }
 
-async function deleteTree(call: ServerCall): Promise<Answer> {
+async function deleteTree(call: ServerCall): Promise<Reply> {
   const { name, query, access } = call;
   exclusive(query, ["recurse", "cas"]);
-  access.demand({ resource: "key", level: "write", name, isPrefix: true });
+  access.authorize({ resource: "key", level: "write", name, isPrefix: true });
   const command = {
     kind: "kv-delete-prefix",
     prefix: utf8(name),

@@ -1,7 +1,7 @@
 import { isDenial } from "../../../app/index.ts";
 import { utf8 } from "../../../base/index.ts";
 import type { LogFields, LogReader } from "../../../telemetry/index.ts";
-import type { Answer } from "../answer.ts";
+import type { Reply } from "../reply.ts";
 import { byteStream } from "../archive/byte-stream.ts";
 import { badRequest } from "../consul-error.ts";
 import type { Call, Route } from "../route.ts";
@@ -15,7 +15,7 @@ export const MONITOR_ROUTES: readonly Route[] = [
     needs: ["agent", "read"],
     summary: "Streams this agent's log",
     query: { loglevel: "trace, debug, info, warn or error; info by default", logjson: "JSON lines" },
-    answer: monitor,
+    handle: monitor,
   },
 ];
 
@@ -46,7 +46,7 @@ const LINES_MAX = 1000;
 /** The server closes a connection that is idle for some minutes. */
 const SILENCE_MS_MAX = 60_000;
 
-function monitor(call: Call): Answer {
+function monitor(call: Call): Reply {
   const name = call.query.text("loglevel") ?? "info";
   const level = LEVELS.get(name.toLowerCase());
   if (level === undefined) throw badRequest(`Unknown log level: ${name}`);

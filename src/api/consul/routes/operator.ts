@@ -1,12 +1,12 @@
 import { moveLead, removeMember } from "../../../app/index.ts";
 import { objectText, type Rows } from "../../../base/index.ts";
 import { registryScope, SERVERS, type RegistryMoment } from "../../../fsm/index.ts";
-import { EMPTY, json, type Answer } from "../answer.ts";
+import { EMPTY, json, type Reply } from "../reply.ts";
 import { atLeader } from "../at-leader.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
-import { atMoment } from "../registry/read-registry.ts";
+import { withSnapshot } from "../registry/read-registry.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress, type Server } from "../servers.ts";
 
@@ -18,7 +18,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     needs: ["operator", "read"],
     summary: "The Raft configuration",
     query: { stale: "served by the receiving server, which may know only its own last index" },
-    answer: (call) => {
+    handle: (call) => {
       // Only the leader knows each follower's progress. Without a leader, operators still need to see the servers.
       const isOwn = call.query.has("stale") || call.context.replica.status().core.leader === undefined;
       return isOwn ? raftConfiguration(call) : atLeader(call, async () => raftConfiguration(call));
@@ -31,7 +31,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     needs: ["operator", "read"],
     summary: "Counts of nodes, services and instances",
     query: READ,
-    answer: usage,
+    handle: usage,
   },
   {
     method: "DELETE",
@@ -40,7 +40,7 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     needs: ["operator", "write"],
     summary: "Removes a server by ID or address",
     query: { id: "the server's ID", address: "the server's IP:port, instead of its ID" },
-    answer: async (call) => atLeader(call, async () => removePeer(call)),
+    handle: async (call) => atLeader(call, async () => removePeer(call)),
   },
   {
     method: "POST",
@@ -49,11 +49,11 @@ export const OPERATOR_ROUTES: readonly Route[] = [
     needs: ["operator", "write"],
     summary: "Transfers leadership to another server",
     query: { id: "the ID of the new leader; any voter by default" },
-    answer: async (call) => atLeader(call, async () => transferLeader(call)),
+    handle: async (call) => atLeader(call, async () => transferLeader(call)),
   },
 ];
 
-function raftConfiguration({ context }: Call): Answer {
+function raftConfiguration({ context }: Call): Reply {
   const { core, self } = context.replica.status();
   const servers = [...core.membership.members].map(([key, member]) => ({
     ID: member.id,
@@ -67,21 +67,21 @@ function raftConfiguration({ context }: Call): Answer {
   return json({ Servers: servers, Index: core.membershipIndex });
 }
 
-async function usage(call: Call): Promise<Answer> {
+async function usage(call: Call): Promise<Reply> {
   return readList(call, {
     scope: registryScope.services,
-    text: () => atMoment(call, (moment) => objectText(usageSteps(call, moment))),
+    text: () => withSnapshot(call, (snapshot) => objectText(usageSteps(call, snapshot))),
   });
 }
 
-function* usageSteps({ context }: Call, moment: RegistryMoment): Rows<readonly [string, unknown]> {
+function* usageSteps({ context }: Call, snapshot: RegistryMoment): Rows<readonly [string, unknown]> {
   const [nodes, services] = [new Set<string>(), new Set<string>()];
-  for (const { name } of moment.nodes()) {
+  for (const { name } of snapshot.nodes()) {
     nodes.add(name);
     yield undefined;
   }
   let [instances, servers] = [0, 0];
-  for (const { instance } of moment.instances()) {
+  for (const { instance } of snapshot.instances()) {
     services.add(instance.service);
     instances += 1;
     if (instance.service === SERVERS) servers += 1;
@@ -97,7 +97,7 @@ function* usageSteps({ context }: Call, moment: RegistryMoment): Rows<readonly [
   yield ["Usage", { [context.datacenter]: counted }];
 }
 
-async function removePeer(call: ServerCall): Promise<Answer> {
+async function removePeer(call: ServerCall): Promise<Reply> {
   const { query } = call;
   const [id, address] = [query.text("id"), query.text("address")];
   if ((id === undefined) === (address === undefined)) {
@@ -109,7 +109,7 @@ async function removePeer(call: ServerCall): Promise<Answer> {
   return EMPTY;
 }
 
-async function transferLeader(call: Call): Promise<Answer> {
+async function transferLeader(call: Call): Promise<Reply> {
   const id = call.query.text("id");
   if (id !== undefined && findServer(call, (one) => one.id === id) === undefined) {
     throw serverError(`${id} was not found in the Raft configuration`);
@@ -118,6 +118,6 @@ async function transferLeader(call: Call): Promise<Answer> {
   return json({ Success: true });
 }
 
-function findServer({ context }: Call, isMeant: (server: Server) => boolean): Server | undefined {
-  return [...context.replica.status().core.membership.members.values()].find(isMeant);
+function findServer({ context }: Call, matches: (server: Server) => boolean): Server | undefined {
+  return [...context.replica.status().core.membership.members.values()].find(matches);
 }

@@ -2,7 +2,7 @@ import type { ConsulPermission } from "../../../acl/index.ts";
 import { ApiError, localNode, retryWithoutLeader, unexpected } from "../../../app/index.ts";
 import { formatGoDuration, listText, NANOSECONDS_PER_MS, parseGoDuration, type Rows } from "../../../base/index.ts";
 import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { atLeader } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
@@ -17,49 +17,49 @@ export const SESSION_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "session/create",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Creates a session, which can hold locks",
     body: { json: "Name, Node, TTL, Behavior, LockDelay, NodeChecks and ServiceChecks, all optional" },
-    answer: createSession,
+    handle: createSession,
   },
   {
     method: "PUT",
     path: "session/destroy/{id}",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Destroys a session and releases its locks",
-    answer: destroySession,
+    handle: destroySession,
   },
   {
     method: "PUT",
     path: "session/renew/{id}",
     effect: "heartbeat",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Renews a session's TTL",
-    answer: async (call) => atLeader(call, async () => renewSession(call)),
+    handle: async (call) => atLeader(call, async () => renewSession(call)),
   },
   {
     method: "GET",
     path: "session/info/{id}",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "A session, as a list of one or none",
     query: READ,
-    answer: oneSession,
+    handle: oneSession,
   },
   {
     method: "GET",
     path: "session/list",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "All sessions",
     query: READ,
-    answer: async (call) => listSessions(call, () => true),
+    handle: async (call) => listSessions(call, () => true),
   },
   {
     method: "GET",
     path: "session/node/{node}",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "The sessions of a node",
     query: READ,
-    answer: async (call) => listSessions(call, (session) => nodeOf(session) === call.name),
+    handle: async (call) => listSessions(call, (session) => nodeOf(session) === call.name),
   },
 ];
 
@@ -75,16 +75,16 @@ const TTLS_TO_LIVE = 2;
 /** A `LockDelay` below this is in seconds, although durations are otherwise nanoseconds. */
 const SECONDS_MAX = 1000;
 
-async function createSession(call: Call): Promise<Answer> {
+async function createSession(call: Call): Promise<Reply> {
   const { context, access, request } = call;
   const body = await readFields(request, true);
   const binding = bindingOf(body, localNode(context, call));
-  access.demand({ resource: "session", level: "write", name: binding.node });
+  access.authorize({ resource: "session", level: "write", name: binding.node });
   const id = crypto.randomUUID();
-  const terms = termsOf(body);
+  const options = optionsOf(body);
   const withoutNode = serverError("Missing node registration");
-  const open = async (): Promise<Answer> => {
-    const result = await write(call, { kind: "session-open", id, terms, binding });
+  const open = async (): Promise<Reply> => {
+    const result = await write(call, { kind: "session-open", id, terms: options, binding });
     if (result.kind === "session-created") return json({ ID: id });
     if (result.kind !== "session-unfounded") throw unexpected(result);
     const { check, isCritical } = result;
@@ -99,15 +99,15 @@ async function createSession(call: Call): Promise<Answer> {
   );
 }
 
-async function destroySession(call: Call): Promise<Answer> {
-  demandWrite(call);
+async function destroySession(call: Call): Promise<Reply> {
+  authorizeWrite(call);
   const result = await write(call, { kind: "session-destroy", id: idOf(call) });
   if (result.kind === "session-destroyed" || result.kind === "session-not-found") return json(true);
   throw unexpected(result);
 }
 
-async function renewSession(call: ServerCall): Promise<Answer> {
-  demandWrite(call);
+async function renewSession(call: ServerCall): Promise<Reply> {
+  authorizeWrite(call);
   const { context } = call;
   const id = idOf(call);
   const outcome = await context.sessions.renew(id);
@@ -118,36 +118,36 @@ async function renewSession(call: ServerCall): Promise<Answer> {
   return json([sessionFields({ id, row })]);
 }
 
-function oneSession(call: Call): Answer | Promise<Answer> {
+function oneSession(call: Call): Reply | Promise<Reply> {
   return read(call, {
     scope: { all: "sessions" },
-    answer: () => {
+    handle: () => {
       const row = call.context.replica.fsm.sessions.get(call.name);
       const found = row === undefined ? [] : [{ id: call.name, row }];
-      return json(call.access.visible(found, rightToSee).map(sessionFields));
+      return json(call.access.visible(found, readPermission).map(sessionFields));
     },
   });
 }
 
-async function listSessions(call: Call, isWanted: (session: SessionEntry) => boolean): Promise<Answer> {
+async function listSessions(call: Call, isWanted: (session: SessionEntry) => boolean): Promise<Reply> {
   return readList(call, {
     scope: { all: "sessions" },
-    *text(sees) {
-      const moment = call.context.replica.fsm.sessions.moment();
+    *text(allows) {
+      const snapshot = call.context.replica.fsm.sessions.moment();
       const rows = function* (): Rows<unknown> {
-        for (const session of moment.list())
-          yield isWanted(session) && sees(rightToSee(session)) ? sessionFields(session) : undefined;
+        for (const session of snapshot.list())
+          yield isWanted(session) && allows(readPermission(session)) ? sessionFields(session) : undefined;
       };
       try {
         return yield* listText(rows());
       } finally {
-        moment.release();
+        snapshot.release();
       }
     },
   });
 }
 
-function rightToSee(session: SessionEntry): ConsulPermission {
+function readPermission(session: SessionEntry): ConsulPermission {
   return { resource: "session", level: "read", name: nodeOf(session) };
 }
 
@@ -156,9 +156,9 @@ function idOf({ name }: Call): string {
   return name;
 }
 
-function demandWrite({ context, access, name }: Call): void {
+function authorizeWrite({ context, access, name }: Call): void {
   const row = context.replica.fsm.sessions.get(name);
-  access.demand({ resource: "session", level: "write", name: row?.binding?.node ?? "" });
+  access.authorize({ resource: "session", level: "write", name: row?.binding?.node ?? "" });
 }
 
 /** The node of a session; empty for sessions of the native API. */
@@ -188,14 +188,14 @@ function bindingOf(body: Fields, ownNode: string): SessionBinding {
   const isGiven = body.isNull(given) || body.has(given);
   return {
     node: body.text("Node") || ownNode,
-    nodeChecks: isGiven ? body.texts(given) : ["serfHealth"],
+    nodeChecks: isGiven ? body.strings(given) : ["serfHealth"],
     serviceChecks: body.objects("ServiceChecks").map((check) => check.text("ID")),
     ttl: body.text("TTL"),
   };
 }
 
 /** @throws ConsulError with the messages that clients match */
-function termsOf(body: Fields): SessionTerms {
+function optionsOf(body: Fields): SessionTerms {
   const behavior = body.text("Behavior") || "release";
   if (behavior !== "release" && behavior !== "delete") throw serverError(`Invalid Behavior setting '${behavior}'`);
   const ttlMs = ttlOf(body.text("TTL")) * TTLS_TO_LIVE;

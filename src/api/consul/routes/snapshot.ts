@@ -1,10 +1,10 @@
 import { leftOutCounts, restore, takeBackup } from "../../../app/index.ts";
-import { EMPTY, type Answer } from "../answer.ts";
+import { EMPTY, type Reply } from "../reply.ts";
 import { fromSnapshotArchive, toSnapshotArchive } from "../archive/snapshot-archive.ts";
-import { operate, refuseOlderLeader } from "../at-leader.ts";
+import { operatorAction, rejectOlderLeader } from "../at-leader.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { CONSISTENCY } from "../parameters.ts";
-import { consistencyOf, prepare } from "../reads.ts";
+import { consistencyOf, awaitConsistency } from "../reads.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 
 export const SNAPSHOT_ROUTES: readonly Route[] = [
@@ -15,7 +15,7 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
     takesLong: true,
     summary: "A snapshot of the whole state, as a gzipped tar archive",
     query: CONSISTENCY,
-    answer: save,
+    handle: save,
   },
   {
     method: "PUT",
@@ -24,14 +24,14 @@ export const SNAPSHOT_ROUTES: readonly Route[] = [
     takesLong: true,
     summary: "Restores a snapshot, replacing the whole state",
     body: { bytes: "the archive" },
-    answer: restoreArchive,
+    handle: restoreArchive,
   },
 ];
 
-async function save(call: ServerCall): Promise<Answer> {
+async function save(call: ServerCall): Promise<Reply> {
   const { replica, clock } = call.context;
   const consistency = consistencyOf(call);
-  await prepare(call, consistency === "stale" ? "stale" : "consistent");
+  await awaitConsistency(call, consistency === "stale" ? "stale" : "consistent");
   const { stream, index } = takeBackup(call.context, call.caller);
   const summary = { index, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 };
   return {
@@ -40,16 +40,16 @@ async function save(call: ServerCall): Promise<Answer> {
   };
 }
 
-async function restoreArchive(call: Call): Promise<Answer> {
+async function restoreArchive(call: Call): Promise<Reply> {
   const { body } = call.request;
   if (body === null) throw badRequest("The snapshot is missing");
-  refuseOlderLeader(call);
+  rejectOlderLeader(call);
   let damage = "";
   const backup = fromSnapshotArchive(body, (reason) => {
     damage = reason;
   });
   try {
-    const counts = leftOutCounts((await operate(restore(call.context, call, backup))).leftOut);
+    const counts = leftOutCounts((await operatorAction(restore(call.context, call, backup))).leftOut);
     // Consul's response has no body.
     return counts === "" ? EMPTY : { ...EMPTY, headers: { "X-Konsul-Left-Out": counts } };
   } catch (cause) {

@@ -1,5 +1,5 @@
 import type { Context } from "../../../app/index.ts";
-import { json } from "../answer.ts";
+import { json } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { peerAddress } from "../servers.ts";
 
@@ -11,7 +11,7 @@ export const STATUS_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: "nothing",
     summary: "The leader's address; empty if there is none",
-    answer: ({ context: { replica } }) => {
+    handle: ({ context: { replica } }) => {
       // A removed server still remembers a leader, and probes would take that as a sign of health.
       const leader = replica.refusal() === undefined ? replica.leader() : undefined;
       return json(leader === undefined ? "" : peerAddress(leader));
@@ -24,15 +24,15 @@ export const STATUS_ROUTES: readonly Route[] = [
     isAboutServers: true,
     needs: "nothing",
     summary: "The addresses of all servers",
-    answer: ({ context }) => json(addresses(context)),
+    handle: ({ context }) => json(addresses(context)),
   },
   {
     method: "GET",
     path: "catalog/datacenters",
     atClient: "cache",
-    needs: "The names of all datacenters",
-    summary: "The names of all data centres",
-    answer: ({ context }: Call) => json([context.datacenter]),
+    needs: "nothing",
+    summary: "The names of all datacenters",
+    handle: ({ context }: Call) => json([context.datacenter]),
   },
 ];
 

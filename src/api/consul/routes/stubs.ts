@@ -1,4 +1,4 @@
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { ConsulError } from "../consul-error.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
@@ -36,14 +36,14 @@ export const STUB_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: `${what}: always empty`,
     query: READ,
-    answer: emptyList,
+    handle: emptyList,
   })),
   {
     method: "GET",
     path: "coordinate/datacenters",
     needs: "nothing",
     summary: "Network coordinates of datacenters: always empty",
-    answer: ({ context }) => json([{ Datacenter: context.datacenter, AreaID: "wan", Coordinates: [] }]),
+    handle: ({ context }) => json([{ Datacenter: context.datacenter, AreaID: "wan", Coordinates: [] }]),
   },
   {
     method: "PUT",
@@ -51,7 +51,7 @@ export const STUB_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: "Accepts and discards a node's coordinates",
     body: { json: "the coordinates" },
-    answer: () => ({ body: { text: "" } }),
+    handle: () => ({ body: { text: "" } }),
   },
   ...["connect/ca/roots", "agent/connect/ca/roots"].map((path): Route => ({
     method: "GET",
@@ -59,12 +59,12 @@ export const STUB_ROUTES: readonly Route[] = [
     needs: "nothing",
     summary: "The root certificates of the mesh: one empty placeholder",
     query: READ,
-    answer: (call) => read(call, { scope: NOTHING, answer: () => json(ROOTS) }),
+    handle: (call) => read(call, { scope: NOTHING, handle: () => json(ROOTS) }),
   })),
 ];
 
-function emptyList(call: Call): Answer | Promise<Answer> {
+function emptyList(call: Call): Reply | Promise<Reply> {
   // A name with a slash requests a single configuration entry.
   if (call.name.includes("/")) throw new ConsulError(404, "404 page not found");
-  return read(call, { scope: NOTHING, answer: () => json([]) });
+  return read(call, { scope: NOTHING, handle: () => json([]) });
 }

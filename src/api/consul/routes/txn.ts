@@ -1,15 +1,15 @@
 import { fullSession, unexpected } from "../../../app/index.ts";
 import { isOnKey, type TxnOperation } from "../../../fsm/index.ts";
-import { json, type Answer } from "../answer.ts";
+import { json, type Reply } from "../reply.ts";
 import { parseBody, readBytes } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
 import { CONSISTENCY } from "../parameters.ts";
-import { consistencyOf, prepare } from "../reads.ts";
+import { consistencyOf, awaitConsistency } from "../reads.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { failureText } from "../txn/failure-text.ts";
 import { isReading, readKeyOperation } from "../txn/key-operation.ts";
-import { refuseLargeRead } from "../txn/refuse-large-read.ts";
+import { rejectLargeRead } from "../txn/read-limit.ts";
 import { readRegistryOperation } from "../txn/registry-operation.ts";
 import type { RequestedOperation } from "../txn/requested-operation.ts";
 import { resultRows } from "../txn/result-rows.ts";
@@ -19,11 +19,11 @@ export const TXN_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "txn",
-    needs: "asked-by-handler",
+    needs: "checked-by-handler",
     summary: "Up to 128 operations on keys, nodes, services and checks, all or nothing",
     query: CONSISTENCY,
     body: { json: "a list of objects, each with one of KV, Node, Service and Check" },
-    answer: transact,
+    handle: transact,
   },
 ];
 
@@ -34,24 +34,24 @@ interface Failure {
   readonly What: string;
 }
 
-async function transact(call: ServerCall): Promise<Answer> {
+async function transact(call: ServerCall): Promise<Reply> {
   const { context, access, request } = call;
   const given = toObjects(await readBytes(request, context.limits.txnBytesMax));
-  const asked: RequestedOperation[] = [];
+  const requested: RequestedOperation[] = [];
   const failures: Failure[] = [];
   for (const [at, fields] of given.entries()) {
     const one = readOperation(call, fields);
-    const refusal = typeof one === "string" ? one : refusalOf(call, one);
-    if (refusal !== undefined) failures.push({ OpIndex: at, What: refusal });
-    else if (typeof one !== "string") asked.push(one);
+    const rejection = typeof one === "string" ? one : rejectionOf(call, one);
+    if (rejection !== undefined) failures.push({ OpIndex: at, What: rejection });
+    else if (typeof one !== "string") requested.push(one);
   }
   if (failures.length > 0) return rolledBack(call, failures);
-  for (const right of asked.flatMap(({ rights }) => rights)) access.demand(right);
-  const operations = asked.map(({ operation }) => operation);
-  refuseLargeRead(context.replica.fsm.kv, operations);
+  for (const permission of requested.flatMap(({ permissions }) => permissions)) access.authorize(permission);
+  const operations = requested.map(({ operation }) => operation);
+  rejectLargeRead(context.replica.fsm.kv, operations);
   const isRead = operations.every(changesNothing);
   const consistency = consistencyOf(call);
-  if (isRead) await prepare(call, consistency);
+  if (isRead) await awaitConsistency(call, consistency);
   const txn = { kind: "txn", operations } as const;
   const result = isRead ? context.replica.fsm.look(txn) : await write(call, txn);
   if (operations.some(isOnKey)) context.kvCounters.txn.increase();
@@ -63,8 +63,8 @@ async function transact(call: ServerCall): Promise<Answer> {
     return rolledBack(call, texts);
   }
   if (result.kind !== "txn-done") throw unexpected(result);
-  const answer = json({ Results: resultRows(call, operations, result.rows), Errors: null });
-  return isRead ? { ...answer, state: { consistency } } : answer;
+  const reply = json({ Results: resultRows(call, operations, result.rows), Errors: null });
+  return isRead ? { ...reply, state: { consistency } } : reply;
 }
 
 /** @throws ConsulError */
@@ -93,8 +93,8 @@ function readOperation(call: Call, fields: Fields): RequestedOperation | string 
 }
 
 /** Why the operation is denied or rejected; undefined: it is allowed. */
-function refusalOf({ access, context }: Call, { operation, rights }: RequestedOperation): string | undefined {
-  const missing = rights.find((right) => !access.allows(right));
+function rejectionOf({ access, context }: Call, { operation, permissions }: RequestedOperation): string | undefined {
+  const missing = permissions.find((permission) => !access.allows(permission));
   if (missing !== undefined) return access.denial(missing);
   const isLock = isOnKey(operation) && operation.verb === "lock";
   return isLock ? fullSession(context.replica.fsm.sessions, operation) : undefined;
@@ -104,7 +104,7 @@ function changesNothing(operation: TxnOperation): boolean {
   return isOnKey(operation) ? isReading(operation.verb) : operation.verb === "get";
 }
 
-function rolledBack({ caller }: Call, errors: readonly Failure[]): Answer {
+function rolledBack({ caller }: Call, errors: readonly Failure[]): Reply {
   // Every valid operation has been authorized.
   caller.open();
   return json({ Results: null, Errors: errors }, { status: 409 });

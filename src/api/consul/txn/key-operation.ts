@@ -31,13 +31,13 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
     verb,
     key: utf8(name),
     value,
-    flags: fields.number64("Flags"),
+    flags: fields.uint64("Flags"),
     index: fields.index("Index"),
     session: fields.text("Session"),
   };
   // The result of `get-tree` is filtered by ACLs instead.
-  if (verb === "get-tree") return { operation, rights: [] };
-  return { operation, rights: [{ resource: "key", level: READING.has(verb) ? "read" : "write", name, isPrefix }] };
+  if (verb === "get-tree") return { operation, permissions: [] };
+  return { operation, permissions: [{ resource: "key", level: READING.has(verb) ? "read" : "write", name, isPrefix }] };
 }
 
 export function isReading(verb: KeyVerb): boolean {

@@ -10,15 +10,15 @@ import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";
-import { checkRight } from "../registry/visible.ts";
-import { rightsOnCheck, rightsOnService } from "../registry/write-rights.ts";
+import { checkPermission } from "../registry/access-filters.ts";
+import { permissionsForCheck, permissionsForService } from "../registry/write-permissions.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
 
 /** The target of an operation, and the permissions for it. */
 interface Read {
   readonly place: Pick<RegistryOperation, "node" | "serviceId" | "checkId" | "registration">;
-  readonly rights: readonly ConsulPermission[];
+  readonly permissions: readonly ConsulPermission[];
 }
 
 interface Given {
@@ -47,11 +47,11 @@ export function readRegistryOperation(
   if (object === undefined) return `Must provide ${kind.toLowerCase()}`;
   try {
     const isPut = verb === "set" || verb === "cas";
-    const { place, rights } = READERS[kind](call, { verb, isPut, operation, object });
+    const { place, permissions } = READERS[kind](call, { verb, isPut, operation, object });
     const level = verb === "get" ? "read" : "write";
     return {
       operation: { verb, index: object.index("ModifyIndex"), ...place },
-      rights: rights.map((right) => ({ ...right, level })),
+      permissions: permissions.map((permission) => ({ ...permission, level })),
     };
   } catch (cause) {
     if (cause instanceof ConsulError) return cause.message;
@@ -64,7 +64,7 @@ function readNodePart({ context }: Call, { verb, isPut, object }: Given): Read {
   const node = known?.name ?? object.text("Node");
   if (node === "") throw badRequest(verb === "get" ? `node "" doesn't exist` : "Must provide node");
   const place = isPut ? { node, registration: registration(readNode(object, "Meta")) } : { node };
-  return { place, rights: [{ resource: "node", level: "write", name: node }] };
+  return { place, permissions: [{ resource: "node", level: "write", name: node }] };
 }
 
 function readServicePart({ context }: Call, { isPut, operation, object }: Given): Read {
@@ -76,7 +76,7 @@ function readServicePart({ context }: Call, { isPut, operation, object }: Given)
   const named = { id: serviceId, service: object.text("Service") };
   return {
     place: { node, serviceId, ...(service === undefined ? {} : { registration: onNode(node, { service }) }) },
-    rights: rightsOnService(context.replica.fsm.registry, node, named),
+    permissions: permissionsForService(context.replica.fsm.registry, node, named),
   };
 }
 
@@ -91,7 +91,8 @@ function readCheckPart({ context }: Call, { isPut, object }: Given): Read {
   const check = isPut ? readCatalogCheck(object) : undefined;
   return {
     place: { node, checkId, ...(check === undefined ? {} : { registration: onNode(node, { checks: [check] }) }) },
-    rights: isPut || known === undefined ? rightsOnCheck(registry, node, named) : [checkRight(known, "write")],
+    permissions:
+      isPut || known === undefined ? permissionsForCheck(registry, node, named) : [checkPermission(known, "write")],
   };
 }
 

@@ -4,5 +4,5 @@ import type { TxnOperation } from "../../../fsm/index.ts";
 /** A transaction operation with the permissions that it needs. */
 export interface RequestedOperation {
   readonly operation: TxnOperation;
-  readonly rights: readonly ConsulPermission[];
+  readonly permissions: readonly ConsulPermission[];
 }

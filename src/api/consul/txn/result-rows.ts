@@ -3,7 +3,7 @@ import { fromUtf8 } from "../../../base/index.ts";
 import type { OutputGate, TxnOperation, TxnRow } from "../../../fsm/index.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
-import { checkRight } from "../registry/visible.ts";
+import { checkPermission } from "../registry/access-filters.ts";
 import type { Call } from "../route.ts";
 
 /** The results of a transaction, filtered by ACLs. */
@@ -14,14 +14,14 @@ export function resultRows(
 ): readonly unknown[] {
   const { gate } = call.caller;
   return call.access
-    .visible(rows, rightOf)
+    .visible(rows, permissionOf)
     .map((row) => fieldsOf(row, operations[row.operation], call.context.datacenter, gate));
 }
 
-function rightOf(row: TxnRow): ConsulPermission {
+function permissionOf(row: TxnRow): ConsulPermission {
   if ("key" in row) return { resource: "key", level: "read", name: fromUtf8(row.key) };
   if ("node" in row) return { resource: "node", level: "read", name: row.node.name };
-  if ("check" in row) return checkRight(row.check, "read");
+  if ("check" in row) return checkPermission(row.check, "read");
   return { resource: "service", level: "read", name: row.instance.service };
 }
 

@@ -1,13 +1,13 @@
-import { problem } from "../output.ts";
+import { printError } from "../output.ts";
 import type { Registration } from "../../../config/consul/index.ts";
-import type { OwnApi } from "./own-api.ts";
+import type { LocalApi } from "./local-api.ts";
 
-const ASK_AGAIN_MS = 200;
+const RETRY_MS = 200;
 /** Tokens for services are often created after the servers start. */
-const REFUSED_AGAIN_MS = 60_000;
+const REJECTED_RETRY_MS = 60_000;
 
 /** The services and checks in this agent's configuration files. */
-export interface OwnServices {
+export interface FileDefinitions {
   readonly registrations: readonly Registration[];
   /** For definitions without a token; undefined: the bootstrap token is used. */
   readonly token: string | undefined;
@@ -17,31 +17,31 @@ export interface OwnServices {
  * Registers the services and checks of configuration files on this agent, and deregisters those removed from the files.
  */
 export class FileServices {
-  readonly #api: OwnApi;
+  readonly #api: LocalApi;
   /** The path that deregisters each, with its token. */
   readonly #known = new Map<string, string>();
   /** The latest definitions. */
-  #wanted: OwnServices | undefined;
+  #wanted: FileDefinitions | undefined;
   #again: Timer | undefined;
 
-  constructor(api: OwnApi) {
+  constructor(api: LocalApi) {
     this.#api = api;
   }
 
   /** Returns the errors of rejected registrations, if any. A later call cancels an earlier one. */
-  async apply(services: OwnServices): Promise<string | undefined> {
+  async apply(services: FileDefinitions): Promise<string | undefined> {
     clearTimeout(this.#again);
     this.#wanted = services;
-    const refusals: string[] = [];
+    const rejections: string[] = [];
     const put = async (path: string, token: string, { at, body }: { at: string; body?: string }): Promise<boolean> => {
-      const refusal = await this.#put(services, { path, token, body });
-      if (refusal !== undefined) refusals.push(`${at}: ${refusal}`);
-      return refusal === undefined;
+      const rejection = await this.#put(services, { path, token, body });
+      if (rejection !== undefined) rejections.push(`${at}: ${rejection}`);
+      return rejection === undefined;
     };
     const gone = new Map(this.#known);
     for (const { kind, id, body, at, ...given } of services.registrations) {
       if (this.#wanted !== services) return undefined;
-      const token = given.token ?? services.token ?? this.#api.firstToken;
+      const token = given.token ?? services.token ?? this.#api.bootstrapToken;
       const path = `${kind}/deregister/${encodeURIComponent(id)}`;
       gone.delete(path);
       // It may be registered even if the response is lost.
@@ -49,31 +49,31 @@ export class FileServices {
       await put(`${kind}/register`, token, { at, body: JSON.stringify(body) });
     }
     for (const [path, token] of gone) if (await put(path, token, { at: path })) this.#known.delete(path);
-    if (refusals.length === 0 || this.#wanted !== services) return undefined;
-    for (const refusal of refusals) problem(`==> ${refusal}`);
-    this.#again = setTimeout(() => void this.apply(services), REFUSED_AGAIN_MS);
+    if (rejections.length === 0 || this.#wanted !== services) return undefined;
+    for (const rejection of rejections) printError(`==> ${rejection}`);
+    this.#again = setTimeout(() => void this.apply(services), REJECTED_RETRY_MS);
     this.#again.unref();
-    return refusals.join("\n");
+    return rejections.join("\n");
   }
 
   /** Retries while the agent is not listening or has no cluster. Returns the reason of a rejection. */
   async #put(
-    services: OwnServices,
+    services: FileDefinitions,
     { path, token, body = "" }: { readonly path: string; readonly token: string; readonly body?: string | undefined },
   ): Promise<string | undefined> {
     while (this.#wanted === services) {
       const headers = token === "" ? {} : { "X-Consul-Token": token };
-      const answer = await fetch(`${this.#api.url}/v1/agent/${path}`, {
+      const response = await fetch(`${this.#api.url}/v1/agent/${path}`, {
         method: "PUT",
         body,
         headers,
         tls: this.#api.tls,
       }).catch(() => undefined);
-      if (answer?.ok === true || answer?.status === 404) return undefined;
-      const refused = answer === undefined || answer.status >= 500 ? undefined : await answer.text();
+      if (response?.ok === true || response?.status === 404) return undefined;
+      const rejected = response === undefined || response.status >= 500 ? undefined : await response.text();
       // The cluster creates its bootstrap token shortly after it starts.
-      if (refused !== undefined && !refused.startsWith("ACL system must be bootstrapped")) return refused;
-      await Bun.sleep(ASK_AGAIN_MS);
+      if (rejected !== undefined && !rejected.startsWith("ACL system must be bootstrapped")) return rejected;
+      await Bun.sleep(RETRY_MS);
     }
     return "the files were read again";
   }

@@ -1,21 +1,21 @@
 import { messageOf } from "../../../base/index.ts";
 import { ConsulClient, RETRY_MS, Unreachable } from "../../index.ts";
-import { problem } from "../output.ts";
+import { printError } from "../output.ts";
 import type { FileWatch, HttpHandler } from "./watch-definitions.ts";
-import { newsOf, runHandler, type News } from "../watched.ts";
-import type { OwnApi } from "./own-api.ts";
+import { watchUpdates, runHandler, type WatchUpdate } from "../watch-types.ts";
+import type { LocalApi } from "./local-api.ts";
 
 /** Permissions are often granted after the servers start. */
-const REFUSED_AGAIN_MS = 10_000;
+const REJECTED_RETRY_MS = 10_000;
 const SHOWN = 200;
 
 /** Runs the watches of configuration files. */
 export class FileWatches {
-  readonly #api: OwnApi;
+  readonly #api: LocalApi;
   /** Stops each watch, by its key. */
   #running: ReadonlyMap<string, () => void> = new Map();
 
-  constructor(api: OwnApi) {
+  constructor(api: LocalApi) {
     this.#api = api;
   }
 
@@ -24,7 +24,7 @@ export class FileWatches {
     const known = this.#running;
     this.#running = new Map(
       watches.map((one) => {
-        const own = one.token ?? token ?? this.#api.firstToken;
+        const own = one.token ?? token ?? this.#api.bootstrapToken;
         const key = JSON.stringify([one.key, own]);
         return [key, known.get(key) ?? this.#begin(one, own)] as const;
       }),
@@ -43,26 +43,26 @@ export class FileWatches {
 }
 
 async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, hasEnded: () => boolean): Promise<void> {
-  let told = "";
-  const tell = (cause: unknown): void => {
+  let lastError = "";
+  const report = (cause: unknown): void => {
     const message = messageOf(cause);
-    if (message !== told) problem(`==> ${at}: ${message}`);
-    told = message;
+    if (message !== lastError) printError(`==> ${at}: ${message}`);
+    lastError = message;
   };
-  const news = newsOf(watch, async (path, query) => {
+  const updates = watchUpdates(watch, async (path, query) => {
     try {
       return await client.request(path, { query, expected: [404] });
     } catch (cause) {
       // The agent has just started, or its cluster has no leader.
       if (cause instanceof Unreachable) await Bun.sleep(RETRY_MS);
       else {
-        tell(cause);
-        await Bun.sleep(REFUSED_AGAIN_MS);
+        report(cause);
+        await Bun.sleep(REJECTED_RETRY_MS);
       }
       return undefined;
     }
   });
-  for await (const one of news) {
+  for await (const one of updates) {
     if (hasEnded()) return;
     try {
       if (handler.kind === "http") await post(handler, one);
@@ -70,9 +70,9 @@ async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, h
         const code = await runHandler(handler.line, one);
         if (code !== 0) throw new Error(`its handler ended with ${code}`);
       }
-      told = "";
+      lastError = "";
     } catch (cause) {
-      tell(cause);
+      report(cause);
     }
   }
 }
@@ -80,14 +80,14 @@ async function follow({ watch, handler, at }: FileWatch, client: ConsulClient, h
 /** @throws Error if the HTTP handler fails */
 async function post(
   { url, method, headers, timeoutMs, isCertificateChecked }: HttpHandler,
-  { data, index }: News,
+  { data, index }: WatchUpdate,
 ): Promise<void> {
-  const answer = await fetch(url, {
+  const response = await fetch(url, {
     method,
     headers: [["Content-Type", "application/json"], ["X-Consul-Index", index], ...headers.map((one) => [...one])],
     body: data,
     signal: AbortSignal.timeout(timeoutMs),
     tls: { rejectUnauthorized: isCertificateChecked },
   });
-  if (!answer.ok) throw new Error(`${url} returned ${answer.status}: ${(await answer.text()).slice(0, SHOWN)}`);
+  if (!response.ok) throw new Error(`${url} returned ${response.status}: ${(await response.text()).slice(0, SHOWN)}`);
 }

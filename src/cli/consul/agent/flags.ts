@@ -1,10 +1,10 @@
 import { UsageError } from "../../index.ts";
-import { text, texts, truth, type Flag, type Flags } from "../declaration.ts";
-import type { Words } from "../words.ts";
+import { string, strings, boolean, type Flag, type Flags } from "../declaration.ts";
+import type { Args } from "../args.ts";
 import type { Settings } from "../../../config/consul/index.ts";
 
 /** Flags of `consul agent`, and the setting that each one sets. */
-const TEXTS: Readonly<Record<string, string>> = {
+const STRINGS: Readonly<Record<string, string>> = {
   advertise: "advertise_addr",
   "advertise-wan": "advertise_addr_wan",
   "alt-domain": "alt_domain",
@@ -46,7 +46,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   "ui-content-path": "ui_config.content_path",
   "ui-dir": "ui_config.dir",
 };
-const TRUTHS: Readonly<Record<string, string>> = {
+const BOOLEANS: Readonly<Record<string, string>> = {
   "auto-reload-config": "auto_reload_config",
   bootstrap: "bootstrap",
   "disable-host-node-id": "disable_host_node_id",
@@ -78,33 +78,33 @@ const declared = (flags: Readonly<Record<string, string>>, of: (help: string) =>
 
 /** All flags of `consul agent`. */
 export const FLAGS: Flags = {
-  dev: truth("development mode: a single server that keeps all data in memory"),
-  "config-file": texts("a configuration file in HCL or JSON, or a directory"),
-  "config-dir": texts("a directory whose .hcl and .json files are read"),
-  "config-format": text("hcl or json: reads all files of a directory, whatever their extension"),
-  hcl: texts("configuration in HCL"),
-  "node-meta": texts("KEY:VALUE, metadata of this node"),
-  ...declared(TEXTS, text),
-  ...declared(TRUTHS, truth),
-  ...declared(LISTS, texts),
+  dev: boolean("development mode: a single server that keeps all data in memory"),
+  "config-file": strings("a configuration file in HCL or JSON, or a directory"),
+  "config-dir": strings("a directory whose .hcl and .json files are read"),
+  "config-format": string("hcl or json: reads all files of a directory, whatever their extension"),
+  hcl: strings("configuration in HCL"),
+  "node-meta": strings("KEY:VALUE, metadata of this node"),
+  ...declared(STRINGS, string),
+  ...declared(BOOLEANS, boolean),
+  ...declared(LISTS, strings),
 };
 
 /** Rewrites `-config-dir` to `-config-file`, because the order across both flags matters. */
-export function inOrder(argv: readonly string[]): readonly string[] {
+export function mergeConfigFlags(argv: readonly string[]): readonly string[] {
   return argv.map((word) => word.replace(/^--?config-dir(?==|$)/, "-config-file"));
 }
 
 /** Applies the flags that are settings. @throws UsageError */
-export function addFlags(settings: Settings, words: Words): void {
-  for (const [flag, name] of Object.entries(TEXTS)) {
-    const value = words.one(flag);
+export function addFlags(settings: Settings, args: Args): void {
+  for (const [flag, name] of Object.entries(STRINGS)) {
+    const value = args.one(flag);
     if (value !== undefined) settings.add(name, value, `-${flag}`);
   }
-  for (const [flag, name] of Object.entries(TRUTHS))
-    if (words.one(flag) !== undefined) settings.add(name, words.has(flag), `-${flag}`);
+  for (const [flag, name] of Object.entries(BOOLEANS))
+    if (args.one(flag) !== undefined) settings.add(name, args.has(flag), `-${flag}`);
   for (const [flag, name] of Object.entries(LISTS))
-    if (words.all(flag).length > 0) settings.add(name, words.all(flag), `-${flag}`);
-  for (const pair of words.all("node-meta")) {
+    if (args.all(flag).length > 0) settings.add(name, args.all(flag), `-${flag}`);
+  for (const pair of args.all("node-meta")) {
     const at = pair.indexOf(":");
     if (at === -1) throw new UsageError(`-node-meta must be KEY:VALUE, not ${pair}`);
     settings.add("node_meta.*", { [pair.slice(0, at)]: pair.slice(at + 1) }, "-node-meta");

@@ -3,7 +3,7 @@ import { basename, dirname, extname, join } from "node:path";
 import { messageOf } from "../../../base/index.ts";
 import type { Settings } from "../../../config/consul/index.ts";
 import { readOrFail } from "../../index.ts";
-import { problem } from "../output.ts";
+import { printError } from "../output.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -13,7 +13,7 @@ export interface LogFileLimits {
   /** Rotate at this age. */
   readonly ageMsMax: number;
   /** Rotated files to keep. 0: all; negative: none. */
-  readonly oldMax: number;
+  readonly filesMax: number;
 }
 
 /** The configured `log_file`; undefined: none. @throws CommandFailed */
@@ -25,7 +25,7 @@ export function logFileOf(settings: Settings): LogFile | undefined {
     bytesMax: settings.number("log_rotate_bytes") ?? 0,
     // As in Consul, 0 means a day.
     ageMsMax: ageMsMax === 0 ? DAY_MS : ageMsMax,
-    oldMax: settings.number("log_rotate_max_files") ?? 0,
+    filesMax: settings.number("log_rotate_max_files") ?? 0,
   });
 }
 
@@ -43,8 +43,8 @@ export class LogFile {
 
   /** @throws CommandFailed if the file cannot be written */
   constructor(path: string, limits: LogFileLimits) {
-    const isFolder = path.endsWith("/") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
-    this.#path = isFolder ? join(path, "consul.log") : path;
+    const isDirectory = path.endsWith("/") || statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+    this.#path = isDirectory ? join(path, "consul.log") : path;
     this.#limits = limits;
     readOrFail(this.#path, () => {
       mkdirSync(dirname(this.#path), { recursive: true });
@@ -57,13 +57,13 @@ export class LogFile {
       const text = `${line}\n`;
       const { bytesMax, ageMsMax } = this.#limits;
       const isFull = bytesMax > 0 && this.#bytes >= bytesMax;
-      if (isFull || Date.now() - this.#since >= ageMsMax) this.#setAside();
+      if (isFull || Date.now() - this.#since >= ageMsMax) this.#rotate();
       appendFileSync(this.#path, text);
       this.#bytes += Buffer.byteLength(text);
       this.#isFailing = false;
     } catch (cause) {
       // The log also goes to standard output, so a full disk must not stop the agent.
-      if (!this.#isFailing) problem(`==> log_file: ${messageOf(cause)}`);
+      if (!this.#isFailing) printError(`==> log_file: ${messageOf(cause)}`);
       this.#isFailing = true;
     }
   }
@@ -76,20 +76,20 @@ export class LogFile {
     this.#since = birthtimeMs === 0 ? Date.now() : birthtimeMs;
   }
 
-  #setAside(): void {
-    const folder = dirname(this.#path);
+  #rotate(): void {
+    const directory = dirname(this.#path);
     const ending = extname(this.#path);
     const start = `${basename(this.#path, ending)}-`;
     this.#count += 1;
     // Consul uses nanoseconds, so that names sort by age.
     const time = `${Date.now()}${String(this.#count % 1e6).padStart(6, "0")}`;
-    renameSync(this.#path, join(folder, `${start}${time}${ending === "" ? ".log" : ending}`));
-    const { oldMax } = this.#limits;
-    const old = readdirSync(folder).filter(
+    renameSync(this.#path, join(directory, `${start}${time}${ending === "" ? ".log" : ending}`));
+    const { filesMax } = this.#limits;
+    const old = readdirSync(directory).filter(
       (name) => name.startsWith(start) && /^\d{19}\./.test(name.slice(start.length)),
     );
-    const gone = oldMax === 0 ? [] : old.toSorted().slice(0, Math.max(0, old.length - Math.max(0, oldMax)));
-    for (const name of gone) rmSync(join(folder, name));
+    const gone = filesMax === 0 ? [] : old.toSorted().slice(0, Math.max(0, old.length - Math.max(0, filesMax)));
+    for (const name of gone) rmSync(join(directory, name));
     this.#open();
   }
 }

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:f
 import { dirname } from "node:path";
 
 /** Writes the PID file, and removes it at exit. */
-export function keepPidFile(path: string): void {
+export function writePidFile(path: string): void {
   const own = `${process.pid}\n`;
   // It is often in the data directory, which the agent creates later.
   mkdirSync(dirname(path), { recursive: true });

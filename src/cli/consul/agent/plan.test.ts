@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import { registrationProblem } from "../../../agent/index.ts";
-import { readLine } from "../declaration.ts";
+import { parseCommandLine } from "../declaration.ts";
 import { AGENT_COMMAND } from "../agent.ts";
 import { planOf } from "./plan.ts";
 
 const plan = (flags, ...pieces) =>
   planOf(
-    readLine(
+    parseCommandLine(
       AGENT_COMMAND,
       [...flags.split(" "), ...pieces.flatMap((piece) => ["-hcl", piece])].filter((word) => word !== ""),
     ),
@@ -27,7 +27,7 @@ describe("roles and defaults of Consul", () => {
       ["skip_leave_on_interrupt = true", "no"],
     ])
       expect([written, plan("-retry-join=10.0.0.1", written).config.machine.leave]).toEqual([written, leave]);
-    expect(plan(SERVER, "leave_on_terminate = true").notes.join()).toContain("no effect: leave_on_terminate");
+    expect(plan(SERVER, "leave_on_terminate = true").warnings.join()).toContain("no effect: leave_on_terminate");
   });
 
   test("without server = true the agent is a client, which needs servers", () => {
@@ -92,7 +92,7 @@ describe("roles and defaults of Consul", () => {
     for (const port of [0, -1]) expect(() => at(`ports { http = ${port} }`)).toThrow("ports.http cannot be off");
     // Consul starts too in this case, and its port accepts no connections.
     expect(at("ports { https = 8501 }")).toEqual(at());
-    expect(plan("-dev", "ports { https = 8501 }").notes).toEqual([
+    expect(plan("-dev", "ports { https = 8501 }").warnings).toEqual([
       "-hcl line 1: ports.https is off, as HTTPS needs cert_file and key_file",
     ]);
   });
@@ -112,8 +112,8 @@ describe("roles and defaults of Consul", () => {
     const dns = (text) => plan("-dev", text).config.dns;
     expect(dns('alt_domain = "corp"').domain).toBe("corp");
     expect(dns('domain = "consul." alt_domain = "corp"').domain).toBe("corp");
-    expect(plan("-dev", 'domain = "a" alt_domain = "b"').notes).toEqual([
-      "-hcl line 1: alt_domain has no effect: DNS answers for a and consul",
+    expect(plan("-dev", 'domain = "a" alt_domain = "b"').warnings).toEqual([
+      "-hcl line 1: alt_domain has no effect: DNS serves a and consul",
     ]);
     expect(dns("dns_config { allow_stale = false }").staleMsMax).toBe(0);
     expect(plan("-dev", 'datacenter = "DC1"').config.datacenter).toBe("dc1");
@@ -220,7 +220,7 @@ describe("TLS", () => {
     expect(() => tls('tls { defaults { ca_file = "/no" verify_incoming = true } }')).toThrow(
       "-hcl line 1: tls.defaults.ca_file /no does not exist",
     );
-    expect(() => tls('ca_path = "/etc/ca" verify_outgoing = true')).toThrow("ca_path is a folder");
+    expect(() => tls('ca_path = "/etc/ca" verify_outgoing = true')).toThrow("ca_path is a directory");
   });
 
   test("HTTPS and plain HTTP have addresses of their own", () => {

@@ -1,19 +1,24 @@
-import type { Config } from "../../../config/index.ts";
-import type { Words } from "../words.ts";
 import {
   clientProblem,
+  findConfigFiles,
+  ignoredSettings,
   isServerIn,
   loadSettings,
-  notesOf,
+  parseConfig,
+  readHclFile,
+  registrationsOf,
+  rejectUnenforceable,
+  scriptProblem,
+  Settings,
+  SettingsError,
+  warningsOf,
   type PeerAddresses,
   type Registration,
   type RegistrationProblem,
-  registrationsOf,
-  scriptProblem,
-  type Settings,
-  SettingsError,
 } from "../../../config/consul/index.ts";
-import { readSettings } from "./read.ts";
+import type { Config } from "../../../config/index.ts";
+import type { Args } from "../args.ts";
+import { addFlags } from "./flags.ts";
 import { watchesOf, type FileWatch } from "./watch-definitions.ts";
 
 /** An agent's complete configuration, from files and flags. */
@@ -25,7 +30,7 @@ export interface Plan {
   readonly registrations: readonly Registration[];
   readonly watches: readonly FileWatch[];
   /** Warnings for the user. */
-  readonly notes: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 export interface PlanOptions {
@@ -38,9 +43,9 @@ export interface PlanOptions {
  * Reads files and flags, for startup, reload and `consul validate`. @throws SettingsError with the file, line and
  * setting of a mistake
  */
-export function planOf(words: Words, { problemOf, isPart = false }: PlanOptions): Plan {
-  const isDev = words.has("dev");
-  const { settings, notes } = readSettings(words);
+export function planOf(args: Args, { problemOf, isPart = false }: PlanOptions): Plan {
+  const isDev = args.has("dev");
+  const { settings, warnings } = readConfiguration(args);
   const registrations = registrationsOf(settings, problemOf);
   const watches = watchesOf(settings);
   const client = clientProblem(settings, isDev);
@@ -48,6 +53,31 @@ export function planOf(words: Words, { problemOf, isPart = false }: PlanOptions)
   const [first] = lacks;
   if (first !== undefined && (!isPart || settings.has("server"))) throw new SettingsError(first);
   const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev) });
-  const more = notesOf(settings, loaded.config, registrations);
-  return { settings, ...loaded, registrations, watches, notes: [...notes, ...lacks, ...more] };
+  const more = warningsOf(settings, loaded.config, registrations);
+  return { settings, ...loaded, registrations, watches, warnings: [...warnings, ...lacks, ...more] };
+}
+
+export interface Configuration {
+  readonly settings: Settings;
+  /** Warnings for the user. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Reads the files and flags of an agent. @throws SettingsError for an unknown setting, or a security setting that
+ * Konsul cannot enforce
+ */
+export function readConfiguration(args: Args): Configuration {
+  const settings = new Settings();
+  const { files, skipped } = findConfigFiles(args.all("config-file"), args.one("config-format") !== undefined);
+  for (const file of files) settings.addFile(file, readHclFile(file));
+  addFlags(settings, args);
+  for (const text of args.all("hcl")) settings.addFile("-hcl", parseConfig("-hcl", text));
+  rejectUnenforceable(settings);
+  const ignored = ignoredSettings(settings.names);
+  const warnings = [
+    skipped.length === 0 ? "" : `Not read, as their names do not end in .hcl or .json: ${skipped.join(", ")}`,
+    ignored.length === 0 ? "" : `These settings of Consul have no effect in Konsul: ${ignored.join(", ")}`,
+  ];
+  return { settings, warnings: warnings.filter((note) => note !== "") };
 }

@@ -1,33 +1,33 @@
 import { isPlainObject, parseDuration, type Plain, type PlainObject } from "../../../base/index.ts";
 import { CommandFailed, UsageError } from "../../index.ts";
-import { kindsOf } from "../declaration.ts";
-import { byShell } from "../shell.ts";
-import { WATCH_FLAGS, watchOf, type Watch } from "../watched.ts";
-import { readWords } from "../words.ts";
-import { type Definition, type ObjectShape, type Settings, shaped } from "../../../config/consul/index.ts";
+import { flagKindsOf } from "../declaration.ts";
+import { shellArgv } from "../shell.ts";
+import { WATCH_FLAGS, watchOf, type Watch } from "../watch-types.ts";
+import { parseArgs } from "../args.ts";
+import { type Definition, type ObjectShape, type Settings, applyShape } from "../../../config/consul/index.ts";
 
 const SHAPE = {
-  type: "text",
-  key: "text",
-  prefix: "text",
-  service: "text",
-  tag: "texts",
-  passingonly: "truth",
-  state: "text",
-  name: "text",
-  filter: "text",
-  datacenter: "text",
-  stale: "truth",
-  token: "text",
-  handler_type: "text",
-  handler: "text",
-  args: "texts",
+  type: "string",
+  key: "string",
+  prefix: "string",
+  service: "string",
+  tag: "strings",
+  passingonly: "boolean",
+  state: "string",
+  name: "string",
+  filter: "string",
+  datacenter: "string",
+  stale: "boolean",
+  token: "string",
+  handler_type: "string",
+  handler: "string",
+  args: "strings",
   http_handler_config: {
-    path: "text",
-    method: "text",
-    timeout: "text",
+    path: "string",
+    method: "string",
+    timeout: "string",
     header: "any",
-    tls_skip_verify: "truth",
+    tls_skip_verify: "boolean",
   },
 } as const satisfies ObjectShape;
 
@@ -71,8 +71,8 @@ export function watchesOf(settings: Settings): readonly FileWatch[] {
 
 /** @throws SyntaxError, UsageError */
 function fileWatch({ body }: Definition, at: string): FileWatch {
-  const read = shaped(body, SHAPE);
-  const watch = watchOf(readWords(argvOf(read), kindsOf(WATCH_FLAGS)));
+  const read = applyShape(body, SHAPE);
+  const watch = watchOf(parseArgs(argvOf(read), flagKindsOf(WATCH_FLAGS)));
   const datacenter = textOf(read, "datacenter");
   return {
     watch,
@@ -101,7 +101,7 @@ function handlerOf(read: PlainObject): Handler {
   if (kind !== "script") throw new UsageError(`handler type '${kind}' not recognized: script or http`);
   if ((script === undefined) === (args.length === 0))
     throw new UsageError("needs either args (a command and its arguments) or handler (a shell command line)");
-  return { kind, line: script === undefined ? args : byShell(script) };
+  return { kind, line: script === undefined ? args : shellArgv(script) };
 }
 
 function httpHandler(given: Plain | undefined): HttpHandler {

@@ -1,4 +1,4 @@
-import { fillIn, ownAddresses } from "../../../config/consul/index.ts";
+import { expandAddressTemplate, interfaceAddresses } from "../../../config/consul/index.ts";
 import { anything, variadic, nullary, unary, aText, binary, type Functions } from "../signature.ts";
 import { fromBytes } from "../text.ts";
 
@@ -16,7 +16,7 @@ export const ENVIRONMENT: Functions = {
     return state === undefined ? "" : fromBytes(state.bytes);
   }),
   /** An address of this machine, such as `GetPrivateIP`. */
-  sockaddr: unary(aText, (wanted) => fillIn(`{{ ${wanted} }}`, ownAddresses())),
+  sockaddr: unary(aText, (wanted) => expandAddressTemplate(`{{ ${wanted} }}`, interfaceAddresses())),
   executeTemplate: variadic(anything, { least: 1, most: 2 }, ([name, dot], { execute }) => execute(aText(name), dot)),
   scratch: nullary(({ scratch }) => scratch),
 };

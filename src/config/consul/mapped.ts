@@ -2,7 +2,7 @@
  * The Consul settings that have an effect, and what they map to: a Konsul setting, or a description of what `consul
  * agent` does with them. `NAME.*` is a map with user-defined keys.
  */
-export const KEPT: Readonly<Record<string, string>> = {
+export const MAPPED: Readonly<Record<string, string>> = {
   "acl.default_policy": "acl.default_policy",
   "acl.enabled": "acl.enabled",
   "acl.tokens.config_file_service_registration": "the token of services in files",

@@ -82,6 +82,6 @@ const BY_GROUP: Readonly<Record<string, string>> = {
   xds: "update_max_per_second",
 };
 
-export const IDLE: readonly string[] = Object.entries(BY_GROUP).flatMap(([group, names]) =>
+export const IGNORED: readonly string[] = Object.entries(BY_GROUP).flatMap(([group, names]) =>
   names.split(/\s+/).map((name) => (group === "" ? name : `${group}.${name}`)),
 );

@@ -1,10 +1,10 @@
 import { lookup } from "node:dns/promises";
 import { hostname, networkInterfaces } from "node:os";
 import { CommandFailed, type ConsulClient } from "../index.ts";
-import type { Words } from "./words.ts";
+import type { Args } from "./args.ts";
 
 /** The agent that a command will stop, reload or put into maintenance. */
-export interface OwnAgent {
+export interface LocalAgent {
   readonly node: string;
   /** Whether a service with this address runs on the agent's machine. */
   readonly has: (address: string) => Promise<boolean>;
@@ -19,13 +19,13 @@ interface Self {
  * The agent on this machine, or the one that `-http-addr` names. CONSUL_HTTP_ADDR often names a server that many
  * machines share, where a command meant for "this agent" would affect them all. @throws CommandFailed
  */
-export async function ownAgent(words: Words, client: ConsulClient, deed: string): Promise<OwnAgent> {
+export async function localAgent(args: Args, client: ConsulClient, command: string): Promise<LocalAgent> {
   const { Config, Member } = await client.json<Self>("agent/self");
   const node = Config.NodeName;
   const isHere = await isOfThisMachine(hostOf(client.base));
-  if (!isHere && words.one("http-addr") === undefined)
+  if (!isHere && args.one("http-addr") === undefined)
     throw new CommandFailed(
-      `${deed} would mean ${node} at ${client.base}, which is not on this machine: if you mean it, name it with -http-addr`,
+      `${command} would mean ${node} at ${client.base}, which is not on this machine: if you mean it, name it with -http-addr`,
     );
   const has = async (address: string): Promise<boolean> =>
     address === "" || address === Member?.Addr || (isHere && (await isOfThisMachine(address)));

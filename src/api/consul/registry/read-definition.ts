@@ -5,7 +5,7 @@ import { readAgentCheck } from "./read-check.ts";
 import { readServices } from "./read-service.ts";
 
 /** The commands that register an agent service or check definition on this node, or the reason why it is invalid. */
-export function readDeclaration(
+export function readDefinition(
   kind: "service" | "check",
   definition: object,
   node: string,
@@ -29,6 +29,6 @@ export function readDeclaration(
 
 /** Why this service or check definition is invalid on any agent; undefined: it depends on the agent's configuration. */
 export function registrationProblem(kind: "service" | "check", definition: object): string | undefined {
-  const read = readDeclaration(kind, definition, "");
+  const read = readDefinition(kind, definition, "");
   return typeof read === "string" ? read : undefined;
 }

@@ -4,7 +4,7 @@ import { networkInterfaces } from "node:os";
 import { parseNetwork } from "../index.ts";
 
 /** An address of this machine. */
-export interface OwnAddress {
+export interface InterfaceAddress {
   /** That of its interface. */
   readonly name: string;
   readonly address: string;
@@ -15,7 +15,7 @@ export interface OwnAddress {
 }
 
 /** The addresses of this machine, interface by interface. */
-export function ownAddresses(): readonly OwnAddress[] {
+export function interfaceAddresses(): readonly InterfaceAddress[] {
   const main = defaultInterface();
   return Object.entries(networkInterfaces()).flatMap(([name, found]) =>
     (found ?? []).map(({ address, cidr }) => ({
@@ -37,7 +37,7 @@ function defaultInterface(): string | undefined {
   }
 }
 
-type Test = (one: OwnAddress) => boolean;
+type Test = (one: InterfaceAddress) => boolean;
 
 /** @throws SyntaxError if one is no network */
 export function isWithin(networks: readonly string[]): Test {

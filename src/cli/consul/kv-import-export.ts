@@ -1,32 +1,32 @@
 import { jsonObjects, keyPath, readEntry, withErrorContext, type ConsulClient, type Entry } from "../index.ts";
-import { asking } from "./asking.ts";
-import { text, type Command } from "./declaration.ts";
-import { givenText } from "./given.ts";
-import { keyNamed, newKeyNamed } from "./key.ts";
+import { apiCommand } from "./api-command.ts";
+import { string, type Command } from "./declaration.ts";
+import { argumentText } from "./argument-data.ts";
+import { normalizeKey, validateNewKey } from "./key.ts";
 import { pairsAt } from "./kv.ts";
 import { out } from "./output.ts";
-import type { Words } from "./words.ts";
+import type { Args } from "./args.ts";
 
 export const KV_FILE_COMMANDS: readonly Command[] = [
-  asking({
+  apiCommand({
     name: "kv export",
     summary: "Prints the keys below a prefix as JSON, for kv import",
-    takes: "[KEY_OR_PREFIX]",
-    flags: { prefix: text("the same as the argument") },
+    usage: "[KEY_OR_PREFIX]",
+    flags: { prefix: string("the same as the argument") },
     run: exportKeys,
   }),
-  asking({
+  apiCommand({
     name: "kv import",
     summary: "Writes the keys of an export; DATA may be @FILE, or - for standard input",
-    takes: "[DATA]",
-    flags: { prefix: text("prepended to each key") },
+    usage: "[DATA]",
+    flags: { prefix: string("prepended to each key") },
     run: importKeys,
   }),
 ];
 
-async function exportKeys(client: ConsulClient, words: Words): Promise<void> {
-  const prefix = words.positions[0] ?? words.one("prefix") ?? "";
-  const pairs = await pairsAt(client, keyNamed(prefix), true);
+async function exportKeys(client: ConsulClient, args: Args): Promise<void> {
+  const prefix = args.positionals[0] ?? args.one("prefix") ?? "";
+  const pairs = await pairsAt(client, normalizeKey(prefix), true);
   const rows = pairs.map(
     ({ Key, Flags, Value }) =>
       `\t{\n\t\t"key": ${JSON.stringify(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": ${JSON.stringify(Value ?? "")}\n\t}`,
@@ -41,20 +41,20 @@ async function exportKeys(client: ConsulClient, words: Words): Promise<void> {
 async function exportedIn(data: string): Promise<readonly Entry[]> {
   const file = data === "-" ? "standard input" : data.startsWith("@") ? data.slice(1) : "the data";
   const entries: Entry[] = [];
-  for await (const object of jsonObjects(new Blob([givenText(data)]).stream(), file))
+  for await (const object of jsonObjects(new Blob([argumentText(data)]).stream(), file))
     entries.push(readEntry(object, { file, isConsul: true }));
   return entries;
 }
 
-async function importKeys(client: ConsulClient, words: Words): Promise<void> {
-  const prefix = words.one("prefix") ?? "";
-  const entries = (await exportedIn(words.positions[0] ?? "-")).map((entry) => ({
+async function importKeys(client: ConsulClient, args: Args): Promise<void> {
+  const prefix = args.one("prefix") ?? "";
+  const entries = (await exportedIn(args.positionals[0] ?? "-")).map((entry) => ({
     ...entry,
-    key: newKeyNamed(joined(prefix, entry.key)),
+    key: validateNewKey(joined(prefix, entry.key)),
   }));
   for (const { key, flags, value_base64: value = "" } of entries) {
-    const asked = { body: new Blob([Buffer.from(value, "base64")]), query: { flags } };
-    await withErrorContext(`Error! Failed writing data for key ${key}`, client.done(keyPath(key), asked));
+    const request = { body: new Blob([Buffer.from(value, "base64")]), query: { flags } };
+    await withErrorContext(`Error! Failed writing data for key ${key}`, client.done(keyPath(key), request));
     out(`Imported: ${key}`);
   }
 }

@@ -1,25 +1,30 @@
 import type { ConsulPermission } from "../../../acl/index.ts";
+import { Caller, isDenial, type CallerContext } from "../../../app/index.ts";
 import type { NodeInput, RegistryQueries, RegistryRegister } from "../../../fsm/index.ts";
-import { checkRight } from "./visible.ts";
+import { Access } from "../access.ts";
+import { checkPermission } from "./access-filters.ts";
 
 /** The permissions that a registration needs. As in Consul, an unchanged node needs none. */
-export function rightsToRegister(registry: RegistryQueries, command: RegistryRegister): readonly ConsulPermission[] {
+export function permissionsToRegister(
+  registry: RegistryQueries,
+  command: RegistryRegister,
+): readonly ConsulPermission[] {
   const { node, skipNodeUpdate } = command;
   return [
-    ...(isNodeKept(registry, node, skipNodeUpdate) ? [] : [checkRight({ node: node.name, service: "" }, "write")]),
-    ...rightsOnRows(registry, command),
+    ...(isNodeKept(registry, node, skipNodeUpdate) ? [] : [checkPermission({ node: node.name, service: "" }, "write")]),
+    ...permissionsForRows(registry, command),
   ];
 }
 
 /** The same without the node, which an agent's own registrations never change. */
-export function rightsOnRows(
+export function permissionsForRows(
   registry: RegistryQueries,
   { node, service, checks }: RegistryRegister,
 ): readonly ConsulPermission[] {
   return [
-    ...(service === undefined ? [] : rightsOnService(registry, node.name, service)),
+    ...(service === undefined ? [] : permissionsForService(registry, node.name, service)),
     ...checks.flatMap((check) =>
-      rightsOnCheck(registry, node.name, {
+      permissionsForCheck(registry, node.name, {
         ...check,
         serviceName: check.serviceId === service?.id ? service.service : "",
       }),
@@ -28,7 +33,7 @@ export function rightsOnRows(
 }
 
 /** Registering a service also needs permission for the service that currently has its ID. */
-export function rightsOnService(
+export function permissionsForService(
   registry: RegistryQueries,
   node: string,
   { id, service }: { readonly id: string; readonly service: string },
@@ -47,14 +52,16 @@ export function rightsOnService(
  * Registering a check also needs permission for the current owner of its ID. `serviceName` is used if the service is
  * new.
  */
-export function rightsOnCheck(
+export function permissionsForCheck(
   registry: RegistryQueries,
   node: string,
   { id, serviceId, serviceName }: { readonly id: string; readonly serviceId: string; readonly serviceName: string },
 ): readonly ConsulPermission[] {
   const owner = registry.instanceOn(node, serviceId)?.instance.service ?? (serviceName || serviceId);
   const known = registry.checkOn(node, id);
-  return [{ node, service: owner }, ...(known === undefined ? [] : [known])].map((one) => checkRight(one, "write"));
+  return [{ node, service: owner }, ...(known === undefined ? [] : [known])].map((one) =>
+    checkPermission(one, "write"),
+  );
 }
 
 function isNodeKept(registry: RegistryQueries, node: NodeInput, skipNodeUpdate: boolean): boolean {
@@ -65,4 +72,24 @@ function isNodeKept(registry: RegistryQueries, node: NodeInput, skipNodeUpdate: 
 
 function partsOf({ id, address, taggedAddresses, meta }: Omit<NodeInput, "kind">): string {
   return JSON.stringify([id, address, taggedAddresses, meta]);
+}
+
+/** Why this token may not register these services and checks; undefined: it may. */
+export async function registrationDenial(
+  context: CallerContext,
+  secret: string,
+  command: RegistryRegister,
+): Promise<string | undefined> {
+  const caller = new Caller(context, secret === "" ? undefined : secret);
+  const access = new Access(context, caller);
+  const permissions = permissionsForRows(context.replica.fsm.registry, command);
+  try {
+    await caller.whenKnown(() => {
+      for (const permission of permissions) access.authorize(permission);
+    });
+    return undefined;
+  } catch (cause) {
+    if (isDenial(cause) && cause instanceof Error) return cause.message;
+    throw cause;
+  }
 }

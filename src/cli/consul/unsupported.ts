@@ -4,7 +4,7 @@ const NO_LOGIN = "Konsul has no auth methods: create a token with consul acl tok
 const NO_PEERS = "Konsul does not connect clusters with each other";
 
 /** Consul commands that Konsul lacks, and their alternatives. */
-export const ABSENT: Readonly<Record<string, string>> = {
+export const UNSUPPORTED: Readonly<Record<string, string>> = {
   "acl auth-method": NO_LOGIN,
   "acl binding-rule": NO_LOGIN,
   "acl role": "Konsul has no roles: name the policies in consul acl token create -policy-name=NAME",
@@ -37,7 +37,7 @@ export const ABSENT: Readonly<Record<string, string>> = {
 };
 
 /** Commands that users try, but that Consul does not have either. */
-const SOUGHT: typeof ABSENT = {
+const COMMON_MISTAKES: typeof UNSUPPORTED = {
   "catalog service": "Show the instances of a service with konsul service get NAME",
   "kv list": "List keys with consul kv get -keys PREFIX",
   "kv set": "Write a key with consul kv put KEY VALUE",
@@ -46,7 +46,7 @@ const SOUGHT: typeof ABSENT = {
   status: "See consul members, or konsul cluster status",
 };
 
-interface Absence {
+interface Unsupported {
   readonly name: string;
   readonly why: string;
   /** Consul does not know the command either. */
@@ -54,10 +54,10 @@ interface Absence {
 }
 
 /** The unsupported command that the arguments begin with, and the explanation; undefined: none matches. */
-export function absence(words: readonly string[]): Absence | undefined {
-  const names = [3, 2, 1].map((length) => words.slice(0, length).join(" "));
-  const all = { ...ABSENT, ...SOUGHT };
+export function unsupportedCommand(args: readonly string[]): Unsupported | undefined {
+  const names = [3, 2, 1].map((length) => args.slice(0, length).join(" "));
+  const all = { ...UNSUPPORTED, ...COMMON_MISTAKES };
   const name = names.find((one) => Object.hasOwn(all, one));
   if (name === undefined) return undefined;
-  return { name, why: all[name] ?? "", isUnknown: !name.includes(" ") && Object.hasOwn(SOUGHT, name) };
+  return { name, why: all[name] ?? "", isUnknown: !name.includes(" ") && Object.hasOwn(COMMON_MISTAKES, name) };
 }

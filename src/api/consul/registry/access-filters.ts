@@ -1,35 +1,35 @@
 import type { ConsulPermission } from "../../../acl/index.ts";
 import type { CheckRow, LocatedInstance } from "../../../fsm/index.ts";
-import type { Sees } from "../lists.ts";
+import type { Allows } from "../lists.ts";
 import type { Call } from "../route.ts";
 
 /** Whether an instance matches the `tag` and `node-meta` parameters, which may both be repeated. */
-export function asksFor(call: Call): (placed: LocatedInstance) => boolean {
+export function instanceMatcher(call: Call): (placed: LocatedInstance) => boolean {
   const tags = call.query.all("tag").filter((tag) => tag !== "");
-  const hasMeta = withNodeMeta(call);
+  const hasMeta = nodeMetaMatcher(call);
   // There are no other clusters to import services from.
   const isElsewhere = call.query.text("peer") !== undefined;
   return ({ instance, node }) => !isElsewhere && tags.every((tag) => instance.tags.includes(tag)) && hasMeta(node.meta);
 }
 
 /** Reading an instance needs permission for both its service and its node. */
-export function seesInstance(sees: Sees, { instance, node }: LocatedInstance): boolean {
+export function allowsInstance(allows: Allows, { instance, node }: LocatedInstance): boolean {
   return (
-    sees({ resource: "service", level: "read", name: instance.service }) &&
-    sees({ resource: "node", level: "read", name: node.name })
+    allows({ resource: "service", level: "read", name: instance.service }) &&
+    allows({ resource: "node", level: "read", name: node.name })
   );
 }
 
 /** The permission for a check: that of its service, or of its node if it has none. */
-export function checkRight(
+export function checkPermission(
   { service, node }: Pick<CheckRow, "service" | "node">,
   level: ConsulPermission["level"],
 ): ConsulPermission {
-  return service === "" ? { resource: "node", level, name: node } : serviceRight({ service }, level);
+  return service === "" ? { resource: "node", level, name: node } : servicePermission({ service }, level);
 }
 
 /** The permission for the service of an instance or check that a request names by ID. */
-export function serviceRight(
+export function servicePermission(
   { service }: { readonly service: string },
   level: ConsulPermission["level"],
 ): ConsulPermission {
@@ -37,7 +37,7 @@ export function serviceRight(
 }
 
 /** Whether a node has all of the `node-meta` pairs. */
-export function withNodeMeta({ query }: Call): (meta: readonly (readonly [string, string])[]) => boolean {
+export function nodeMetaMatcher({ query }: Call): (meta: readonly (readonly [string, string])[]) => boolean {
   const pairs = query.all("node-meta").map((text) => {
     const at = text.indexOf(":");
     return at === -1 ? ([text, ""] as const) : ([text.slice(0, at), text.slice(at + 1)] as const);

@@ -8,10 +8,10 @@ const EVERYWHERE: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** This agent's own HTTP API, used to register the services and run the watches of its configuration files. */
-export class OwnApi {
+export class LocalApi {
   readonly url: string;
   /** The initial management token; empty: none. */
-  readonly firstToken: string;
+  readonly bootstrapToken: string;
   readonly tls: Bun.TLSOptions;
 
   constructor({ hosts, port, tls, acl }: Config) {
@@ -19,7 +19,7 @@ export class OwnApi {
     const host = EVERYWHERE.get(first) ?? first;
     bypassProxyForLoopback([host]);
     this.url = `${tls.isEnabled ? "https" : "http"}://${bracketed(host)}:${port}`;
-    this.firstToken = acl.initialManagementToken;
+    this.bootstrapToken = acl.initialManagementToken;
     const { certFile, keyFile } = tls;
     const own = tls.areClientsChecked ? { cert: Bun.file(certFile), key: Bun.file(keyFile) } : {};
     this.tls = { rejectUnauthorized: false, ...own };

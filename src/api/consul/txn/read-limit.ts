@@ -5,7 +5,7 @@ import { ConsulError } from "../consul-error.ts";
 const FOUND_BYTES_MAX = 64 * 1024 * 1024;
 
 /** @throws ConsulError */
-export function refuseLargeRead(kv: KvQueries, operations: readonly TxnOperation[]): void {
+export function rejectLargeRead(kv: KvQueries, operations: readonly TxnOperation[]): void {
   let [size, rows] = [0, 0];
   for (const operation of operations) {
     if (!isOnKey(operation) || !operation.verb.startsWith("get")) continue;

@@ -5,13 +5,13 @@ import { readBytes, readOrFail, readText, valueOrFail } from "../index.ts";
 // Consul's commands take `@FILE`, `-` for standard input, or the data itself.
 
 /** @throws CommandFailed */
-export function givenBytes(given: string): Uint8Array {
+export function argumentBytes(given: string): Uint8Array {
   if (given === "-") return readBytes(given);
   return given.startsWith("@") ? bytesIn(given.slice(1)) : Buffer.from(given);
 }
 
 /** The text, in any supported encoding. @throws CommandFailed */
-export function givenText(given: string): string {
+export function argumentText(given: string): string {
   if (given === "-") return readText(given);
   return given.startsWith("@") ? textIn(given.slice(1)) : given;
 }

@@ -3,7 +3,7 @@ import { CommandFailed, Unreachable } from "../errors.ts";
 import type { CopyRecord } from "./copy-record.ts";
 
 /** The destination, and the state of one run. */
-export interface Copying {
+export interface Run {
   readonly to: ConsulClient;
   readonly record: CopyRecord;
   /** The progress line. */
@@ -15,24 +15,24 @@ export interface Copying {
 }
 
 /** A migration from Consul. */
-export interface Move extends Copying {
+export interface Migration extends Run {
   readonly from: ConsulClient;
 }
 
 /** Copies one item. A rejection is recorded, and the run continues. @throws Unreachable */
-export async function attempt(move: Copying, what: string, copy: () => Promise<unknown>): Promise<boolean> {
+export async function attempt(migration: Run, what: string, copy: () => Promise<unknown>): Promise<boolean> {
   try {
     await copy();
     return true;
   } catch (cause) {
     if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
-    move.failures.push(`${what} was not copied: ${cause.message}`);
+    migration.failures.push(`${what} was not copied: ${cause.message}`);
     return false;
   }
 }
 
 /** Records a difference that several items share, with the first few names. */
-export function noteAll({ differences }: Copying, names: readonly string[], sentence: string): void {
+export function noteAll({ differences }: Run, names: readonly string[], sentence: string): void {
   if (names.length === 0) return;
   const some = names
     .toSorted()

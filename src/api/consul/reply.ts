@@ -1,7 +1,7 @@
 import type { LogIndex } from "../../base/index.ts";
 
 /** What a handler returns. `respond` turns it into a response with the common headers. */
-export interface Answer {
+export interface Reply {
   /** Default: 200. */
   readonly status?: number;
   readonly body:
@@ -9,20 +9,20 @@ export interface Answer {
     | { readonly text: string }
     | { readonly bytes: Uint8Array | ReadableStream<Uint8Array>; readonly type: string };
   /** Missing if the response does not come from replicated state. */
-  readonly state?: SeenState;
+  readonly state?: QueryMeta;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** The source of the `X-Consul-Index` and consistency headers. */
-export interface SeenState {
+export interface QueryMeta {
   /** At least 1: a client that gets 0 polls in a busy loop. Missing: the read does not support blocking queries. */
   readonly index?: LogIndex | bigint;
   readonly consistency: "leader" | "consistent" | "stale";
 }
 
-export function json(value: unknown, more: Omit<Answer, "body"> = {}): Answer {
+export function json(value: unknown, more: Omit<Reply, "body"> = {}): Reply {
   return { ...more, body: { json: value } };
 }
 
 /** An empty 200 response. */
-export const EMPTY: Answer = { body: { text: "" } };
+export const EMPTY: Reply = { body: { text: "" } };

@@ -1,6 +1,6 @@
 import { ApiError, type ErrorCode, type Failure } from "../../app/index.ts";
 import type { Refused } from "../http/index.ts";
-import { json } from "./answer.ts";
+import { json } from "./reply.ts";
 import { ConsulError, serverError } from "./consul-error.ts";
 import { respond } from "./respond.ts";
 
@@ -11,23 +11,23 @@ const WITHOUT_SERVERS = new Map<string, unknown>([
 ]);
 
 /** Renders a failure as plain text, as Consul does. */
-export function refuse(failure: Failure, refused: Refused): Response {
+export function errorResponse(failure: Failure, refused: Refused): Response {
   const isShared = failure instanceof ApiError;
   const empty = isShared && failure.code === "no_leader" ? WITHOUT_SERVERS.get(refused.pathname) : undefined;
   if (empty !== undefined) return respond(json(empty), refused);
-  const { status, message, headers } = isShared ? inConsulsWords(failure, refused) : failure;
+  const { status, message, headers } = isShared ? toConsulError(failure, refused) : failure;
   return respond({ status, body: { text: message }, headers }, refused);
 }
 
 /** Codes without a mapping keep the native API's message. */
-function inConsulsWords(error: ApiError, refused: Refused): ConsulError {
+function toConsulError(error: ApiError, refused: Refused): ConsulError {
   const { code, message, status, headers } = error;
   // Consul never returns a status above 500.
-  return WORDS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
+  return CONSUL_ERRORS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
 }
 
 /** Consul's equivalents of the errors that all APIs share. Clients match these messages or their prefix. */
-const WORDS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => ConsulError>> = {
+const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => ConsulError>> = {
   no_leader: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
   stale: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
   // Consul's clients do not follow redirects.

@@ -1,6 +1,6 @@
 import { Unreachable } from "../errors.ts";
 import type { Identity, OwnRow } from "./copy-record.ts";
-import { attempt, type Move } from "./move.ts";
+import { attempt, type Migration } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
 interface Policy {
@@ -37,8 +37,10 @@ const BUILT_IN = "00000000-0000-0000-0000-";
 const OFF = 401;
 
 /** Copies policies and tokens, if both clusters have ACLs enabled. */
-export async function copyAccess(move: Move): Promise<{ readonly policies: number; readonly tokens: number }> {
-  const { from, to, differences } = move;
+export async function copyAccess(
+  migration: Migration,
+): Promise<{ readonly policies: number; readonly tokens: number }> {
+  const { from, to, differences } = migration;
   const theirs = await from.request("acl/policies", { expected: [OFF] });
   if (theirs.status === OFF) return { policies: 0, tokens: 0 };
   const own = await to.request("acl/policies", { expected: [OFF] });
@@ -47,17 +49,19 @@ export async function copyAccess(move: Move): Promise<{ readonly policies: numbe
     return { policies: 0, tokens: 0 };
   }
   // All is decided before the first write, which raises the index of ACLs.
-  const { writes: policies, deleted } = await planPolicies(move);
-  const tokens = await planTokens(move, deleted);
-  return { policies: await writeAll(move, policies), tokens: await writeAll(move, tokens) };
+  const { writes: policies, deleted } = await planPolicies(migration);
+  const tokens = await planTokens(migration, deleted);
+  return { policies: await writeAll(migration, policies), tokens: await writeAll(migration, tokens) };
 }
 
 /** `deleted`: names of the policies that Konsul will not have. */
-async function planPolicies(move: Move): Promise<{ readonly writes: Write[]; readonly deleted: Set<string> }> {
-  const { from, to } = move;
+async function planPolicies(
+  migration: Migration,
+): Promise<{ readonly writes: Write[]; readonly deleted: Set<string> }> {
+  const { from, to } = migration;
   const known = new Map((await to.json<readonly Policy[]>("acl/policies")).map((policy) => [policy.Name, policy]));
   const all = (await from.json<readonly Policy[]>("acl/policies")).filter(({ ID }) => !ID.startsWith(BUILT_IN));
-  const skipped = new Skipped(move, "policies");
+  const skipped = new Skipped(migration, "policies");
   const [writes, deleted]: [Write[], Set<string>] = [[], new Set()];
   for (const { ID } of all) {
     const { Name, Description, Rules } = await from.json<Policy>(`acl/policy/${ID}`);
@@ -74,10 +78,10 @@ async function planPolicies(move: Move): Promise<{ readonly writes: Write[]; rea
   return { writes, deleted };
 }
 
-async function planTokens(move: Move, deletedPolicies: ReadonlySet<string>): Promise<Write[]> {
-  const { from, to, differences } = move;
+async function planTokens(migration: Migration, deletedPolicies: ReadonlySet<string>): Promise<Write[]> {
+  const { from, to, differences } = migration;
   const known = new Map((await to.json<readonly Token[]>("acl/tokens")).map((token) => [token.AccessorID, token]));
-  const skipped = new Skipped(move, "tokens");
+  const skipped = new Skipped(migration, "tokens");
   const writes: Write[] = [];
   let [withoutSecret, withRoles] = [0, 0];
   for (const { AccessorID } of await from.json<readonly Token[]>("acl/tokens")) {
@@ -101,22 +105,24 @@ async function planTokens(move: Move, deletedPolicies: ReadonlySet<string>): Pro
   if (withoutSecret > 0)
     differences.push(`${withoutSecret} tokens were not copied: --from-token needs acl:write to read their secrets`);
   if (withRoles > 0)
-    differences.push(`${withRoles} tokens have roles, which Konsul does not support: attach the policies of those roles to them`);
+    differences.push(
+      `${withRoles} tokens have roles, which Konsul does not support: attach the policies of those roles to them`,
+    );
   return writes;
 }
 
-async function writeAll(move: Move, writes: readonly Write[]): Promise<number> {
+async function writeAll(migration: Migration, writes: readonly Write[]): Promise<number> {
   let copied = 0;
   for (const { identity, what, path, body } of writes) {
     const put = async (): Promise<void> => {
       const request = { method: "PUT", body: JSON.stringify(body) } as const;
-      const written = await move.to.json<OwnRow>(path, request).catch((cause: unknown) => {
-        if (cause instanceof Unreachable) move.record.noteUnknown(identity);
+      const written = await migration.to.json<OwnRow>(path, request).catch((cause: unknown) => {
+        if (cause instanceof Unreachable) migration.record.noteUnknown(identity);
         throw cause;
       });
-      move.record.noteCopied(identity, written);
+      migration.record.noteCopied(identity, written);
     };
-    if (await attempt(move, what, put)) copied += 1;
+    if (await attempt(migration, what, put)) copied += 1;
   }
   return copied;
 }

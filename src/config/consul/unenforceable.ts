@@ -1,7 +1,7 @@
 import { parseDuration, type Plain } from "../../base/index.ts";
 
 /** A security setting that Konsul cannot enforce. Ignoring it would be unsafe, so the agent does not start. */
-export interface Guard {
+export interface Restriction {
   /** Whether this value restricts nothing, or no more than Konsul does anyway. */
   readonly isMet: (value: Plain) => boolean;
   /** The alternative to suggest. */
@@ -19,15 +19,15 @@ const fromSeconds =
   (value: Plain): boolean =>
     (parseDuration(typeof value === "string" ? value : "") ?? 0) >= least * 1000;
 
-const LEFT_OUT = "remove it";
+const REMOVE = "remove it";
 const PROXY = "enforce it in a proxy in front of the API, and remove it here";
-const LIST_POLICY: Guard = {
+const LIST_POLICY: Restriction = {
   isMet: isOff,
   instead: "policies here need read for a recursive read as well: check them, and remove it",
 };
 
 /** Consul's own defaults count as no restriction. */
-export const GUARDS: Readonly<Record<string, Guard>> = {
+export const UNENFORCEABLE: Readonly<Record<string, Restriction>> = {
   "acl.enable_key_list_policy": LIST_POLICY,
   acl_enable_key_list_policy: LIST_POLICY,
   "acl.msp_disable_bootstrap": { isMet: isOff, instead: "set acl.tokens.initial_management, and remove it" },
@@ -50,7 +50,7 @@ export const GUARDS: Readonly<Record<string, Guard>> = {
     isMet: (value) => value !== "enforcing",
     instead: 'set it to "permissive", or limit the requests in a proxy',
   },
-  "limits.rpc_handshake_timeout": { isMet: fromSeconds(5), instead: LEFT_OUT },
+  "limits.rpc_handshake_timeout": { isMet: fromSeconds(5), instead: REMOVE },
   "limits.rpc_max_conns_per_client": { isMet: from(100), instead: "limit the connections in a firewall" },
   serf_lan_allowed_cidrs: {
     isMet: isEmpty,
