@@ -14,24 +14,26 @@ async function send(args: ParsedArgs, method: string, path: string, body?: unkno
 
 /** Prints only the secret to standard output, so that a script can read it. */
 function showSecret(args: ParsedArgs, body: Body): number {
-  const note = `token ${text(body["accessor_id"])}; its secret is shown only now:`;
+  const note = `token ${text(body["accessor_id"])}; its secret is shown only once:`;
   return printResult(args, body, { note, text: text(body["secret"]) });
 }
 
-/** The command chooses the secret. So it is not lost with the answer, and tells whether the token was made. */
+/**
+ * The CLI generates the secret, so it survives a lost response and can then be used to check whether the token exists.
+ */
 export async function bootstrap(args: ParsedArgs): Promise<number> {
   const secret = Buffer.from(crypto.getRandomValues(new Uint8Array(32))).toString("base64url");
   try {
-    const made = await new Client(args).request("POST", "/acl/bootstrap", { secret });
-    if (made.status < 300) return showSecret(args, { secret, ...toRecord(made.bytes) });
-    if (made.status !== 504) throw failure(made);
+    const created = await new Client(args).request("POST", "/acl/bootstrap", { secret });
+    if (created.status < 300) return showSecret(args, { secret, ...toRecord(created.bytes) });
+    if (created.status !== 504) throw failure(created);
   } catch (cause) {
     if (!(cause instanceof NoResponse) || !cause.isSent) throw cause;
   }
-  const asIt = new Client(args.with("token", secret));
-  const own = await asIt.request("GET", "/acl/tokens/self?consistent=true");
+  const withNewToken = new Client(args.with("token", secret));
+  const own = await withNewToken.request("GET", "/acl/tokens/self?consistent=true");
   if (own.status < 300) return showSecret(args, { ...toRecord(own.bytes), secret });
-  throw new CommandFailed("The agent did not say whether it made the token, and does not know it now: run this again");
+  throw new CommandFailed("The agent did not confirm the bootstrap, and does not know the token: run this again");
 }
 
 export async function tokenCreate(args: ParsedArgs): Promise<number> {
@@ -56,24 +58,25 @@ export async function tokenGet(args: ParsedArgs): Promise<number> {
   return printResult(args, body, { text: fieldTable(body) });
 }
 
-/** Updates a token. Without a description it gets these policies and no others, also none. */
+/** Updates a token. Without --description, the given policies replace the current ones, even if there are none. */
 export async function tokenUpdate(args: ParsedArgs): Promise<number> {
   const path = `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`;
   const [policies, description] = [args.flags.get("policy"), args.one("description")];
   const client = new Client(args);
   if (description !== undefined) {
-    // Only the server knows which policies the token has when this change comes. One of release 0.2.0 wants to be told.
+    // Only the server knows the token's policies when the update is applied. A 0.2.0 server requires them in the
+    // request.
     const done = await client.request("PUT", path, { policies, description });
     if (done.status < 300) return printConfirmation(args, toRecord(done.bytes));
     if (policies !== undefined || done.status !== 400) throw failure(done);
   }
   const found = await client.request("GET", `${path}?consistent`);
-  // `anonymous` is stored with its first change.
+  // `anonymous` is not stored until its first update.
   if (found.status >= 300 && found.status !== 404) throw failure(found);
-  const present = found.status === 404 ? {} : toRecord(found.bytes);
+  const current = found.status === 404 ? {} : toRecord(found.bytes);
   const body = {
-    policies: policies ?? (description === undefined ? [] : (present["policies"] ?? [])),
-    description: description ?? present["description"] ?? "",
+    policies: policies ?? (description === undefined ? [] : (current["policies"] ?? [])),
+    description: description ?? current["description"] ?? "",
   };
   return printConfirmation(args, await send(args, "PUT", path, body));
 }
@@ -89,7 +92,7 @@ export async function policySet(args: ParsedArgs): Promise<number> {
   const file = args.one("file");
   const rules = args.all("rule").map(parseRule);
   if ((file === undefined) === (rules.length === 0)) {
-    throw new UsageError("Give rules: --rule kv:prefix:web/:read,list (any number of times), or --file POLICY.json");
+    throw new UsageError("Use either --rule, such as --rule kv:prefix:web/:read,list (repeatable), or --file POLICY.json");
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
   return printConfirmation(

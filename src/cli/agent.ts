@@ -11,12 +11,12 @@ export async function agent(args: ParsedArgs): Promise<number> {
   flags.delete("config");
   const isDev = args.has("dev");
   if (isDev && flags.has("data-dir"))
-    throw new UsageError("--dev keeps nothing: leave out --data-dir, or --dev to keep the data there");
+    throw new UsageError("--dev stores nothing on disk, so it conflicts with --data-dir: remove one of the two");
   const fileName = args.one("config");
   let text = "";
   const read = (file: string): string => {
     const now = readText(file);
-    // An empty file is refused: a pipe can be read only once, and an editor may be in the middle of writing.
+    // On a reload, an empty file is rejected: a pipe can be read only once, and an editor may be in the middle of writing.
     if (now.trim() === "" && text !== "") throw new CommandFailed(`${file} is empty now`);
     text = now;
     return now;

@@ -4,7 +4,7 @@ import { readTextFile } from "../config/index.ts";
 import { CommandFailed, valueOrFail } from "./errors.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
-/** By the names that OpenSSL has for kinds of keys and for curves. */
+/** Signing algorithms by OpenSSL's name of the key type or curve. */
 const SIGNING = {
   prime256v1: ALGORITHM,
   secp384r1: { name: "ECDSA", namedCurve: "P-384", hash: "SHA-384" },
@@ -19,7 +19,7 @@ const BACKDATE_MS = 3_600_000;
 type X509 = typeof x509Library;
 
 async function library(): Promise<X509> {
-  // The library's dependency injection wants this before itself.
+  // The library's dependency injection needs this loaded first.
   await import("reflect-metadata");
   return import("@peculiar/x509");
 }
@@ -31,46 +31,46 @@ function serial(): string {
     .slice(1)}`;
 }
 
-/** A name that a certificate is for. */
+/** A subject alternative name. */
 export interface Name {
   readonly type: "dns" | "ip" | "url";
   readonly value: string;
 }
 
-interface Terms {
+interface SubjectOptions {
   readonly name: string;
   readonly days: number;
 }
 
-/** Both as PEM. */
-interface Made {
+/** Both in PEM. */
+interface KeyPair {
   readonly certificate: string;
   readonly key: string;
 }
 
-export interface CaOptions extends Terms {
+export interface CaOptions extends SubjectOptions {
   readonly names?: readonly Name[];
   /** Certificates for other names are not trusted. */
   readonly domains?: readonly string[];
 }
 
-export interface CertificateOptions extends Terms {
+export interface CertificateOptions extends SubjectOptions {
   readonly names: readonly Name[];
-  /** Files of the authority that signs. */
+  /** The files of the signing CA. */
   readonly authority: string;
   readonly authorityKey: string;
 }
 
-function readAuthority(x509: X509, file: string): x509Library.X509Certificate {
+function readCaCertificate(x509: X509, file: string): x509Library.X509Certificate {
   const pem = valueOrFail(readTextFile(file));
   let authority: x509Library.X509Certificate;
   try {
     authority = new x509.X509Certificate(pem);
   } catch {
-    throw new CommandFailed(`${file} is no certificate: name that of the authority with --ca`);
+    throw new CommandFailed(`${file} is not a certificate: pass the CA certificate with --ca`);
   }
   if (authority.notAfter.getTime() > Date.now()) return authority;
-  throw new CommandFailed(`${file} expired at ${authority.notAfter.toISOString()}: make a new authority first`);
+  throw new CommandFailed(`${file} expired at ${authority.notAfter.toISOString()}: create a new CA first`);
 }
 
 interface SigningKey {
@@ -78,8 +78,8 @@ interface SigningKey {
   readonly key: CryptoKey;
 }
 
-/** Reads a key of any common kind, in any form of PEM: other tools make authorities, too. */
-async function readAuthorityKey(file: string): Promise<SigningKey> {
+/** Reads any common key type and PEM format, because the CA may come from another tool. */
+async function readCaKey(file: string): Promise<SigningKey> {
   const pem = valueOrFail(readTextFile(file));
   try {
     const given = createPrivateKey(pem);
@@ -90,7 +90,7 @@ async function readAuthorityKey(file: string): Promise<SigningKey> {
     return { algorithm, key: await crypto.subtle.importKey("pkcs8", bytes, algorithm, false, ["sign"]) };
   } catch {
     throw new CommandFailed(
-      `${file} is no key that can sign here (RSA, ECDSA or Ed25519, without a password): name that of the authority with --ca-key`,
+      `${file} is not an unencrypted RSA, ECDSA or Ed25519 private key: pass the CA's key with --ca-key`,
     );
   }
 }
@@ -99,8 +99,8 @@ async function exportKey(x509: X509, key: CryptoKey): Promise<string> {
   return `${x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", key), "PRIVATE KEY")}\n`;
 }
 
-/** Makes a certificate authority. */
-export async function createCa({ name, days, names = [], domains = [] }: CaOptions): Promise<Made> {
+/** Creates a self-signed CA. */
+export async function createCa({ name, days, names = [], domains = [] }: CaOptions): Promise<KeyPair> {
   const x509 = await library();
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -122,10 +122,10 @@ export async function createCa({ name, days, names = [], domains = [] }: CaOptio
 }
 
 const NAME_CONSTRAINTS = "2.5.29.30";
-/** Of the parts of name constraints in DER (RFC 5280, 4.2.1.10). */
+/** DER tags of name constraints (RFC 5280, 4.2.1.10). */
 const [SEQUENCE, PERMITTED, DNS_NAME] = [0x30, 0xa0, 0x82];
 
-/** Name constraints that permit these domains, with all names in them. */
+/** Name constraints that permit these domains and their subdomains. */
 function permitted(domains: readonly string[]): ArrayBuffer {
   const trees = domains.map((domain) => der(SEQUENCE, der(DNS_NAME, Buffer.from(domain))));
   return new Uint8Array(der(SEQUENCE, der(PERMITTED, Buffer.concat(trees)))).buffer;
@@ -137,16 +137,16 @@ function der(tag: number, content: Uint8Array): Uint8Array {
   return Buffer.concat([Uint8Array.of(tag, ...size), content]);
 }
 
-/** Makes a certificate that an authority signs. @throws CommandFailed */
-export async function issueCertificate(terms: CertificateOptions): Promise<Made> {
+/** Creates a key and a certificate signed by the CA. @throws CommandFailed */
+export async function issueCertificate(options: CertificateOptions): Promise<KeyPair> {
   const x509 = await library();
-  const authority = readAuthority(x509, terms.authority);
-  const signing = await readAuthorityKey(terms.authorityKey);
+  const authority = readCaCertificate(x509, options.authority);
+  const signing = await readCaKey(options.authorityKey);
   const keys = await crypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-  const notAfter = Math.min(Date.now() + terms.days * DAY_MS, authority.notAfter.getTime());
+  const notAfter = Math.min(Date.now() + options.days * DAY_MS, authority.notAfter.getTime());
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serial(),
-    subject: [{ CN: [terms.name] }],
+    subject: [{ CN: [options.name] }],
     issuer: authority.subjectName,
     notBefore: new Date(Math.max(Date.now() - BACKDATE_MS, authority.notBefore.getTime())),
     notAfter: new Date(notAfter),
@@ -157,23 +157,20 @@ export async function issueCertificate(terms: CertificateOptions): Promise<Made>
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
-      new x509.SubjectAlternativeNameExtension([...terms.names]),
+      new x509.SubjectAlternativeNameExtension([...options.names]),
       ...authorityIdentifier(x509, authority),
     ],
   });
-  // A certificate that another key signed is trusted nowhere.
+  // With the wrong CA key, nobody would trust the certificate.
   if (!(await certificate.verify({ publicKey: authority.publicKey, signatureOnly: true }))) {
     throw new CommandFailed(
-      `${terms.authorityKey} is not the key of ${terms.authority}: name the key that was made with it`,
+      `${options.authorityKey} is not the key of ${options.authority}: pass the matching key with --ca-key`,
     );
   }
   return { certificate: `${certificate.toString("pem")}\n`, key: await exportKey(x509, keys.privateKey) };
 }
 
-/**
- * Other tools make the identifier of a key in their own way, so it is taken from the authority's certificate (RFC 5280,
- * 4.2.1.1).
- */
+/** Tools derive key identifiers differently, so it is copied from the CA certificate (RFC 5280, 4.2.1.1). */
 function authorityIdentifier(x509: X509, authority: x509Library.X509Certificate): readonly x509Library.Extension[] {
   const found = authority.getExtension(x509.SubjectKeyIdentifierExtension);
   return found === null ? [] : [new x509.AuthorityKeyIdentifierExtension(found.keyId)];

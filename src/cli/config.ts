@@ -11,7 +11,7 @@ export async function validate(args: ParsedArgs): Promise<number> {
   const mistakes = result.ok ? [] : result.error;
   printResult(args, { valid: result.ok, mistakes }, result.ok ? { text: `${name} is valid` } : {});
   if (!args.has("json")) for (const { source, message } of mistakes) say.error(`${source}: ${message}`);
-  // The file may be judged on another machine than the one that has the tokens, so this is no mistake.
+  // Only a warning, because the file may be validated on a machine that does not have the tokens.
   const tokenFile = result.ok ? result.value.raft.joinTokenFile : "";
   const tokens = tokenFile === "" ? undefined : readTokenFile(tokenFile);
   if (tokens?.ok === false) say.info(`${name}: raft.join_token_file: ${tokens.error}. The agent will need it`);

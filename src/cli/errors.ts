@@ -11,14 +11,14 @@ export class CommandFailed extends Error {
   override readonly name = "CommandFailed";
 }
 
-/** The agent did not answer. It may later. */
+/** The agent did not respond. A retry may succeed. */
 export class Unreachable extends CommandFailed {}
 
 export function unreadable(file: string, cause: unknown): CommandFailed {
   return new CommandFailed(`Cannot read ${file}: ${readErrorReason(cause)}`);
 }
 
-/** What the system gives for a file or folder. @throws CommandFailed that names it and the cause */
+/** Runs a file system read. @throws CommandFailed that names the path and the cause */
 export function readOrFail<T>(file: string, read: () => T): T {
   try {
     return read();
@@ -27,7 +27,7 @@ export function readOrFail<T>(file: string, read: () => T): T {
   }
 }
 
-/** The content that a reader of `src/config` gives. @throws CommandFailed */
+/** Unwraps the result of a file reader of `src/config`. @throws CommandFailed */
 export function valueOrFail<T>(read: Result<T, string>): T {
   if (read.ok) return read.value;
   throw new CommandFailed(read.error);

@@ -1,4 +1,4 @@
-// What the command line of Consul shares with that of Konsul.
+// What the Consul-compatible CLI shares with Konsul's own.
 export { KeptSession, type SessionCalls } from "../client/index.ts";
 export { toRecord } from "./agent-api/json-record.ts";
 export { bypassProxyForLoopback } from "./agent-api/proxy.ts";

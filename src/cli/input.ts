@@ -5,7 +5,7 @@ import { isObject, messageOf, parseHcl, plainObject } from "../base/index.ts";
 import { decodeText, readTextFile } from "../config/index.ts";
 import { CommandFailed, unreadable, valueOrFail } from "./errors.ts";
 
-// Inputs that a command line names: `-` is standard input, and `@FILE` is FILE, in every command.
+// Input arguments. In every command, `-` is standard input and `@FILE` is FILE.
 
 const STANDARD_INPUT = 0;
 
@@ -28,7 +28,7 @@ export function inputPath(given: string): string {
   return given === "-" ? "/dev/stdin" : inputFileName(given);
 }
 
-/** The text of a file, however it was saved. @throws CommandFailed */
+/** The text of an input, in any supported encoding. @throws CommandFailed */
 export function readText(given: string): string {
   return given === "-" ? textOfInput() : valueOrFail(readTextFile(inputFileName(given)));
 }
@@ -49,7 +49,7 @@ export async function* streamInput(given: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** A copy of an input that can be read only once, such as a pipe. */
+/** Copies an input that can be read only once, such as a pipe, to a temporary file. */
 export async function spoolToTempFile(given: string): Promise<{ readonly file: string; readonly remove: () => void }> {
   const { unfinished } = await import("../agent/index.ts");
   const file = join(tmpdir(), `konsul-input-${crypto.randomUUID()}`);
@@ -66,7 +66,7 @@ export async function spoolToTempFile(given: string): Promise<{ readonly file: s
   return { file, remove: () => copy.remove() };
 }
 
-/** Written by people: of a name that stands twice, one value would be lost. @throws CommandFailed */
+/** Parses hand-written JSON. Rejects a duplicate field, one of whose values would be lost. @throws CommandFailed */
 export function parseJson(text: string, file: string): unknown {
   let value: unknown;
   try {

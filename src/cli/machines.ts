@@ -18,7 +18,7 @@ export async function list(args: ParsedArgs): Promise<number> {
           rows.map((row, at) => [...row, notes[at] ?? ""]),
         )
       : table(head, rows),
-    ...(body["partial"] === true ? { note: "No leader could be asked: only it knows which machines are there" } : {}),
+    ...(body["partial"] === true ? { note: "The leader is unreachable, so the connection states are unknown" } : {}),
   });
 }
 

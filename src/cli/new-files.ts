@@ -14,12 +14,12 @@ export interface NewFile {
  * remedy
  */
 export function writeNewFiles(files: readonly NewFile[], remedy: string): void {
-  const made: string[] = [];
+  const created: string[] = [];
   for (const { path, text, mode } of files) {
     try {
       mkdirSync(dirname(path), { recursive: true });
       const fd = openSync(path, "wx", mode);
-      made.push(path);
+      created.push(path);
       try {
         writeFileSync(fd, text);
         fsyncSync(fd);
@@ -27,9 +27,9 @@ export function writeNewFiles(files: readonly NewFile[], remedy: string): void {
         closeSync(fd);
       }
     } catch (cause) {
-      for (const file of made) rmSync(file, { force: true });
-      const isThere = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
-      const why = isThere ? "it exists already, and is not overwritten" : messageOf(cause);
+      for (const file of created) rmSync(file, { force: true });
+      const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
+      const why = exists ? "it already exists and will not be overwritten" : messageOf(cause);
       throw new CommandFailed(`Cannot write ${path}: ${why}. ${remedy}`);
     }
   }

@@ -18,23 +18,23 @@ import { write } from "./terminal/standard-output.ts";
 
 const STANDARD_OUTPUT = 1;
 
-interface Terms<T> {
-  /** Reads the written file back. @throws CommandFailed if it is not whole */
+interface VerifyOptions<T> {
+  /** Reads the temporary file back. @throws CommandFailed if it is corrupt */
   readonly check: (part: string) => Promise<T>;
-  /** Gives the checked file its name. */
+  /** Moves the verified file to its final name. */
   readonly name: (part: string, file: string) => Promise<void> | void;
 }
 
 /**
- * Writes a file beside its place, reads it back, and only then gives it its name: a failure at any step leaves the file
- * as it was. @throws CommandFailed
+ * Writes a temporary file beside the target, verifies it, and only then renames it, so a failure at any step leaves the
+ * target unchanged. @throws CommandFailed
  */
-export async function writeVerified<T>(file: string, chunks: AsyncIterable<Uint8Array>, terms: Terms<T>): Promise<T> {
+export async function writeVerified<T>(file: string, chunks: AsyncIterable<Uint8Array>, options: VerifyOptions<T>): Promise<T> {
   try {
-    if (isStream(file)) return await writeBeside(file, tmpdir(), { chunks, ...terms });
-    const place = ledTo(file);
-    const written = await writeBeside(place, dirname(place), { chunks, ...terms });
-    syncFolderOf(place);
+    if (isStream(file)) return await writeBeside(file, tmpdir(), { chunks, ...options });
+    const target = resolveLinks(file);
+    const written = await writeBeside(target, dirname(target), { chunks, ...options });
+    syncDirectoryOf(target);
     return written;
   } catch (cause) {
     if (cause instanceof Error && "syscall" in cause) throw unwritable(file, cause);
@@ -44,43 +44,43 @@ export async function writeVerified<T>(file: string, chunks: AsyncIterable<Uint8
 
 async function writeBeside<T>(
   file: string,
-  folder: string,
-  { chunks, check, name }: Terms<T> & { readonly chunks: AsyncIterable<Uint8Array> },
+  directory: string,
+  { chunks, check, name }: VerifyOptions<T> & { readonly chunks: AsyncIterable<Uint8Array> },
 ): Promise<T> {
   // A random name, because another command may save to the same file at the same time.
-  const part = join(folder, `${basename(file)}.part-${crypto.randomUUID()}`);
+  const part = join(directory, `${basename(file)}.part-${crypto.randomUUID()}`);
   const { unfinished } = await import("../agent/index.ts");
-  const half = unfinished(part);
+  const temporary = unfinished(part);
   try {
     await fill(openSync(part, "wx", 0o600), chunks);
     const checked = await check(part);
     await name(part, file);
     return checked;
   } finally {
-    half.remove();
+    temporary.remove();
   }
 }
 
-/** Whether a name such as /dev/stdout leads to where standard output goes. Messages then need another place. */
+/** Whether a path such as /dev/stdout is standard output. Messages must then go elsewhere. */
 export function isStandardOutput(file: string): boolean {
   const [found, output] = [statSync(file, { throwIfNoEntry: false }), fstatSync(STANDARD_OUTPUT)];
   return found?.ino === output.ino && found.dev === output.dev;
 }
 
-/** Whether the name is that of a device, a pipe or standard output: no file can take its place. */
+/** Whether the path is a device, a pipe or standard output, which a rename must not replace. */
 function isStream(file: string): boolean {
   const found = statSync(file, { throwIfNoEntry: false });
   return found !== undefined && ((!found.isFile() && !found.isDirectory()) || isStandardOutput(file));
 }
 
-/** The file behind links, which may be on another disk, and may not be there yet. */
-function ledTo(file: string): string {
+/** The target of symbolic links, which may be on another disk and may not exist yet. */
+function resolveLinks(file: string): string {
   if (existsSync(file)) return realpathSync(file);
   const isLink = lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  return isLink ? ledTo(resolve(realpathSync(dirname(file)), readlinkSync(file))) : file;
+  return isLink ? resolveLinks(resolve(realpathSync(dirname(file)), readlinkSync(file))) : file;
 }
 
-/** Puts a checked file in the place of an older one. A device or pipe gets the bytes, and stays. */
+/** Replaces a file with the verified one. A device or pipe receives the bytes instead. */
 export async function replaceFile(part: string, file: string): Promise<void> {
   if (!isStream(file)) return renameSync(part, file);
   const bytes = Bun.file(part).stream();
@@ -99,12 +99,12 @@ async function fill(fd: number, chunks: AsyncIterable<Uint8Array>, isFile = true
 }
 
 function unwritable(file: string, { message }: Error): CommandFailed {
-  const folder = dirname(resolve(file));
-  return new CommandFailed(`Cannot write ${file}: ${existsSync(folder) ? message : `there is no folder ${folder}`}`);
+  const directory = dirname(resolve(file));
+  return new CommandFailed(`Cannot write ${file}: ${existsSync(directory) ? message : `the directory ${directory} does not exist`}`);
 }
 
-/** Only then the name outlives a power cut. */
-function syncFolderOf(file: string): void {
+/** Makes the rename survive a power failure. */
+function syncDirectoryOf(file: string): void {
   const fd = openSync(dirname(resolve(file)), "r");
   try {
     fsyncSync(fd);

@@ -2,7 +2,7 @@ import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, COMMIT, VERSION } from "../ba
 import type { ParsedArgs } from "./command.ts";
 import { printResult } from "./terminal/output.ts";
 
-/** Versions of the peer protocol that this release speaks, and of clusters that it can be part of. */
+/** The peer protocol versions and cluster versions that this release supports. */
 const PROTOCOLS = { peer: { min: 1, max: 1 }, cluster: { min: CLUSTER_VERSION_MIN, max: CLUSTER_VERSION_MAX } };
 
 export async function version(args: ParsedArgs): Promise<number> {

@@ -63,9 +63,9 @@ export class Client {
 
   /** The successful response of `write`. */
   async change(method: string, path: string, body?: unknown): Promise<Body> {
-    const answer = await this.write(method, path, body);
-    const changed = bodyOf(answer);
-    warnIfPending(answer.headers);
+    const response = await this.write(method, path, body);
+    const changed = bodyOf(response);
+    warnIfPending(response.headers);
     return changed;
   }
 
@@ -81,13 +81,13 @@ export class Client {
 
   /** Which failures of one request are retried. */
   retryPolicy(hasKey = false): (error: KonsulError) => boolean {
-    let tellAt = performance.now() + SILENT_MS;
+    let explainAt = performance.now() + SILENT_MS;
     return (error) => {
       if (isOfOneAgent(error)) return this.#connection.addresses.length > 1 || this.#isRedirected(error.failure.url);
       if (!RETRIED.has(error.code) && !(hasKey && error.status === 504)) return false;
-      if (performance.now() >= tellAt) {
-        tellAt = Infinity;
-        say.info(`Waiting, as the agent says: ${error.message}`);
+      if (performance.now() >= explainAt) {
+        explainAt = Infinity;
+        say.info(`Retrying: ${error.message}`);
       }
       return true;
     };
@@ -126,7 +126,7 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
   return new CommandFailed(`${message} (${code})${hint}`);
 }
 
-/** The items of a generator of `src/client`, with its errors `toCommandError`. */
+/** The items of a generator of `src/client`, with its errors converted by `toCommandError`. */
 export async function* withCommandErrors<Item>(items: AsyncIterable<Item>): AsyncGenerator<Item> {
   try {
     yield* items;
@@ -135,8 +135,8 @@ export async function* withCommandErrors<Item>(items: AsyncIterable<Item>): Asyn
   }
 }
 
-export function failure(answer: ApiResponse): CommandFailed {
-  return toCommandError(errorOf(answer));
+export function failure(response: ApiResponse): CommandFailed {
+  return toCommandError(errorOf(response));
 }
 
 /** The server is older than a parameter of the request, and has done nothing. */
@@ -152,14 +152,14 @@ function encoded(body: unknown): AgentRequest["body"] {
   return body === undefined || body instanceof Uint8Array || typeof body === "string" ? body : JSON.stringify(body);
 }
 
-function bodyOf(answer: ApiResponse): Body {
-  if (answer.status >= 300) throw failure(answer);
-  return toRecord(answer.bytes);
+function bodyOf(response: ApiResponse): Body {
+  if (response.status >= 300) throw failure(response);
+  return toRecord(response.bytes);
 }
 
 /**
- * What the leader says, as only the leader hears all the others. An agent passes the question on to it. One of 0.1.0
- * gives its own, partial view, so the leader is then asked itself.
+ * Reads from the leader, because only it is in contact with all servers. An agent forwards the request, but 0.1.0
+ * returns its own partial view, so the leader is then called directly.
  */
 export async function getFromLeader(args: ParsedArgs, path: string): Promise<Readonly<Record<string, unknown>>> {
   const client = new Client(args);
@@ -171,8 +171,8 @@ export async function getFromLeader(args: ParsedArgs, path: string): Promise<Rea
   return new Client(args.with("http-addr", address)).json("GET", path);
 }
 
-/** The agent of a machine takes changes of its services also while the cluster does not. Whoever made one must know. */
+/** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */
 export function warnIfPending(headers: Headers): void {
   if (headers.get("x-konsul-pending") !== "true") return;
-  say.warn("Only this machine's agent knows this so far. It tells the cluster later: konsul cluster status says why");
+  say.warn("Only the local agent has this change so far, and will sync it to the cluster later: see konsul cluster status");
 }

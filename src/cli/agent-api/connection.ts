@@ -5,12 +5,12 @@ import type { ParsedArgs } from "../command.ts";
 import { UsageError, valueOrFail } from "../errors.ts";
 import { inputPath } from "../input.ts";
 
-/** How an agent is reached, as the common flags and their variables say. */
+/** How to reach an agent, from the common flags and their environment variables. */
 export interface Connection {
-  /** Asked in this order until one answers. */
+  /** Tried in this order until one responds. */
   readonly addresses: readonly string[];
   readonly token: string | undefined;
-  /** Longest wait for an answer, and for a leader. */
+  /** Maximum wait for a response, or for a leader. */
   readonly timeoutMs: number;
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
   readonly serverName: string | undefined;
@@ -67,6 +67,6 @@ function tlsOf(args: ParsedArgs): Connection["tls"] {
   });
   const tls: Connection["tls"] = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))
-    throw new UsageError("--client-cert and --client-key belong together: give both");
+    throw new UsageError("--client-cert and --client-key must be used together");
   return tls;
 }

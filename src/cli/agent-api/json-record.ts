@@ -6,7 +6,7 @@ export function toRecord(bytes: Uint8Array): Readonly<Record<string, unknown>> {
     const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
     if (isObject(value)) return value;
   } catch {
-    // No answer of an agent; the status says the rest.
+    // Not an agent's response. The caller reports the status.
   }
   return {};
 }

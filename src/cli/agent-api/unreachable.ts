@@ -5,11 +5,11 @@ import { Unreachable } from "../errors.ts";
 const REASONS: ReadonlyMap<string, string> = new Map([
   ["ConnectionRefused", "connection refused"],
   ["ECONNREFUSED", "connection refused"],
-  ["ENOTFOUND", "there is no such host"],
-  ["EAI_AGAIN", "the name of the host cannot be resolved at the moment"],
-  ["EHOSTUNREACH", "no route to the host"],
-  ["ENETUNREACH", "no route to the host"],
-  ["ETIMEDOUT", "the host does not answer"],
+  ["ENOTFOUND", "no such host"],
+  ["EAI_AGAIN", "temporary failure in name resolution"],
+  ["EHOSTUNREACH", "no route to host"],
+  ["ENETUNREACH", "no route to host"],
+  ["ETIMEDOUT", "connection timed out"],
   ["FailedToOpenSocket", "connection refused"],
 ]);
 
@@ -29,52 +29,52 @@ export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionEr
   const { url, probed, timeoutMs } = failure;
   const why =
     mayHaveArrived || timeoutMs !== undefined
-      ? brokenOff(failure, mayHaveArrived && method !== "GET")
-      : notReached(url, systemCode);
-  return new NoResponse(probed === undefined ? why : `None of ${probed.join(", ")} answers. ${why}`, mayHaveArrived);
+      ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
+      : connectFailedMessage(url, systemCode);
+  return new NoResponse(probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`, mayHaveArrived);
 }
 
-function brokenOff({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {
+function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {
   const { origin, protocol } = new URL(url);
-  const doubt = isUnknown ? "The write may or may not have happened: look, or try again" : "Try again";
+  const advice = isUnknown ? "The write may or may not have happened: check, or try again" : "Try again";
   if (timeoutMs !== undefined)
-    return `No answer from ${origin} within ${timeoutMs} ms. ${doubt} with a longer --timeout`;
+    return `No response from ${origin} within ${timeoutMs} ms. ${advice} with a longer --timeout`;
   const hint = protocol === "http:" && hasBegun !== true ? ". If this agent has TLS: --http-addr https://…" : "";
-  return `The connection to ${origin} broke before the whole answer was there. ${doubt}${hint}`;
+  return `The connection to ${origin} closed before the response was complete. ${advice}${hint}`;
 }
 
-function notReached(url: string, code: string): string {
+function connectFailedMessage(url: string, code: string): string {
   const { origin } = new URL(url);
   if (code === "EPROTO")
-    return `The TLS handshake with ${origin} failed. This port has no TLS (--http-addr http://…), or the agent wants a client certificate (--client-cert, --client-key)`;
+    return `The TLS handshake with ${origin} failed. This port has no TLS (--http-addr http://…), or the agent requires a client certificate (--client-cert, --client-key)`;
   if (/CERT|VERIFY|ALTNAME/.test(code))
     return `The certificate of the agent at ${origin} is not trusted (${certificateReason(code)}). ${certificateRemedy(code)}`;
   if (/HTTP|Malformed/i.test(code))
-    return `${origin} does not speak HTTP. Is it the port for peers? Agents answer commands on port 8888`;
+    return `${origin} does not speak HTTP. Is it the peer port? The HTTP API is on port 8888 by default`;
   const why = REASONS.get(code) ?? (code === "" ? "no connection" : code);
-  return `Cannot reach the agent at ${origin} (${why}). Start one with konsul agent, or name another with --http-addr`;
+  return `Cannot reach the agent at ${origin} (${why}). Start one with konsul agent, or set its address with --http-addr`;
 }
 
 /** The same in a few words, without flags of the command line. */
 export function shortReason(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
-  if (cause.name === "TimeoutError") return "no answer in time";
+  if (cause.name === "TimeoutError") return "timed out";
   const code = "code" in cause ? String(cause.code) : "";
-  if (code === "EPROTO") return "it has no TLS on this port, or wants a client certificate";
+  if (code === "EPROTO") return "it has no TLS on this port, or requires a client certificate";
   if (/CERT|VERIFY|ALTNAME/.test(code)) return `its certificate is not trusted: ${certificateReason(code)}`;
   return REASONS.get(code) ?? cause.message;
 }
 
 function certificateRemedy(code: string): string {
   if (code.includes("EXPIRED"))
-    return "Put a new one in its place, or in that of its authority, on the agent's machine: it needs no restart. konsul tls cert create makes one";
-  if (code.includes("NOT_YET")) return "Compare the clocks of this machine, of the agent's and of the one that made it";
-  return "Name its authority with --ca-cert, and the agent by a name that is in the certificate, or that name with --tls-server-name";
+    return "Renew the agent's certificate or its CA, for example with konsul tls cert create. The agent reloads it without a restart";
+  if (code.includes("NOT_YET")) return "Compare the clocks of this machine, the agent's machine and the issuer";
+  return "Pass its CA with --ca-cert, and use a name from the certificate in --http-addr or --tls-server-name";
 }
 
 function certificateReason(code: string): string {
   if (code.includes("ALTNAME")) return "it is for another name";
   if (code.includes("EXPIRED")) return "it has expired";
-  if (code.includes("SELF_SIGNED")) return "it is signed by itself, or by an authority that is not known here";
+  if (code.includes("SELF_SIGNED")) return "it is self-signed, or signed by an unknown CA";
   return code.toLowerCase().replaceAll("_", " ");
 }

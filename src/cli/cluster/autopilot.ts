@@ -12,11 +12,11 @@ export async function get(args: ParsedArgs): Promise<number> {
 export async function set(args: ParsedArgs): Promise<number> {
   const pairs = args.positionals.map((pair) => {
     const at = pair.indexOf("=");
-    if (at < 1) throw new UsageError(`Settings are given as NAME=VALUE: "${pair}" is none`);
+    if (at < 1) throw new UsageError(`A setting must be NAME=VALUE: it is "${pair}"`);
     return [pair.slice(0, at).replaceAll("-", "_"), valueOf(pair.slice(at + 1))] as const;
   });
   const body = await new Client(args).json("PUT", "/cluster/autopilot", Object.fromEntries(pairs));
-  return printResult(args, body, { note: "Stored" });
+  return printResult(args, body, { note: "Autopilot configuration updated" });
 }
 
 export async function state(args: ParsedArgs): Promise<number> {
@@ -42,7 +42,7 @@ export async function state(args: ParsedArgs): Promise<number> {
     table(["ID", "STATE", "ZONE", "RELEASE", "HEALTHY", "SINCE", "WHY"], rows),
   ];
   if (typeof body["last_action"] === "string") lines.push(`last: ${body["last_action"]}`);
-  const note = body["partial"] === true ? ["No node that leads could be asked, so little is known"] : [];
+  const note = body["partial"] === true ? ["The leader is unreachable, so this information is incomplete"] : [];
   return printResult(args, body, { text: lines.join("\n"), note });
 }
 

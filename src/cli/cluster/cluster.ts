@@ -15,7 +15,7 @@ type Fields = Readonly<Record<string, unknown>>;
 export async function status(args: ParsedArgs): Promise<number> {
   const client = new Client(args);
   if (!args.has("watch")) {
-    if (args.has("interval")) throw new UsageError("--interval goes with --watch");
+    if (args.has("interval")) throw new UsageError("--interval needs --watch");
     const body = await client.json("GET", "/cluster/status");
     const known = await attention(client);
     const { verdict = null, items = [], incidents = [] } = known;
@@ -29,7 +29,7 @@ export async function status(args: ParsedArgs): Promise<number> {
   });
 }
 
-/** The first sentence of the page, and the problems that the operator should look at. Empty: the agent does not tell. */
+/** The web UI's headline and its list of problems. Empty if the agent healthyVerb not provide them. */
 async function attention(client: Client): Promise<Fields> {
   const { status: code, bytes } = await client.request("GET", "/cluster/attention");
   return code === 200 ? toRecord(bytes) : {};
@@ -40,15 +40,15 @@ function overview(body: Fields, known: Fields): string {
   const { state, voters, quorum, healthy_voters: healthy, failure_tolerance: tolerance, leader: led } = body;
   const { term, commit_index: committed } = toFields(body["stats"]);
   const answering =
-    healthy === null ? "" : `, ${text(healthy)} ${does(body["nodes"])}, ${text(tolerance)} more may fail`;
+    healthy === null ? "" : `, ${text(healthy)} ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`;
   const lines = [
     ...headline(known["verdict"]),
     `${paintState(text(state))}: ${plural(voters, "voter")}, quorum ${text(quorum)}${answering}`,
     `leader ${led === null ? paint("red", "none") : text(toFields(led)["id"])}, term ${text(term)}, commit index ${text(committed)}`,
   ];
   if (body["partial"] === true) {
-    const why = led === null ? "There is no leader to ask" : "The leader did not answer";
-    lines.push(paint("dim", `${why}. This is the view of one node, which knows little of the others`));
+    const why = led === null ? "There is no leader" : "The leader did not respond";
+    lines.push(paint("dim", `${why}. This is one server's local view, which is incomplete`));
   }
   lines.push(...problems(known));
   const columns = [
@@ -63,7 +63,7 @@ function overview(body: Fields, known: Fields): string {
     "lag_entries",
   ];
   const head = ["ID", "STATE", "VOTER", "ADDRESS", "HTTP", "VERSION", "ZONE", "CONTACT MS", "LAG"];
-  // The lag of a node that does not answer is unknown.
+  // The replication lag of an unreachable server is unknown.
   const rows = rowsOf(body["nodes"], columns).map((row) =>
     row[1] === "unreachable" ? [...row.slice(0, -1), "-"] : row,
   );
@@ -85,7 +85,7 @@ export async function peers(args: ParsedArgs): Promise<number> {
 
 export async function config(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/config");
-  // An epoch is a number and a random text. The number is enough for people.
+  // An epoch is a number and a random text. The number is enough for operators.
   const { epoch, ...fields } = body;
   const rows = Object.entries({ ...fields, epoch: toFields(epoch)["counter"] }).map(
     ([name, value]) => [name, Array.isArray(value) ? value.map(String).join(", ") || "-" : value] as const,
@@ -106,26 +106,26 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
   const state = body["partial"] === true && body["state"] !== "unavailable" ? "unknown" : text(body["state"]);
   const lines = [
     state === "unknown"
-      ? "unknown: the leader has just changed, ask again"
+      ? "unknown: the leader has just changed, try again"
       : body["partial"] === true
         ? `${paintState(state)}: no cluster leader`
-        : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${does(body["nodes"])}, ${text(tolerance)} more may fail`,
-    ...troubles(body["nodes"]),
+        : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`,
+    ...unhealthyMembers(body["nodes"]),
     ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
   printResult(args, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
   return state === "healthy" ? 0 : 1;
 }
 
-/** The verb for healthy voters. A voter with a full disk is not healthy, but answers as well. */
-function does(nodes: unknown): string {
+/** Scripts search for these verbs. "answer" would be wrong while a voter is unhealthy only because of a full disk. */
+function healthyVerb(nodes: unknown): string {
   return rowsOf(nodes, ["disk_full"]).some(([isDiskFull]) => isDiskFull === "true") ? "work" : "answer";
 }
 
-/** A line for each member that does not work. */
-function troubles(nodes: unknown): readonly string[] {
+/** A line for each unhealthy member. */
+function unhealthyMembers(nodes: unknown): readonly string[] {
   return rowsOf(nodes, ["id", "state", "disk_full"]).flatMap(([id = "", state, isDiskFull]) => {
-    if (isDiskFull === "true") return [`  ${id} has a full disk: it takes no more data until there is space`];
-    return state === "unreachable" ? [`  ${id} does not answer`] : [];
+    if (isDiskFull === "true") return [`  ${id} has a full disk: it rejects new data until space is freed`];
+    return state === "unreachable" ? [`  ${id} is unreachable`] : [];
   });
 }

@@ -7,21 +7,20 @@ import { printResult, text } from "../terminal/output.ts";
 
 export async function health(args: ParsedArgs): Promise<number> {
   const [isLive, isReady] = [args.has("live"), args.has("ready")];
-  if (isLive && isReady) throw new UsageError("--live and --ready are two questions: ask one");
+  if (isLive && isReady) throw new UsageError("Use either --live or --ready");
   const path = isLive ? "/health/live" : isReady ? "/health/ready" : "/health";
   const found = await new Client(args).attempt("GET", path);
   const body = toRecord(found.bytes);
-  // An unhealthy node answers with an error status and this field. Any answer without the field is a failure of the
-  // command.
+  // An unhealthy agent responds with an error status and this field. Without the field, the request itself failed.
   if (body["status"] === undefined) throw failure(found);
   const reason = body["reason"] === undefined ? "" : `: ${text(body["reason"])}`;
-  const lines = [`${paintState(text(body["status"]))}${reason}`, ...complaints(body["checks"])];
+  const lines = [`${paintState(text(body["status"]))}${reason}`, ...failingChecks(body["checks"])];
   printResult(args, found.bytes, { text: lines.join("\n") });
   return found.status === 200 ? 0 : 1;
 }
 
 /** One line for each check that does not pass. */
-function complaints(checks: unknown): readonly string[] {
+function failingChecks(checks: unknown): readonly string[] {
   return Object.entries(toFields(checks)).flatMap(([name, check]) => {
     const { status, message } = toFields(check);
     return status === "pass" || status === undefined ? [] : [`  ${name}: ${text(message)}`];

@@ -7,22 +7,22 @@ import { plural, printConfirmation, text } from "../terminal/output.ts";
 
 export async function leave(args: ParsedArgs): Promise<number> {
   const node = args.one("node") ?? args.positionals[0];
-  if (node === undefined) throw new UsageError("The ID of the node that is to leave is missing");
+  if (node === undefined) throw new UsageError("konsul cluster leave needs ID: the server to remove");
   const client = new Client(args);
   printConfirmation(args, await client.json("DELETE", `/cluster/leave/${encodeURIComponent(node)}`));
-  return sayTolerance(args, client);
+  return warnOfZeroTolerance(args, client);
 }
 
 export async function join(args: ParsedArgs): Promise<number> {
   const [address, id] = [args.one("address"), args.one("id")];
   if (address === undefined)
-    throw new UsageError("--address is missing: HOST:PORT of the peer port of the node that joins");
+    throw new UsageError("--address is missing: set it to the peer address (HOST:PORT) of the joining server");
   const body = { address, ...(id === undefined ? {} : { node_id: id }) };
   const joined = await new Client(args).json("POST", "/cluster/join", body);
   return printConfirmation(args, { ...joined, message: `Joined as ${text(joined["status"])}:` });
 }
 
-/** The asked node itself leaves and stops, not the leader. */
+/** The agent that is called leaves and shuts down, not the leader. */
 export async function leaveSelf(args: ParsedArgs): Promise<number> {
   return printConfirmation(args, await new Client(args).json("POST", "/leave"));
 }
@@ -47,13 +47,13 @@ async function changeRole(args: ParsedArgs, change: "promote" | "demote"): Promi
   const [id = ""] = args.positionals;
   const client = new Client(args);
   printConfirmation(args, await client.json("POST", `/cluster/${change}/${encodeURIComponent(id)}`));
-  return sayTolerance(args, client);
+  return warnOfZeroTolerance(args, client);
 }
 
-/** People should know when the next failure stops the cluster. The command itself is done by then. */
-async function sayTolerance(args: ParsedArgs, client: Client): Promise<number> {
+/** Warns if the next failure would stop the cluster. The command has already succeeded. */
+async function warnOfZeroTolerance(args: ParsedArgs, client: Client): Promise<number> {
   const status = await client.attempt("GET", "/cluster/status").catch(() => undefined);
   const { voters, failure_tolerance: tolerance } = toRecord(status?.bytes ?? new Uint8Array());
-  if (tolerance === 0 && !args.has("json")) say.info(`${plural(voters, "voter")} left: none may fail`);
+  if (tolerance === 0 && !args.has("json")) say.info(`${plural(voters, "voter")} left: the failure tolerance is 0`);
   return 0;
 }

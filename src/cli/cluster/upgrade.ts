@@ -13,7 +13,7 @@ export async function upgrade(args: ParsedArgs): Promise<number> {
   });
   const first = `cluster version ${text(current)}${next === null ? "" : `, can be raised to ${text(next)}`}`;
   const note = (Array.isArray(behind) ? behind : []).map(String);
-  if (next !== null) note.push("Once all is well: konsul cluster upgrade finalize. There is no way back");
+  if (next !== null) note.push("When you are sure, run konsul cluster upgrade finalize. You cannot downgrade after that");
   return printResult(args, body, {
     text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS"], rows)}`,
     note,

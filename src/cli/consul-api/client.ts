@@ -11,28 +11,28 @@ export interface RequestOptions {
   readonly body?: string | Uint8Array | Blob;
   /** A list repeats the parameter. */
   readonly query?: Readonly<Record<string, string | readonly string[]>>;
-  /** Codes besides 2xx that are answers, too. Their text does not count. */
+  /** Statuses besides 2xx that are not errors. Their body is ignored. */
   readonly expected?: readonly number[];
-  /** Longest wait for the whole answer. */
+  /** Timeout of the whole response. */
   readonly timeoutMs?: number;
 }
 
-/** A whole answer of an agent. */
+/** A complete response. */
 export interface ConsulResponse {
   readonly status: number;
   readonly headers: Headers;
-  /** Undefined: the answer was empty. Flags beyond 2^53 are strings of digits. */
+  /** Undefined: the body was empty. Flags beyond 2^53 are strings of digits. */
   readonly value: unknown;
 }
 
 const SHOWN = 200;
 
 /**
- * Talks to Consul's API, of whichever server. All answers of an agent are JSON or empty: anything else comes from
- * another program, such as the error page of a proxy, and nothing was done.
+ * A client of Consul's API, on Consul or Konsul. An agent's responses are JSON or empty. Anything else comes from
+ * another program, such as a proxy's error page, and means that nothing was done.
  */
 export class ConsulClient {
-  /** The address as people write it. */
+  /** The address, for messages. */
   readonly base: string;
   readonly #origin: string;
   readonly #socket: string | undefined;
@@ -50,41 +50,41 @@ export class ConsulClient {
 
   /** @throws Unreachable if a later attempt may succeed, else CommandFailed */
   async request(path: string, options: RequestOptions = {}): Promise<ConsulResponse> {
-    const { status, headers, text } = await this.#whole(await this.#fetch(path, options));
-    // Any program says 404; that of an agent has an index.
+    const { status, headers, text } = await this.#readBody(await this.#fetch(path, options));
+    // Any server can return 404. An agent's has an index.
     const isOfAgent = status !== 404 || headers.has("x-consul-index");
     if (isOfAgent && options.expected?.includes(status) === true) return { status, headers, value: undefined };
-    if (status < 200 || status >= 300) throw refusal(status, text);
+    if (status < 200 || status >= 300) throw statusError(status, text);
     return { status, headers, value: text.trim() === "" ? undefined : this.#parsed(text) };
   }
 
-  /** An answer with content. @throws Unreachable, CommandFailed */
+  /** A request whose response must have a body. @throws Unreachable, CommandFailed */
   async json<T>(path: string, options?: RequestOptions): Promise<T> {
     return requireBody((await this.request(path, options)).value);
   }
 
-  /** A change that is answered by nothing, or by `true`. @throws Unreachable, CommandFailed */
+  /** A write whose response is empty or `true`. @throws Unreachable, CommandFailed */
   async done(path: string, options: RequestOptions = {}): Promise<Headers> {
     const { value, headers } = await this.request(path, { method: "PUT", ...options });
     warnIfPending(headers);
     if (value === undefined || value === true) return headers;
-    throw new CommandFailed(`It was not done: the agent answered ${JSON.stringify(value).slice(0, SHOWN)}`);
+    throw new CommandFailed(`The write was not applied: the agent returned ${JSON.stringify(value).slice(0, SHOWN)}`);
   }
 
-  /** An answer of bytes, as they come. Its reader must check them. @throws Unreachable, CommandFailed */
+  /** A streamed response, which the caller must verify. @throws Unreachable, CommandFailed */
   async download(path: string, options: RequestOptions = {}): Promise<Response> {
-    const answer = await this.#fetch(path, options);
-    const isPage = answer.headers.get("content-type")?.startsWith("text/html") === true;
-    if (answer.ok && !isPage) return answer;
-    const { status, text } = await this.#whole(answer);
-    throw isPage ? this.#foreign(text) : refusal(status, text);
+    const response = await this.#fetch(path, options);
+    const isPage = response.headers.get("content-type")?.startsWith("text/html") === true;
+    if (response.ok && !isPage) return response;
+    const { status, text } = await this.#readBody(response);
+    throw isPage ? this.#notAnAgent(text) : statusError(status, text);
   }
 
-  async #whole(answer: Response): Promise<{ status: number; headers: Headers; text: string }> {
+  async #readBody(response: Response): Promise<{ status: number; headers: Headers; text: string }> {
     try {
-      return { status: answer.status, headers: answer.headers, text: await answer.text() };
+      return { status: response.status, headers: response.headers, text: await response.text() };
     } catch (cause) {
-      throw new Unreachable(`The answer of ${this.base} broke off: ${shortReason(cause)}`);
+      throw new Unreachable(`The response from ${this.base} was interrupted: ${shortReason(cause)}`);
     }
   }
 
@@ -92,20 +92,20 @@ export class ConsulClient {
     try {
       return parseExact(text);
     } catch {
-      throw this.#foreign(text);
+      throw this.#notAnAgent(text);
     }
   }
 
-  #foreign(text: string): CommandFailed {
+  #notAnAgent(text: string): CommandFailed {
     const shown = text.trim().slice(0, SHOWN);
     return new CommandFailed(
-      `What answers at ${this.base} is no Consul or Konsul agent, or the answer is cut: ${shown}`,
+      `${this.base} is not a Consul or Konsul agent, or its response is truncated: ${shown}`,
     );
   }
 
   async #fetch(path: string, { method = "GET", body, query = {}, timeoutMs }: RequestOptions): Promise<Response> {
     if (!hasNoDotSegments(path))
-      throw new CommandFailed(`No request can name ${path}: "." and ".." are folders in a path`);
+      throw new CommandFailed(`Cannot request ${path}: a URL path cannot contain the segments "." and ".."`);
     const pairs = Object.entries({ ...this.#target.query, ...query }).flatMap(([name, values]) =>
       [values].flat().map((value): [string, string] => [name, value]),
     );
@@ -115,8 +115,8 @@ export class ConsulClient {
         method,
         headers: this.#target.headers,
         tls: this.#target.tls,
-        // The runtime repeats a request when a kept connection breaks. A repeated compare-and-set would find its own
-        // write.
+        // The runtime retries a request when a kept-alive connection breaks. A retried check-and-set would conflict
+        // with its own write.
         keepalive: method === "GET",
         ...(this.#socket === undefined ? {} : { unix: this.#socket }),
         ...(body === undefined ? {} : { body }),
@@ -131,15 +131,12 @@ export class ConsulClient {
   }
 }
 
-function refusal(status: number, text: string): CommandFailed {
+function statusError(status: number, text: string): CommandFailed {
   const message = `Unexpected response code: ${status} (${text.trim()})`;
   return isTransientStatus(status) ? new Unreachable(message) : new CommandFailed(message);
 }
 
-/**
- * Whether a request names this path. With `.` or `..` as a part it would name another one, such as the folder of all
- * keys.
- */
+/** With a `.` or `..` segment, a URL would address another path, such as the root of all keys. */
 export function hasNoDotSegments(path: string): boolean {
   return !path.split("/").some((part) => part === "." || part === "..");
 }
@@ -149,18 +146,18 @@ export function keyPath(key: string): string {
   return `kv/${key.split("/").map(encodeURIComponent).join("/")}`;
 }
 
-/** Says what failed, where a command does several things. @throws CommandFailed */
-export async function withErrorContext<T>(deed: string, work: Promise<T>): Promise<T> {
+/** Prefixes an error with the step that failed. @throws CommandFailed */
+export async function withErrorContext<T>(step: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (cause) {
-    throw cause instanceof CommandFailed ? new CommandFailed(`${deed}: ${cause.message}`) : cause;
+    throw cause instanceof CommandFailed ? new CommandFailed(`${step}: ${cause.message}`) : cause;
   }
 }
 
-/** The value of an answer in the shape that the route has. @throws CommandFailed if there is none */
-export function requireBody<T>(value: unknown, isAnswer: (value: unknown) => value is T = isGiven): T {
-  if (!isAnswer(value)) throw new CommandFailed("The agent gave no answer");
+/** The body of a response, typed as the route defines it. @throws CommandFailed if it is empty */
+export function requireBody<T>(value: unknown, isValid: (value: unknown) => value is T = isGiven): T {
+  if (!isValid(value)) throw new CommandFailed("The agent's response was empty");
   return value;
 }
 

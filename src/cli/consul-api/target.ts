@@ -7,7 +7,7 @@ import { readOrFail, UsageError, valueOrFail } from "../errors.ts";
 
 export const DEFAULT_ADDRESS = "127.0.0.1:8500";
 
-/** The variables of Consul's commands. */
+/** The environment variables of Consul's CLI. */
 export const VARIABLES = [
   "HTTP_ADDR",
   "HTTP_SSL",
@@ -33,13 +33,13 @@ export interface Target {
   readonly query: Readonly<Record<string, string>>;
 }
 
-/** The flags of a command line that say where the API is, by the names that Consul has for them. */
+/** The connection flags, by their names in Consul. */
 export interface TargetFlags {
   one(flag: string): string | undefined;
   has(flag: string): boolean;
 }
 
-/** A flag, or else the variable of Consul that stands for it. */
+/** The value of a flag, or else of its environment variable. */
 interface Given {
   readonly value: string;
   /** The name of the flag or variable. */
@@ -58,9 +58,9 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
     const value = variable(name);
     return value === undefined ? undefined : { value, source: `CONSUL_${name}` };
   };
-  const isOn = (name: string, standard: boolean): boolean => {
+  const isOn = (name: string, defaultValue: boolean): boolean => {
     const value = variable(name);
-    const isTrue = value === undefined ? standard : truthOf(value);
+    const isTrue = value === undefined ? defaultValue : truthOf(value);
     if (isTrue === undefined) throw new UsageError(`CONSUL_${name} must be true or false: it is "${value}"`);
     return isTrue;
   };
@@ -80,7 +80,7 @@ export function targetOf(flags: TargetFlags, environment: NodeJS.ProcessEnv = pr
     query: {
       ...(datacenter === undefined ? {} : { dc: datacenter }),
       ...(flags.has("stale") ? { stale: "" } : {}),
-      // The agent refuses all but the standard ones.
+      // Konsul rejects all but the default namespace and partition.
       ...(namespace === undefined ? {} : { ns: namespace.value }),
       ...(partition === undefined ? {} : { partition: partition.value }),
     },
@@ -97,7 +97,7 @@ function tokenOf(flags: TargetFlags, given: Find): string | undefined {
 }
 
 function tlsOf(given: Find): Bun.TLSOptions {
-  const authorities = authoritiesOf(given);
+  const authorities = caCertificatesOf(given);
   const cert = given("client-cert", "CLIENT_CERT");
   const key = given("client-key", "CLIENT_KEY");
   const serverName = given("tls-server-name", "TLS_SERVER_NAME");
@@ -109,12 +109,12 @@ function tlsOf(given: Find): Bun.TLSOptions {
   };
 }
 
-/** The certificates of one file, or of all files in a folder. */
-function authoritiesOf(given: Find): readonly string[] {
+/** The certificates of one file, or of all files in a directory. */
+function caCertificatesOf(given: Find): readonly string[] {
   const file = given("ca-file", "CACERT");
   if (file !== undefined) return [valueOrFail(readCertificates(file.value, file.source))];
-  const folder = given("ca-path", "CAPATH");
-  if (folder === undefined) return [];
-  const names = readOrFail(folder.value, () => readdirSync(folder.value));
-  return names.map((name) => valueOrFail(readCertificates(join(folder.value, name), folder.source)));
+  const directory = given("ca-path", "CAPATH");
+  if (directory === undefined) return [];
+  const names = readOrFail(directory.value, () => readdirSync(directory.value));
+  return names.map((name) => valueOrFail(readCertificates(join(directory.value, name), directory.source)));
 }

@@ -27,9 +27,9 @@ async function transfer(args: ParsedArgs, verb: Verb): Promise<number> {
   const [from = "", to = ""] = args.positionals;
   const isPrefix = from.endsWith("/");
   if (isPrefix !== to.endsWith("/"))
-    throw new UsageError("FROM and TO are both keys, or both prefixes that end with /");
+    throw new UsageError("FROM and TO must both be keys, or both be prefixes that end with /");
   if (from === to) throw new UsageError("FROM and TO are the same");
-  if (isPrefix && to.startsWith(from)) throw new UsageError(`${to} lies within ${from}`);
+  if (isPrefix && to.startsWith(from)) throw new UsageError(`${to} is inside ${from}`);
   const client = new Client(args);
   const pass = async (change: BulkChange, total?: number): Promise<BulkChange> => {
     const writer = new KeyWriter(async (...request) => client.write(...request), change);

@@ -9,13 +9,13 @@ import { BulkChange } from "./bulk-change.ts";
 import { keyFailure, limitOf, pathOf } from "./keys.ts";
 import { survey, surveyIfAllowed } from "./prefix-survey.ts";
 
-/** Keys that one write deletes, if there are too many for a single write. It holds up no node. */
+/** Keys per write if there are too many for one. It is small enough not to stall the servers. */
 const SLICE = 2500;
 
 export async function remove(args: ParsedArgs): Promise<number> {
   const [key = ""] = args.positionals;
   if (args.has("recurse")) return removeTree(args, key);
-  if (args.has("dry-run")) throw new UsageError("--dry-run goes with --recurse");
+  if (args.has("dry-run")) throw new UsageError("--dry-run needs --recurse");
   const parameters = { cas: args.one("cas"), limit: args.one("limit") };
   const deleted = await new Client(args).write("DELETE", pathOf(key, parameters));
   if (deleted.status >= 300) throw keyFailure(deleted, key);

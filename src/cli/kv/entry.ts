@@ -18,8 +18,8 @@ export interface Entry {
 type Fields = Readonly<Record<string, unknown>>;
 
 const OWN_FIELDS = ["key", "value", "value_base64", "flags", "ttl"];
-/** Fields of the API that an import ignores, as it gives keys new ones. */
-const PASSED_OVER = ["create_index", "modify_index", "lock_index", "session", "leased"];
+/** Fields of the API that an import ignores, because the keys get new values for them. */
+const IGNORED_FIELDS = ["create_index", "modify_index", "lock_index", "session", "leased"];
 const TTL_MS = { min: 1000, max: 366 * 86_400_000 };
 const CONSUL_FIELDS = ["key", "flags", "value", "namespace", "partition"];
 const FLAGS_MAX = 2n ** 64n - 1n;
@@ -41,16 +41,16 @@ export function readEntry(
   const { key } = consul;
   if (typeof key !== "string" || key === "") throw new CommandFailed(`${place} has no key`);
   const named = `${place}, key ${JSON.stringify(key)}`;
-  if (!key.isWellFormed()) throw new CommandFailed(`${named}: the key is no Unicode text`);
+  if (!key.isWellFormed()) throw new CommandFailed(`${named}: the key is not valid Unicode`);
   const holder = holderOf(consul);
   const held = holder === undefined ? {} : { holder };
   if (isConsul || consul !== fields || isFromConsul(fields, object, named))
     return { ...consulEntry(consul, key, named), ...held };
   // Alone, `expires` would be a TTL that is lost.
-  const known = [...OWN_FIELDS, ...PASSED_OVER, ...("ttl" in fields || holder !== undefined ? ["expires"] : [])];
+  const known = [...OWN_FIELDS, ...IGNORED_FIELDS, ...("ttl" in fields || holder !== undefined ? ["expires"] : [])];
   const unknown = Object.keys(fields).find((name) => !known.includes(name));
   if (unknown !== undefined)
-    throw new CommandFailed(`${named}: "${unknown}" is no field${suggestion(unknown, OWN_FIELDS)}`);
+    throw new CommandFailed(`${named}: "${unknown}" is not a known field${suggestion(unknown, OWN_FIELDS)}`);
   return { ...entryOf(fields, key, named), ...ttlOf(fields, named), ...held };
 }
 
@@ -75,22 +75,22 @@ function isFromConsul(fields: Fields, { isListed }: JsonObject, named: string): 
   if (!isListed || ["value_base64", "ttl", "leased"].some((name) => name in fields)) return false;
   if ("namespace" in fields || "partition" in fields || fields["value"] === null) return true;
   const order = Object.keys(fields)
-    .filter((name) => !PASSED_OVER.includes(name))
+    .filter((name) => !IGNORED_FIELDS.includes(name))
     .join();
   if (order === "key,flags,value") return true;
   if (order === "key,value,flags" || typeof fields["value"] !== "string" || !isBase64(fields["value"])) return false;
   throw new CommandFailed(
-    `${named}: this value may be text, or base64 as Consul writes it. Say --consul if it is base64, or write one object a line`,
+    `${named}: this value may be text, or base64 as Consul writes it. Add --consul if it is base64, or write one object per line`,
   );
 }
 
 function consulEntry(fields: Fields, key: string, named: string): Entry {
   const unknown = Object.keys(fields).find(
-    (name) => ![...CONSUL_FIELDS, ...PASSED_OVER].includes(name.replace(/index$/, "_index")),
+    (name) => ![...CONSUL_FIELDS, ...IGNORED_FIELDS].includes(name.replace(/index$/, "_index")),
   );
   if (unknown !== undefined)
     throw new CommandFailed(
-      `${named}: "${unknown}" is no field of Consul's export${suggestion(unknown, CONSUL_FIELDS)}`,
+      `${named}: "${unknown}" is not a field of a Consul export${suggestion(unknown, CONSUL_FIELDS)}`,
     );
   // Consul writes null for a key without a value, such as a folder.
   return entryOf({ value_base64: fields["value"] ?? "", flags: fields["flags"] }, key, named);
@@ -101,14 +101,14 @@ function entryOf({ value, value_base64: base64, flags = 0 }: Fields, key: string
   if (!/^\d{1,20}$/.test(digits) || BigInt(digits) > FLAGS_MAX)
     throw new CommandFailed(`${named}: flags must be a whole number from 0 to 2^64-1: it is ${JSON.stringify(flags)}`);
   if ((value === undefined) === (base64 === undefined))
-    throw new CommandFailed(`${named}: there must be value or value_base64, and not both`);
+    throw new CommandFailed(`${named}: exactly one of value and value_base64 is required`);
   if (base64 !== undefined) {
     if (typeof base64 === "string" && isBase64(base64)) return { key, value_base64: base64, flags: digits };
     throw new CommandFailed(`${named}: the value must be base64 with padding`);
   }
   if (typeof value !== "string")
-    throw new CommandFailed(`${named}: value must be text in quotes: it is ${JSON.stringify(value).slice(0, 40)}`);
-  if (!value.isWellFormed()) throw new CommandFailed(`${named}: value is no Unicode text`);
+    throw new CommandFailed(`${named}: value must be a string: it is ${JSON.stringify(value).slice(0, 40)}`);
+  if (!value.isWellFormed()) throw new CommandFailed(`${named}: value is not valid Unicode`);
   return { key, value, flags: digits };
 }
 
@@ -117,8 +117,8 @@ function lowerCase(fields: Fields): Fields {
 }
 
 /** An entry as the API lists it. */
-export function toEntry(answered: unknown): Entry {
-  const { key, value, value_base64: base64, flags } = toFields(answered);
+export function toEntry(listed: unknown): Entry {
+  const { key, value, value_base64: base64, flags } = toFields(listed);
   return {
     key: String(key),
     ...(typeof base64 === "string" ? { value_base64: base64 } : { value: String(value) }),
@@ -131,7 +131,7 @@ export function lineOf({ flags, ttl, ...rest }: Entry): string {
   return `${JSON.stringify(rest).slice(0, -1)},"flags":${flags}${ttl === undefined ? "" : `,"ttl":"${ttl}"`}}`;
 }
 
-/** About the bytes that it takes in a request. */
+/** Its approximate size in a request. */
 export function sizeOf({ value, value_base64: base64 = "" }: Entry): number {
   return (value ?? base64).length;
 }

@@ -26,7 +26,7 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
     }
     if (isConsul) await write("\n]\n");
   };
-  // On a terminal the keys themselves show how far it is.
+  // On a terminal the keys themselves show the progress.
   await (process.stdout.isTTY ? print() : withProgress(() => `Exporting: ${count} keys`, print));
   return 0;
 }

@@ -12,7 +12,7 @@ import { localTime, timeFlag } from "./time-flag.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 const VALUE_MAX = 60;
-const CHANGES = { usual: 20, page: 1000 };
+const CHANGES = { default: 20, page: 1000 };
 
 export async function history(args: ParsedArgs): Promise<number> {
   const scope = scopeOf(args);
@@ -36,7 +36,7 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
 
 /** The newest changes under a prefix. */
 async function changes(args: ParsedArgs, prefix: string): Promise<number> {
-  const [client, limit] = [new Client(args), args.has("limit") ? limitOf(args) : CHANGES.usual];
+  const [client, limit] = [new Client(args), args.has("limit") ? limitOf(args) : CHANGES.default];
   const found: Fields[] = [];
   let until: unknown;
   do {
@@ -59,7 +59,7 @@ async function changes(args: ParsedArgs, prefix: string): Promise<number> {
   return printResult(args, json, { text: table(["TIME", "INDEX", "KIND", "BY", "KEY", "CHANGE"], rows), note });
 }
 
-/** A sentence for whoever means the keys under a prefix. Its command only reads. */
+/** A hint for a user who meant a prefix. The suggested command only reads. */
 export function prefixHint(args: ParsedArgs, prefix: string): string {
   return printable(` To list the changes under the prefix: ${commandText(args, "history", { prefix })}`);
 }
@@ -67,7 +67,7 @@ export function prefixHint(args: ParsedArgs, prefix: string): string {
 export async function diff(args: ParsedArgs): Promise<number> {
   const [prefix = ""] = args.positionals;
   const [since, until] = [timeFlag(args, "from"), timeFlag(args, "to")];
-  if (since === undefined) throw new UsageError("Say with --from since when");
+  if (since === undefined) throw new UsageError("--from is missing: set it to the point in time to compare with");
   const query = { prefix, since: since.parameter(), ...(until && { until: until.parameter() }) };
   const found: Fields[] = [];
   const read = async (): Promise<void> => {
@@ -78,12 +78,12 @@ export async function diff(args: ParsedArgs): Promise<number> {
     ...(before === null ? [] : [`- ${printable(String(key))} ${valueText(toFields(before))}`]),
     ...(after === null ? [] : [`+ ${printable(String(key))} ${valueText(toFields(after))}`]),
   ]);
-  return printResult(args, found, lines.length === 0 ? { note: "Nothing differs" } : { text: lines.join("\n") });
+  return printResult(args, found, lines.length === 0 ? { note: "No differences" } : { text: lines.join("\n") });
 }
 
 /** All pages compare the two indexes of the first. @throws CommandFailed */
-export async function* differencePages(client: Client, terms: Record<string, string>): AsyncGenerator<Fields> {
-  const query = new URLSearchParams({ differences: "true", limit: "1000", ...terms });
+export async function* differencePages(client: Client, parameters: Record<string, string>): AsyncGenerator<Fields> {
+  const query = new URLSearchParams({ differences: "true", limit: "1000", ...parameters });
   for (;;) {
     const page = await client.json("GET", `/changes?${query.toString()}`);
     yield page;
@@ -115,8 +115,8 @@ function changeText({ was, now, binary, lines, erased }: Fields): string {
   if (binary === true) return "(binary)";
   if (lines === 0 && erased !== true && was !== null && now !== null) return "(same value)";
   // An erased value comes as an empty one.
-  const [old, young] = [was, now].map((value) =>
+  const [old, current] = [was, now].map((value) =>
     typeof value === "string" ? valueText({ value, erased: erased === true && value === "" }) : "(none)",
   );
-  return `${old} -> ${young}`;
+  return `${old} -> ${current}`;
 }

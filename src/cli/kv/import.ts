@@ -14,48 +14,48 @@ import { KeyWriter, operationsOf } from "./key-writer.ts";
 const BATCH = {
   countMax: 64,
   sizeMax: 256 * 1024,
-  sizeOf: ({ entry }: Placed): number => sizeOf(entry),
+  sizeOf: ({ entry }: InputEntry): number => sizeOf(entry),
 };
-/** How long an import waits for a cluster that does not answer. */
-const PATIENCE_MS = 60_000;
+/** How long an import retries while the cluster is unavailable. */
+const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 500;
-/** Answers of a cluster that changes its leader, or has too much to do. */
-const PASSING = new Set(["no_leader", "overloaded", "shutting_down", "rate_limited", "timeout", "outcome_unknown"]);
+/** Transient errors, from a leader election or overload. */
+const TRANSIENT_ERRORS = new Set(["no_leader", "overloaded", "shutting_down", "rate_limited", "timeout", "outcome_unknown"]);
 /** Default limits of an agent. */
 const [KEY_BYTES, VALUE_BYTES] = [1024, 512 * 1024];
 
-interface Placed {
+interface InputEntry {
   readonly entry: Entry;
   readonly line: number;
   readonly holder: string | undefined;
 }
 
 /**
- * Reads objects of JSON, one a line or in a list. All of them are checked before the first is written, so the input is
- * read twice.
+ * Reads JSON objects, one per line or in a list. All are validated before the first is written, so the input is read
+ * twice.
  */
 export async function importKeys(args: ParsedArgs): Promise<number> {
   const [given = "-"] = args.positionals;
   const isFile = given !== "-" && (statSync(inputFileName(given), { throwIfNoEntry: false })?.isFile() ?? true);
   const input = isFile ? { file: given, remove: () => undefined } : await spoolToTempFile(given);
   const name = given === "-" ? "standard input" : inputFileName(given);
-  const read = (): AsyncGenerator<Placed> => entriesOf(args, { file: input.file, name });
+  const read = (): AsyncGenerator<InputEntry> => entriesOf(args, { file: input.file, name });
   const client = new Client(args);
   const change = new BulkChange(args, "import");
-  const writer = new KeyWriter(async (...request) => patiently(async () => client.request(...request)), change);
+  const writer = new KeyWriter(async (...request) => withRetries(async () => client.request(...request)), change);
   let total = 0;
   try {
     await withProgress(
       () => `Checking: ${total} keys`,
       async () => {
-        for await (const placed of read()) {
-          if (isLarge(placed.entry)) await checkAtAgent(client, placed, name);
+        for await (const input of read()) {
+          if (isLarge(input.entry)) await checkAtAgent(client, input, name);
           total += 1;
         }
       },
     );
     await change.run(async () => {
-      for await (const batch of batches(unheld(read(), change), BATCH)) {
+      for await (const batch of batches(withoutLocksAndLeases(read(), change), BATCH)) {
         await store(writer, change, batch).catch((cause: unknown) => {
           const done = `${change.keyCount} of ${total} keys are ${change.isDryRun ? "checked" : "imported"}`;
           throw cause instanceof CommandFailed ? new CommandFailed(`${done}, then: ${name}, ${cause.message}`) : cause;
@@ -68,17 +68,17 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
   return change.report(client, { imported: change.keyCount });
 }
 
-async function* unheld(all: AsyncIterable<Placed>, change: BulkChange): AsyncGenerator<Placed> {
-  for await (const placed of all) {
-    if (placed.holder === undefined) yield placed;
-    else change.skipped.push({ key: placed.entry.key, reason: placed.holder });
+async function* withoutLocksAndLeases(all: AsyncIterable<InputEntry>, change: BulkChange): AsyncGenerator<InputEntry> {
+  for await (const input of all) {
+    if (input.holder === undefined) yield input;
+    else change.skipped.push({ key: input.entry.key, reason: input.holder });
   }
 }
 
 async function* entriesOf(
   args: ParsedArgs,
   { file, name }: { readonly file: string; readonly name: string },
-): AsyncGenerator<Placed> {
+): AsyncGenerator<InputEntry> {
   for await (const object of jsonObjects(streamInput(file), name)) {
     const { holder, ...entry } = readEntry(object, { file: name, isConsul: args.has("consul") });
     yield { entry, holder, line: object.line };
@@ -94,9 +94,9 @@ function isLarge({ key, value, value_base64: base64 = "" }: Entry): boolean {
  * Only the agent knows its limits. It checks them first, and then finds a condition that never holds, so that nothing
  * is written.
  */
-async function checkAtAgent(client: Client, { entry, line }: Placed, name: string): Promise<void> {
-  const never = { op: "check-index", key: entry.key, index: Number.MAX_SAFE_INTEGER };
-  const reply = await client.request("POST", "/kv/txn", { operations: [...operationsOf({ entry }), never] });
+async function checkAtAgent(client: Client, { entry, line }: InputEntry, name: string): Promise<void> {
+  const failing = { op: "check-index", key: entry.key, index: Number.MAX_SAFE_INTEGER };
+  const reply = await client.request("POST", "/kv/txn", { operations: [...operationsOf({ entry }), failing] });
   if (reply.status === 400 || reply.status === 413)
     throw new CommandFailed(`Line ${line} of ${name}, key ${shortened(entry.key)}: ${failure(reply).message}`);
 }
@@ -105,8 +105,8 @@ function shortened(key: string): string {
   return JSON.stringify(key.length > 100 ? `${key.slice(0, 100)}…` : key);
 }
 
-/** @throws CommandFailed that names the first line which the agent refuses */
-async function store(writer: KeyWriter, change: BulkChange, batch: readonly Placed[]): Promise<void> {
+/** @throws CommandFailed that names the first line that the agent rejects */
+async function store(writer: KeyWriter, change: BulkChange, batch: readonly InputEntry[]): Promise<void> {
   const [{ keyCount, skipped }, counts] = [change, { ...change.counts }];
   const skippedCount = skipped.length;
   for (const { entry } of batch) change.undo.covers({ key: entry.key });
@@ -124,13 +124,13 @@ async function store(writer: KeyWriter, change: BulkChange, batch: readonly Plac
   }
 }
 
-/** The same keys may be set once more, so that an unknown outcome does no harm. */
-async function patiently(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
-  for (const deadline = performance.now() + PATIENCE_MS; ;) {
+/** Writing the same keys again is harmless, so an unknown outcome is retried too. */
+async function withRetries(send: () => Promise<ApiResponse>): Promise<ApiResponse> {
+  for (const deadline = performance.now() + RETRY_TIMEOUT_MS; ;) {
     const isLate = performance.now() >= deadline;
     try {
       const reply = await send();
-      if (isLate || !PASSING.has(String(toRecord(reply.bytes)["error"]))) return reply;
+      if (isLate || !TRANSIENT_ERRORS.has(String(toRecord(reply.bytes)["error"]))) return reply;
     } catch (cause) {
       if (isLate || !(cause instanceof Unreachable)) throw cause;
     }

@@ -17,16 +17,16 @@ const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 const OBJECT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Cuts a stream into its objects: one a line, one after the other over several lines, or the elements of a list. Holds
- * one object at a time, and looks at each byte once. @throws CommandFailed that names `file` and the line
+ * Splits a stream into JSON objects: one per line, concatenated over several lines, or the elements of a list. It
+ * buffers one object at a time and scans each byte once. @throws CommandFailed that names `file` and the line
  */
 export async function* jsonObjects(chunks: AsyncIterable<Uint8Array>, file: string): AsyncGenerator<JsonObject> {
-  const cutter = new Cutter(file);
-  for await (const chunk of asUtf8(chunks)) yield* cutter.take(chunk);
-  cutter.end();
+  const splitter = new Splitter(file);
+  for await (const chunk of asUtf8(chunks)) yield* splitter.take(chunk);
+  splitter.end();
 }
 
-/** Editors of Windows may save UTF-16, which begins with a mark. */
+/** Windows editors may save UTF-16, which begins with a byte order mark. */
 async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let decoder: TextDecoder | undefined;
   let isFirst = true;
@@ -38,7 +38,7 @@ async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   }
 }
 
-class Cutter {
+class Splitter {
   readonly #file: string;
   /** Parts of the object that is read. */
   #parts: Uint8Array[] = [];
@@ -46,7 +46,7 @@ class Cutter {
   #line = 1;
   #firstLine = 1;
   #depth = 0;
-  #isText = false;
+  #isInString = false;
   #isEscaped = false;
   #isListed = false;
   #isEnded = false;
@@ -60,8 +60,8 @@ class Cutter {
   *take(chunk: Uint8Array): Generator<JsonObject> {
     let from = 0;
     for (let at = 0; at < chunk.length; at += 1) {
-      if (this.#isText) {
-        at = this.#skipText(chunk, at);
+      if (this.#isInString) {
+        at = this.#skipString(chunk, at);
         continue;
       }
       const byte = chunk[at] ?? 0;
@@ -69,7 +69,7 @@ class Cutter {
       else if (this.#depth === 0) {
         if (byte === OPEN) [from, this.#depth, this.#firstLine] = [at, 1, this.#line];
         else this.#between(byte, this.#position + at);
-      } else if (byte === QUOTE) this.#isText = true;
+      } else if (byte === QUOTE) this.#isInString = true;
       else if (byte === OPEN || byte === BEGIN) this.#depth += 1;
       else if (byte === CLOSE || byte === END) {
         this.#depth -= 1;
@@ -83,12 +83,12 @@ class Cutter {
   end(): void {
     if (!this.#isListed && !this.#hasObjects)
       throw new CommandFailed(`There is nothing in ${this.#file}: did the export fail?`);
-    if (this.#depth > 0) throw this.#wrong(this.#firstLine, "holds an object that does not end: is the file cut off?");
-    if (this.#isListed && !this.#isEnded) throw this.#wrong(this.#line, "ends within a list: is the file cut off?");
+    if (this.#depth > 0) throw this.#error(this.#firstLine, "has an unterminated object: is the file truncated?");
+    if (this.#isListed && !this.#isEnded) throw this.#error(this.#line, "ends inside a list: is the file truncated?");
   }
 
-  /** Skips a text, which may be long and has no structure. Returns the last place of the text, or of the chunk. */
-  #skipText(chunk: Uint8Array, from: number): number {
+  /** Skips a string, which may be long. Returns the position of its closing quote, or the chunk's length. */
+  #skipString(chunk: Uint8Array, from: number): number {
     let at = from;
     if (this.#isEscaped) {
       this.#isEscaped = false;
@@ -99,7 +99,7 @@ class Cutter {
       const escape = chunk.subarray(at, end === -1 ? chunk.length : end).indexOf(BACKSLASH);
       if (escape === -1) {
         if (end === -1) return chunk.length;
-        this.#isText = false;
+        this.#isInString = false;
         return end;
       }
       at += escape + 2;
@@ -110,14 +110,14 @@ class Cutter {
     }
   }
 
-  /** Outside of objects there are blanks and, in a list, its marks. */
+  /** Between objects there may be only whitespace, and a list's brackets and commas. */
   #between(byte: number, position: number): void {
     if (byte === 0x20 || byte === 0x09 || byte === 0x0d || byte === BYTE_ORDER_MARK[position]) return;
     if (byte === BEGIN && !this.#isListed) this.#isListed = true;
     else if (byte === END && this.#isListed && !this.#isEnded) this.#isEnded = true;
     else if (byte !== COMMA || !this.#isListed || this.#isEnded) {
       const isText = byte > 0x20 && byte < 0x7f;
-      throw this.#wrong(
+      throw this.#error(
         this.#line,
         isText
           ? `is not JSON: an object is expected where "${String.fromCharCode(byte)}" is`
@@ -130,7 +130,7 @@ class Cutter {
     this.#parts.push(part);
     this.#size += part.length;
     if (this.#size > OBJECT_BYTES_MAX)
-      throw this.#wrong(this.#firstLine, "holds an object that is larger than any key");
+      throw this.#error(this.#firstLine, "has an object that is larger than any key");
   }
 
   #finish(last: Uint8Array): JsonObject {
@@ -139,14 +139,14 @@ class Cutter {
     try {
       return { text: fromUtf8(bytes), line: this.#firstLine, isListed: this.#isListed };
     } catch {
-      throw this.#wrong(
+      throw this.#error(
         this.#firstLine,
-        "is not UTF-8: convert it first, or other values than those in it would be stored",
+        "is not UTF-8: convert it first, or its values would be corrupted",
       );
     }
   }
 
-  #wrong(line: number, what: string): CommandFailed {
+  #error(line: number, what: string): CommandFailed {
     return new CommandFailed(`Line ${line} of ${this.#file} ${what}`);
   }
 }

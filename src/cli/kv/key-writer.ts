@@ -96,7 +96,7 @@ export class KeyWriter {
     const body = toRecord(response.bytes);
     const [conflict] = listIn(body, "errors");
     if (conflict !== undefined)
-      throw new CommandFailed(printable(`A key exists already or has changed: ${String(conflict["message"])}`));
+      throw new CommandFailed(printable(`A key already exists or has changed: ${String(conflict["message"])}`));
     if (response.status >= 300) throw failure(response);
     this.#change.undo.wrote(Number(body["modify_index"]));
   }
@@ -112,7 +112,7 @@ export class KeyWriter {
 }
 
 function exists(key: string): CommandFailed {
-  return new CommandFailed(`${printable(key)} exists already. --overwrite --dry-run counts what would be replaced`);
+  return new CommandFailed(`${printable(key)} already exists. --overwrite --dry-run counts what would be replaced`);
 }
 
 export function operationsOf({

@@ -22,7 +22,7 @@ export function scopeOf(args: ParsedArgs): Scope {
   const [[key], prefix] = [args.positionals, args.one("prefix")];
   if (key !== undefined && prefix === undefined) return { key };
   if (key === undefined && prefix !== undefined) return { prefix };
-  throw new UsageError("Name a KEY or a --prefix, and not both");
+  throw new UsageError("Use either KEY or --prefix");
 }
 
 /** The agent's message for a missing key does not name it. */
@@ -42,7 +42,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   if (found.status >= 300) throw keyFailure(found, key);
   if (raw === undefined) return printResult(args, found.bytes, {});
   await write(found.bytes);
-  // On a terminal a value without line end would glue itself to the prompt.
+  // On a terminal, a value without a newline would run into the prompt.
   if (process.stdout.isTTY) print("");
   return 0;
 }
@@ -84,7 +84,7 @@ function pages(args: ParsedArgs, limit: number): AsyncGenerator<readonly unknown
 
 function valueOf(given: string): Uint8Array {
   if (given === "-" || given.startsWith("@")) return readBytes(given);
-  // The runtime puts this character in the place of bytes that it cannot read.
+  // The runtime replaces invalid UTF-8 in arguments with this character.
   if (!given.includes("\uFFFD")) return new TextEncoder().encode(given);
-  throw new UsageError("VALUE is not UTF-8: hand it over in a file (@FILE) or on standard input (-)");
+  throw new UsageError("VALUE is not UTF-8: pass it in a file (@FILE) or on standard input (-)");
 }

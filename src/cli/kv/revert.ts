@@ -38,8 +38,8 @@ export async function revert(args: ParsedArgs): Promise<number> {
 
 async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<number> {
   const [client, change] = [new Client(args), new BulkChange(args, "revert")];
-  let terms = await termsOf(args, client, key, times);
-  if (terms === undefined) {
+  let parameters = await revertParameters(args, client, key, times);
+  if (parameters === undefined) {
     change.skipped.push({ key, reason: "changed" });
     return change.report(client, { key, ...fieldsOf(change) });
   }
@@ -49,14 +49,14 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
   };
-  const preview = async (): Promise<ApiResponse> => client.request("PUT", pathOf(key, { ...terms, dry_run: "true" }));
+  const preview = async (): Promise<ApiResponse> => client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
   if (shouldPrompt(args)) {
     const response = await preview();
     const plan = isUnknownParameter(response) ? {} : bodyOf(response);
     if (plan["deleted"] === 1) await confirmOrCancel(`${printable(key)} did not exist then. Delete it?`);
-    if (typeof plan["to"] === "number") terms = { ...terms, revert: String(plan["to"]) };
+    if (typeof plan["to"] === "number") parameters = { ...parameters, revert: String(plan["to"]) };
   }
-  const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, terms)));
+  const body = bodyOf(change.isDryRun ? await preview() : await client.write("PUT", pathOf(key, parameters)));
   change.undo.covers({ key });
   if ("deleted" in body) add(change, body);
   else {
@@ -71,7 +71,7 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
 }
 
 /** The parameters of a key's revert. Undefined: the key changed after `until`. @throws CommandFailed */
-async function termsOf(
+async function revertParameters(
   args: ParsedArgs,
   client: Client,
   key: string,
@@ -116,14 +116,14 @@ async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {
   return change.report(client, await pass(change, start));
 }
 
-/** Gives the fields of the API's response, for all pages together. @throws CommandFailed */
+/** Returns the fields of the API's response, summed over all pages. @throws CommandFailed */
 async function revertPages(client: Client, change: BulkChange, range: Range, start: string): Promise<Fields> {
   let [to, from]: [unknown, string | undefined] = [start, undefined];
   let undo: Fields | undefined;
   do {
     change.stopIfInterrupted();
-    const terms = { prefix: range.prefix, revert: String(to), until: range.until?.parameter(), limit: PAGE, from };
-    const path = pathOf(undefined, { ...terms, dry_run: change.isDryRun ? "true" : undefined });
+    const parameters = { prefix: range.prefix, revert: String(to), until: range.until?.parameter(), limit: PAGE, from };
+    const path = pathOf(undefined, { ...parameters, dry_run: change.isDryRun ? "true" : undefined });
     const response = await client.request("PUT", path);
     if (isUnknownParameter(response)) return revertAtOldServer(client, change, range, String(to));
     const page = toRecord(response.bytes);
@@ -171,8 +171,8 @@ async function revertAtOldServer(client: Client, change: BulkChange, range: Rang
       add(change, { created: now === null, deleted: was === null, changed: was !== null && now !== null });
   }
   if (change.isDryRun) return { ...fieldsOf(change), to };
-  const terms = { prefix: range.prefix, revert: String(to), until: range.until?.parameter() };
-  const response = await client.request("PUT", pathOf(undefined, terms));
+  const parameters = { prefix: range.prefix, revert: String(to), until: range.until?.parameter() };
+  const response = await client.request("PUT", pathOf(undefined, parameters));
   if (response.status >= 300) throw failure(response);
   const { reverted, left } = toRecord(response.bytes);
   [change.keyCount, change.hasCounts] = [Number(reverted), false];

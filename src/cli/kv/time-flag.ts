@@ -36,7 +36,7 @@ export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
   };
 }
 
-/** To the second, with its offset: a flag takes it back. */
+/** To the second, with its offset: the result is a valid flag value. */
 export function localTime(timeMs: number): string {
   const whole = Math.floor(timeMs / 1000) * 1000;
   try {

@@ -72,7 +72,7 @@ async function acquire(client: Client, request: Omit<LockRequest, "value">): Pro
     });
   } catch (cause) {
     if (!hasCode(cause, "lock_held")) throw toCommandError(cause);
-    throw new Conflict(`The lock ${key} was not free in time: try again, or with a longer --wait`);
+    throw new Conflict(`The lock ${key} was not acquired in time: try again, or use a longer --wait`);
   }
 }
 

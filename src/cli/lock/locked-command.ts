@@ -6,14 +6,14 @@ import { say } from "../terminal/messages.ts";
 import type { StopTimes } from "./stop-times.ts";
 
 const NOT_FOUND_CODE = 127;
-const LOOK_MS = 50;
-/** How long is waited for processes to go after SIGKILL. */
+const POLL_MS = 50;
+/** How long to wait for processes to exit after SIGKILL. */
 const KILLED_MS = 5000;
 
-/** Signals that people send to `konsul lock` and mean for the command. */
-const PASSED_ON = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
-/** Keys of the terminal send these to the command as well: many programs take a second one for "at once". */
-const FROM_KEYS: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
+/** Signals that `konsul lock` forwards to the command. */
+const FORWARDED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2", "SIGALRM"] as const;
+/** The terminal also sends these to the command, and many programs take a second one as "exit immediately". */
+const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 
 /**
  * A guard process for the case that `konsul lock` dies by `kill -9`: no command may run on without its lock. When its
@@ -32,7 +32,7 @@ while :; do
   sleep 0.1
 done`;
 
-interface HeldTerms {
+interface LockedCommandOptions {
   readonly session: string;
   readonly environment: Readonly<Record<string, string>>;
   /** Whether the command reads this process's standard input. */
@@ -41,7 +41,7 @@ interface HeldTerms {
 
 type Guard = Bun.Subprocess<"pipe"> | undefined;
 
-/** A command that works under a lock, with all processes that it starts. */
+/** A command that runs under a lock, with all its descendant processes. */
 export class LockedCommand {
   readonly #child: Bun.Subprocess;
   readonly #guard: Guard;
@@ -55,17 +55,17 @@ export class LockedCommand {
     [this.#child, this.#guard, this.#mark] = [child, guard, mark];
   }
 
-  /** Gives the exit code of a command that cannot be run. */
+  /** Returns an exit code if the command cannot be started. */
   static start(
     command: readonly string[],
-    { session, environment, hasInput = true }: HeldTerms,
+    { session, environment, hasInput = true }: LockedCommandOptions,
   ): LockedCommand | number {
     const [name, value] = [`KONSUL_LOCK_${session.replaceAll("-", "_")}`, "held"];
     const mark = `${name}=${value}`;
     const guard = guardOf(mark);
     const started: LockedCommand[] = [];
-    // Before the command is there: a signal that comes while it starts must not end this process alone.
-    for (const signal of PASSED_ON) process.on(signal, () => started[0]?.passOn(signal));
+    // Listen before the spawn, so that a signal during it does not end only this process.
+    for (const signal of FORWARDED) process.on(signal, () => started[0]?.forward(signal));
     try {
       const child = Bun.spawn([...command], {
         env: { ...process.env, ...environment, [name]: value },
@@ -95,25 +95,25 @@ export class LockedCommand {
     return code;
   }
 
-  /** Ends the command and all processes that it started: they would go on if only the command got the signal. */
+  /** Stops the command and all its descendants, which would keep running if only the command were signalled. */
   async stop(graceMs: number): Promise<void> {
     for (const [signal, waitMs] of [
       ["SIGTERM", graceMs],
       ["SIGKILL", KILLED_MS],
     ] as const) {
-      const told = new Set<number>();
-      for (const deadline = performance.now() + waitMs; performance.now() < deadline; await Bun.sleep(LOOK_MS)) {
+      const signalled = new Set<number>();
+      for (const deadline = performance.now() + waitMs; performance.now() < deadline; await Bun.sleep(POLL_MS)) {
         const left = new Set([...(this.hasEnded ? [] : [this.#child.pid]), ...processesWith(this.#mark)]);
         if (left.size === 0) return;
-        for (const pid of left.difference(told)) tell(pid, signal);
-        for (const pid of left) told.add(pid);
+        for (const pid of left.difference(signalled)) sendSignal(pid, signal);
+        for (const pid of left) signalled.add(pid);
       }
     }
     await this.#child.exited;
   }
 
-  passOn(signal: NodeJS.Signals): void {
-    if (!FROM_KEYS.has(signal) || !process.stdin.isTTY) this.#child.kill(signal);
+  forward(signal: NodeJS.Signals): void {
+    if (!FROM_TERMINAL.has(signal) || !process.stdin.isTTY) this.#child.kill(signal);
   }
 }
 
@@ -136,7 +136,7 @@ function dismiss(guard: Guard): void {
   void guard?.stdin.end();
 }
 
-function tell(pid: number, signal: NodeJS.Signals): void {
+function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
@@ -179,7 +179,7 @@ interface HeldLock {
 }
 
 /**
- * Runs a command under a lock, and stops it as soon as the lock may be lost. Gives its exit code. @throws CommandFailed
+ * Runs a command under a lock, and stops it as soon as the lock may be lost. Returns its exit code. @throws CommandFailed
  * if it was stopped
  */
 export async function runUnderLock(
@@ -195,7 +195,7 @@ export async function runUnderLock(
   ]);
   const end = await Promise.race([held.ended(times.silentGraceMs), lost]);
   if (typeof end === "number") return end;
-  say.warn(`The lock ${key} is lost: ${end.reason}. Stopping the command`);
+  say.warn(`The lock ${key} was lost: ${end.reason}. Stopping the command`);
   await held.stop(end.graceMs);
   throw new CommandFailed(`The lock ${key} was lost while the command ran: it was stopped`);
 }

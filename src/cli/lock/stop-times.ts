@@ -5,9 +5,9 @@ const MARGIN_MS = 500;
 
 /** Times after which a command that lost its lock is killed. */
 export interface StopTimes {
-  /** From the last renewal that was answered until the lock counts as lost. */
+  /** From the last successful renewal until the lock counts as lost. */
   readonly lostAfterMs: number;
-  /** From SIGTERM to SIGKILL where renewals were not answered. */
+  /** From SIGTERM to SIGKILL if renewals got no response. */
   readonly silentGraceMs: number;
   /** The same if the cluster says that the lock is lost. */
   readonly takenGraceMs: number;
@@ -15,7 +15,7 @@ export interface StopTimes {
 
 /**
  * A command must have ended before the next holder can begin: a TTL and a lock delay after the last renewal, or a lock
- * delay after the lock was taken away. With a short lock delay the command is told earlier, and killed sooner.
+ * delay after the lock was taken away. With a short lock delay the command is signalled earlier, and killed sooner.
  */
 export function stopTimes({ ttlMs, lockDelayMs }: { readonly ttlMs: number; readonly lockDelayMs: number }): StopTimes {
   const roomMs = lockDelayMs - Math.min(MARGIN_MS, ttlMs / 10);

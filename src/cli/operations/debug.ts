@@ -21,7 +21,7 @@ const ROUTES: Readonly<Record<string, string>> = {
   "metrics.txt": "/metrics",
 };
 
-/** Gathers the state of an agent for its support, without secrets and without values of keys. */
+/** Writes a support bundle, without secrets or values of keys. */
 export async function debug(args: ParsedArgs): Promise<number> {
   const seconds = integer(args, "profile", 5, PROFILE_SECONDS_MAX);
   const client = new Client(args);
@@ -37,7 +37,7 @@ export async function debug(args: ParsedArgs): Promise<number> {
       problems.push(`${name}: ${cause.message}`);
     }
   }
-  if (files.size === 0) throw new CommandFailed(problems[0] ?? "The agent gave nothing");
+  if (files.size === 0) throw new CommandFailed(problems[0] ?? "The agent returned no data");
   if (problems.length > 0) files.set("problems.txt", `${problems.join("\n")}\n`);
   const out = resolve(args.one("out") ?? `konsul-debug-${fileTimestamp()}.zip`);
   await writeBundle(out, files);
@@ -78,26 +78,26 @@ function pretty(value: unknown): string {
   return `${JSON.stringify(value, undefined, 2)}\n`;
 }
 
-function integer(args: ParsedArgs, name: string, otherwise: number, max: number): number {
+function integer(args: ParsedArgs, name: string, defaultValue: number, max: number): number {
   const written = args.one(name);
-  if (written === undefined) return otherwise;
+  if (written === undefined) return defaultValue;
   if (!/^\d{1,15}$/.test(written) || Number(written) > max) {
     throw new UsageError(`--${name} must be a whole number from 0 to ${max}: it is "${written}"`);
   }
   return Number(written);
 }
 
-/** Prints the log entries of a stopped agent's folder as JSON lines. */
+/** Prints the log entries of a stopped server's data directory as JSON lines. */
 export async function debugLog(args: ParsedArgs): Promise<number> {
   const { dumpLog } = await import("../../agent/index.ts");
-  const [folder = ""] = args.positionals;
+  const [directory = ""] = args.positionals;
   const dump = {
     from: integer(args, "from", 0, Number.MAX_SAFE_INTEGER),
     to: integer(args, "to", Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     hasValues: args.has("values"),
     acceptLoss: args.has("accept-loss"),
   };
-  const dumped = await dumpLog(resolve(folder), dump, (entry) => print(JSON.stringify(entry)));
+  const dumped = await dumpLog(resolve(directory), dump, (entry) => print(JSON.stringify(entry)));
   if (!dumped.ok) throw new CommandFailed(dumped.error);
   return 0;
 }

@@ -35,7 +35,7 @@ export async function save(args: ParsedArgs): Promise<number> {
 /** Writes a backup to standard output, and checks it on its way. */
 async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
   if (process.stdout.isTTY)
-    throw new CommandFailed("Standard output is a terminal: send the backup into a file or pipe");
+    throw new CommandFailed("Standard output is a terminal: redirect the backup to a file or pipe");
   const passed = (async function* passOn(): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       await write(chunk);
@@ -45,15 +45,15 @@ async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary>
   return check(passed, "The backup that the agent sent");
 }
 
-/** The file is there only once it was read back and found whole. */
+/** The file appears only after it has been read back and verified. */
 async function saveTo(file: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
-  if (existsSync(file)) throw new CommandFailed(`${file} exists already, and is not overwritten: name another file`);
+  if (existsSync(file)) throw new CommandFailed(`${file} already exists and will not be overwritten: choose another name`);
   return writeVerified(file, chunks, { check: read, name: renameNoReplace });
 }
 
 export async function inspect(args: ParsedArgs): Promise<number> {
   const [given = ""] = args.positionals;
-  return show(args, await read(given), `${given === "-" ? "The backup" : given} is whole`);
+  return show(args, await read(given), `${given === "-" ? "The backup" : given} is valid`);
 }
 
 /** Checks the whole backup before sending it. */
@@ -69,15 +69,15 @@ export async function restore(args: ParsedArgs): Promise<number> {
     if (args.has("dry-run")) {
       const changes = await new Client(args).upload("PUT", "/snapshot?check", Bun.file(file));
       const counts = `${plural(changes["returning"], "key")} would come back or change, ${plural(changes["vanishing"], "key")} would go`;
-      const rights = rightsOf(toFields(changes["after"]), "would take the place of the present ones");
+      const acls = aclSummary(toFields(changes["after"]), "would replace the current ones");
       return printResult(args, changes, {
-        text: `${counts}${rights}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
+        text: `${counts}${acls}. Nothing was changed${lostToken(changes)}${leftOutLines(changes)}`,
       });
     }
     if (!args.has("yes")) {
       throw new CommandFailed(
-        `This replaces ALL data of the cluster by the ${plural(summary.keys, "key")} and ${plural(summary.services, "service")} of ${summary.takenAt}, ` +
-          "ends all sessions, and brings back the access tokens of that time. Say --yes if that is what you want",
+        `This replaces ALL data of the cluster with the ${plural(summary.keys, "key")} and ${plural(summary.services, "service")} of ${summary.takenAt}, ` +
+          "ends all sessions, and restores the ACL tokens of that time. Add --yes to confirm",
       );
     }
     const backup = Bun.file(file);
@@ -86,23 +86,23 @@ export async function restore(args: ParsedArgs): Promise<number> {
       async () => new Client(args).upload("PUT", "/snapshot", backup),
     );
     const note = `Restored ${plural(body["keys"], "key")} and ${plural(body["services"], "service")}`;
-    const rights = rightsOf(body, "took the place of the former ones");
-    return printResult(args, body, { note: `${note}${rights}${lostToken(body)}${leftOutLines(body)}` });
+    const acls = aclSummary(body, "replaced the previous ones");
+    return printResult(args, body, { note: `${note}${acls}${lostToken(body)}${leftOutLines(body)}` });
   } finally {
     remove();
   }
 }
 
-/** Empty without access control. */
-function rightsOf({ tokens, policies }: Readonly<Record<string, unknown>>, did: string): string {
+/** Empty without ACLs. */
+function aclSummary({ tokens, policies }: Readonly<Record<string, unknown>>, did: string): string {
   if (!Number(tokens) && !Number(policies)) return "";
   return `; ${plural(tokens, "token")} and ${plural(policies, "policy", "policies")} ${did}`;
 }
 
-/** Releases before 0.3.0 do not tell. */
+/** Servers before 0.3.0 do not report this. */
 function lostToken({ token_stays: stays }: Readonly<Record<string, unknown>>): string {
   if (stays !== false) return "";
-  return ". Your token is not in this backup, and ends with the restore: use one of the backup's, or make a first one by konsul acl bootstrap";
+  return ". Your token is not in this backup, so the restore revokes it: use a token from the backup, or run konsul acl bootstrap";
 }
 
 async function read(given: string): Promise<BackupSummary> {
@@ -115,7 +115,7 @@ async function check(chunks: AsyncIterable<Uint8Array>, name: string): Promise<B
     return await inspectBackup(chunks);
   } catch (cause) {
     if (cause instanceof CommandFailed) throw cause;
-    throw new CommandFailed(`${name} is no good backup: ${messageOf(cause)}`);
+    throw new CommandFailed(`${name} is not a valid backup: ${messageOf(cause)}`);
   }
 }
 
@@ -140,7 +140,7 @@ function fieldsOf(summary: BackupSummary): Readonly<Record<string, unknown>> {
   };
 }
 
-/** Names in one line. `--json` has more. */
+/** Names shown per line. `--json` has more. */
 const NAMES_SHOWN = 10;
 
 const KINDS: Readonly<Record<keyof LeftOut, readonly [unit: string, reason: string]>> = {

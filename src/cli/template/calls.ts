@@ -11,7 +11,7 @@ export function called(
 ): unknown {
   if (given.length < least || given.length > most) {
     const wanted = least === most ? `${least}` : most === Infinity ? `at least ${least}` : `${least} to ${most}`;
-    throw new TypeError(`${name}: it takes ${wanted} arguments, and has ${given.length}`);
+    throw new TypeError(`${name}: expected ${wanted} arguments, got ${given.length}`);
   }
   try {
     return call(given, context);
@@ -25,7 +25,7 @@ export function isTooDeep(cause: unknown): boolean {
   return cause instanceof RangeError && /call stack/i.test(cause.message);
 }
 
-/** Adds the line to a mistake that has none yet. */
+/** Adds the line number to an error that has none yet. */
 export function failingAt<Result>(line: number, work: () => Result): Result {
   try {
     return work();

@@ -16,17 +16,17 @@ import {
 } from "./syntax.ts";
 import { isTrue } from "./values.ts";
 
-/** `{{ break }}` and `{{ continue }}` leave the nodes around them. */
+/** How a list of nodes was exited early. */
 type Left = "break" | "continue" | undefined;
 
-/** A variable, and the one that was made before it. */
+/** A variable, linked to the one declared before it. */
 interface Variable {
   readonly name: string;
   value: unknown;
   readonly before: Variable | undefined;
 }
 
-/** The text that a template gives with this data. @throws TemplateError */
+/** Renders a template with this data. @throws TemplateError */
 export function evaluate(template: Template, data: Data): string {
   return new Evaluation(template, data).run(template.nodes, undefined);
 }
@@ -43,7 +43,7 @@ class Evaluation {
     this.#context = { data, scratch: new Scratch(), execute };
   }
 
-  /** Nodes with a text and variables of their own. */
+  /** Evaluates nodes with their own output and variables. */
   run(nodes: readonly Node[], dot: unknown): string {
     const [parts, variables] = [this.#parts, this.#variables];
     [this.#parts, this.#variables] = [[], { name: "$", value: dot, before: undefined }];
@@ -57,7 +57,7 @@ class Evaluation {
 
   #named(name: string): readonly Node[] {
     const nodes = this.#template.named.get(name);
-    if (nodes === undefined) throw new TypeError(`there is no template "${name}"`);
+    if (nodes === undefined) throw new TypeError(`template "${name}" is not defined`);
     return nodes;
   }
 
@@ -100,7 +100,7 @@ class Evaluation {
       try {
         return this.run(this.#named(name), value);
       } catch (cause) {
-        if (isTooDeep(cause)) throw new TypeError(`the template "${name}" calls itself too often`, { cause });
+        if (isTooDeep(cause)) throw new TypeError(`the template "${name}" recurses too deeply`, { cause });
         throw cause;
       }
     });
@@ -141,7 +141,7 @@ class Evaluation {
 
   #variable(name: string, line: number): Variable {
     for (let known = this.#variables; known !== undefined; known = known.before) if (known.name === name) return known;
-    throw new TemplateError(`there is no variable ${name}`, line);
+    throw new TemplateError(`undefined variable ${name}`, line);
   }
 
   #pipe(pipe: Pipe, dot: unknown): unknown {
@@ -177,7 +177,7 @@ class Evaluation {
     if (name === "and" || name === "or") return this.#either(name === "or", more, place);
     const given = [...more.map((one) => this.#operand(one, place)), ...piped];
     const found = FUNCTIONS.get(name);
-    if (found === undefined) throw new TemplateError(`there is no function ${name}`, line);
+    if (found === undefined) throw new TemplateError(`function ${name} is not defined`, line);
     return failingAt(line, () => called(name, found, given, this.#context));
   }
 
@@ -219,6 +219,6 @@ class Evaluation {
 interface Place {
   readonly dot: unknown;
   readonly line: number;
-  /** The result of the command before. */
+  /** The result of the previous command in the pipeline. */
   readonly piped: readonly unknown[];
 }

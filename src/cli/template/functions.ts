@@ -12,7 +12,7 @@ import { TEXTS } from "./functions/text.ts";
 import { statusOf } from "./functions/records.ts";
 import { nullary, records, type TemplateFunction } from "./signature.ts";
 
-/** Functions of templates, by the names that consul-template gave them. */
+/** The template functions, by their names in consul-template. */
 export const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map(
   [LANGUAGE, CATALOG, KEYS, ENVIRONMENT, TEXTS, LISTS, NUMBERS, CODECS, PATTERNS, SPRIG].flatMap((theme) =>
     Object.entries(theme),
@@ -20,23 +20,23 @@ export const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map(
 );
 
 const REFUSED: readonly (readonly [pattern: RegExp, reason: string])[] = [
-  [/^(?:secrets?|pki\w+)$/, "asks Vault, and Konsul has no connection to it"],
-  [/^nomad/, "asks Nomad, and Konsul has no connection to it"],
+  [/^(?:secrets?|pki\w+)$/, "needs Vault, which Konsul does not integrate with"],
+  [/^nomad/, "needs Nomad, which Konsul does not integrate with"],
   [/^(?:connect|caRoots|caLeaf)$/, "belongs to Connect, which Konsul does not have"],
-  [/^(?:partitions|peerings|exportedServices)$/, "asks for other clusters, and Konsul has one"],
+  [/^(?:partitions|peerings|exportedServices)$/, "needs other clusters, and Konsul has no federation"],
   [
     /^sprig_(?:ago|bcrypt|buildCustomCert|encryptAES|gen[A-Z]|htpasswd|rand|shuffle)/,
-    "gives another text each time, so the file would never stay as it is",
+    "returns a different result each time, so the file would never be stable",
   ],
-  [/^spew_/, "shows how consul-template keeps a value: use toJSONPretty"],
-  [/^(?:plugin|writeToFile)$/, "acts on this machine: do that in the command behind the template"],
+  [/^spew_/, "dumps consul-template's internal types: use toJSONPretty"],
+  [/^(?:plugin|writeToFile)$/, "has side effects: put them into the template's command"],
 ];
 
 /** Why a template cannot call a function; undefined: it can. */
 export function refusalOf(name: string): string | undefined {
   if (FUNCTIONS.has(name) || name === "and" || name === "or") return undefined;
   const reason = REFUSED.find(([pattern]) => pattern.test(name))?.[1];
-  return reason === undefined ? `there is no function ${name}` : `the function ${name} ${reason}`;
+  return reason === undefined ? `function ${name} is not defined` : `the function ${name} ${reason}`;
 }
 
 /** A method, such as that of `scratch.Set`. */

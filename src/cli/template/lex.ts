@@ -1,15 +1,15 @@
 import { TemplateError } from "./syntax.ts";
 
-/** A word of an action. */
+/** A token of an action. */
 export interface Word {
   readonly kind: "text" | "raw" | "letter" | "number" | "field" | "variable" | "name" | "sign";
   readonly text: string;
   readonly line: number;
-  /** It follows the word before without a blank, as a field of it. */
+  /** It follows the previous token without a space, as its field. */
   readonly isAttached: boolean;
 }
 
-/** The words between `{{` and `}}`. */
+/** The tokens between `{{` and `}}`. */
 export interface Action {
   readonly words: readonly Word[];
   readonly line: number;
@@ -34,10 +34,10 @@ const WORD = new RegExp(
 const KIND_NAMES: readonly Word["kind"][] = ["text", "raw", "letter", "number", "field", "variable", "name", "sign"];
 const CLOSE = /[ \t\r\n]*(?:[ \t\r\n]-)?\}\}/y;
 const COMMENT = /(?:-[ \t\r\n])?\/\*[^]*?\*\/[ \t\r\n]*-?\}\}/y;
-/** What `{{-` and `-}}` take away. */
+/** The whitespace that `{{-` and `-}}` trim. */
 const LEADING = /^[ \t\r\n]+/;
 
-/** Texts and actions in turn. Comments are left out. @throws TemplateError */
+/** Splits a template into text and actions, without comments. @throws TemplateError */
 export function cut(text: string): readonly (string | Action)[] {
   const parts: (string | Action)[] = [];
   const lines = new Lines(text);
@@ -62,7 +62,7 @@ export function cut(text: string): readonly (string | Action)[] {
   }
 }
 
-/** The pattern would try each run of blanks in a long text from each of its blanks. */
+/** A regular expression would be quadratic on long runs of whitespace. */
 function withoutTrailing(text: string): string {
   return /[ \t\r\n]$/.test(text.slice(-1)) ? text.slice(0, lastKept(text) + 1) : text;
 }
@@ -91,11 +91,11 @@ function wordsOf(text: string, from: number, lines: Lines): { readonly words: re
 function unreadable(text: string, at: number, lines: Lines): TemplateError {
   const from = at + (/^[ \t\r\n]*/.exec(text.slice(at))?.[0].length ?? 0);
   const rest = text.slice(from, from + 200).split("\n", 1)[0] ?? "";
-  const message = rest === "" ? "an action has no }}" : `cannot be read from here: ${rest.slice(0, 40)}`;
+  const message = rest === "" ? "an action has no }}" : `syntax error at: ${rest.slice(0, 40)}`;
   return new TemplateError(message, lines.at(Math.min(from, text.length - 1)));
 }
 
-/** The line of a place, for places that never go back. */
+/** Line numbers for increasing offsets. */
 class Lines {
   readonly #text: string;
   #at = 0;

@@ -18,13 +18,13 @@ const ESCAPES: Readonly<Record<string, string>> = {
 const ESCAPE =
   /((?:\\x[\da-fA-F]{2}|\\[0-3][0-7]{2})+)|\\u([\da-fA-F]{4})|\\U([\da-fA-F]{8})|\\([abfnrtv\\'"])|\\.?/gsu;
 
-/** The value of a constant, as Go writes them. @throws TemplateError */
+/** The value of a Go literal. @throws TemplateError */
 export function literalOf(kind: Word["kind"], text: string, line: number): unknown {
   if (kind === "raw") return text.slice(1, -1).replaceAll("\r", "");
   if (kind === "text") return unescaped(text, line);
   if (kind === "letter") {
     const letters = runesOf(unescaped(text, line));
-    if (letters.length !== 1) throw new TemplateError(`${text} is no single letter`, line);
+    if (letters.length !== 1) throw new TemplateError(`${text} is not a single character`, line);
     return int(letters[0]?.codePointAt(0) ?? 0);
   }
   return numberOf(text, line);
@@ -38,7 +38,7 @@ function unescaped(text: string, line: number): string {
     if (bytes !== undefined) return fromBytes(Uint8Array.from(bytes.split("\\").slice(1), byteOf));
     if (sign !== undefined) return ESCAPES[sign] ?? "";
     const code = Number.parseInt(short ?? long ?? "", 16);
-    // Half of a surrogate pair is no letter.
+    // Half of a surrogate pair is not a character.
     if (code <= 0x10ffff && (code < 0xd800 || code > 0xdfff)) return String.fromCodePoint(code);
     throw new TemplateError(`${text} has an invalid escape ${all}`, line);
   });
@@ -54,7 +54,7 @@ function numberOf(written: string, line: number): unknown {
   const digits = text.replace(/^[+-]/, "");
   if (/^0[xXoObB]|^\d+$/.test(digits)) {
     // As in Go, a leading 0 begins an octal number.
-    if (/^0\d*[89]/.test(digits)) throw new TemplateError(`${written} is no number`, line);
+    if (/^0\d*[89]/.test(digits)) throw new TemplateError(`${written} is not a number`, line);
     const value = BigInt(/^0\d/.test(digits) ? `0o${digits.slice(1)}` : digits) * (text.startsWith("-") ? -1n : 1n);
     if (BigInt.asIntN(64, value) !== value) throw new TemplateError(`${written} is too large`, line);
     return int(value);

@@ -10,17 +10,17 @@ export type Refusal = (name: string) => string | undefined;
 export function parseTemplate(text: string, refusal: Refusal): Template {
   const parser = new Parser(cut(text), refusal);
   const { nodes, end } = parser.list({ isTop: true, isInRange: false });
-  if (end !== undefined) throw new TemplateError(`{{ ${wordOf(end)} }} ends nothing`, end.line);
+  if (end !== undefined) throw new TemplateError(`unexpected {{ ${wordOf(end)} }}`, end.line);
   return { nodes, named: parser.named };
 }
 
 interface Place {
-  /** Only there a template can be defined. */
+  /** A template can be defined only at the top level. */
   readonly isTop: boolean;
   readonly isInRange: boolean;
 }
 
-/** Words that end a list of nodes, or begin its second half. */
+/** Keywords that end a list of nodes, or begin its else branch. */
 const ENDS: ReadonlySet<string | undefined> = new Set(["end", "else"]);
 
 function wordOf({ words }: Action): string {
@@ -61,7 +61,7 @@ class Parser {
       case "range":
         return [this.#branch(kind, words, place)];
       case "define":
-        if (!place.isTop) throw new TemplateError("{{ define }} may stand only outside of other blocks", line);
+        if (!place.isTop) throw new TemplateError("{{ define }} is allowed only at the top level", line);
         this.#define(words.name(), words);
         return [];
       case "block": {
@@ -76,7 +76,7 @@ class Parser {
       }
       case "break":
       case "continue":
-        if (!place.isInRange) throw new TemplateError(`{{ ${kind} }} may stand only inside of {{ range }}`, line);
+        if (!place.isInRange) throw new TemplateError(`{{ ${kind} }} is allowed only inside {{ range }}`, line);
         words.end();
         return [{ kind }];
       default:
@@ -95,7 +95,7 @@ class Parser {
       throw new TemplateError(`the template "${name}" has no {{ end }}`, words.line);
     const known = this.named.get(name);
     if (known === undefined || isEmpty(known)) this.named.set(name, nodes);
-    else if (!isEmpty(nodes)) throw new TemplateError(`there are two templates "${name}"`, words.line);
+    else if (!isEmpty(nodes)) throw new TemplateError(`template "${name}" is defined twice`, words.line);
   }
 
   #branch(kind: "if" | "with" | "range", words: Words, place: Place): Node {
@@ -115,7 +115,7 @@ class Parser {
       words.end();
       return [];
     }
-    // {{ else if … }} is an {{ if }} in the second half. Both end with the same {{ end }}.
+    // {{ else if … }} is an {{ if }} in the else branch. Both end with the same {{ end }}.
     if (kind !== "range" && words.next?.text === kind) return [this.#branch(kind, new Words(end, 2), place)];
     words.end();
     const { nodes, end: last } = this.list(place);
@@ -163,7 +163,7 @@ class Parser {
     const { kind } = first.base;
     const isCall = kind === "function" || first.fields.length > 0;
     if (!isCall && (more.length > 0 || isPiped)) throw new TemplateError("only a function takes arguments", line);
-    if (kind === "nil") throw new TemplateError("nil is no command", line);
+    if (kind === "nil") throw new TemplateError("nil is not a command", line);
     return { first, more };
   }
 
@@ -188,10 +188,10 @@ class Parser {
     }
     if (text === "(") {
       const pipe = this.#pipe(words);
-      if (!words.take(")")) throw new TemplateError("a ( has no )", line);
+      if (!words.take(")")) throw new TemplateError("unclosed parenthesis", line);
       return { kind: "pipe", pipe };
     }
-    if (kind === "sign") throw new TemplateError(`"${text}" has no place here`, line);
+    if (kind === "sign") throw new TemplateError(`unexpected "${text}"`, line);
     if (kind !== "name") return { kind: "literal", value: literalOf(kind, text, line) };
     if (text === "nil") return { kind: "nil" };
     if (text === "true" || text === "false") return { kind: "literal", value: text === "true" };
@@ -201,7 +201,7 @@ class Parser {
   }
 
   #checkVariable(name: string, line: number): void {
-    if (!this.#variables.includes(name)) throw new TemplateError(`there is no variable ${name}`, line);
+    if (!this.#variables.includes(name)) throw new TemplateError(`undefined variable ${name}`, line);
   }
 }
 

@@ -1,7 +1,7 @@
 import { toFields } from "../agent-api/json-record.ts";
 import type { Context } from "./signature.ts";
 
-/** What a template asks the cluster for, such as `TAG.NAME@DATACENTER~NEAR|FILTER`. */
+/** A query in a template, such as `TAG.NAME@DATACENTER~NEAR|FILTER`. */
 export interface Query {
   readonly tag: string;
   readonly name: string;
@@ -10,7 +10,7 @@ export interface Query {
 }
 
 const AT_END = String.raw`(?:\?(?<options>[\w\-=&]+))?(?:@(?<datacenter>[\w.\-]+))?`;
-/** Blanks at an end of a name belong to a slip of the pen. */
+/** Spaces around a name are a typo. */
 const FORMS = {
   service: {
     form: "TAG.NAME@DATACENTER~NEAR|FILTER",
@@ -25,27 +25,27 @@ const PATTERNS = new Map(
   Object.entries(FORMS).map(([kind, { form, pattern }]) => [kind, { form, pattern: new RegExp(`^${pattern}$`, "s") }]),
 );
 
-/** Undefined: it is not known yet which data centres there are. @throws TypeError for what is not understood */
+/** Undefined while the datacenter is still loading. @throws TypeError for an invalid query */
 export function readQuery(kind: keyof typeof FORMS, text: string, context: Context): Query | undefined {
   const known = PATTERNS.get(kind);
   const groups = known?.pattern.exec(text)?.groups;
-  if (groups === undefined) throw new TypeError(`"${text}" cannot be understood: the form is ${known?.form ?? ""}`);
+  if (groups === undefined) throw new TypeError(`"${text}" is not a valid query: the form is ${known?.form ?? ""}`);
   const { tag = "", name = "", near = "", filter = "", options, datacenter } = groups;
   for (const option of options?.split("&") ?? []) checkOption(option, text);
   if (datacenter !== undefined) {
     const datacenters = datacentersOf(context);
     if (datacenters === undefined) return undefined;
     if (!datacenters.includes(datacenter))
-      throw new TypeError(`"${text}" asks the data centre ${datacenter}: this cluster is ${datacenters.join(", ")}`);
+      throw new TypeError(`"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters.join(", ")}`);
   }
   return { tag, name, near, filter };
 }
 
-/** Each is the one default where Konsul has no others. */
+/** Konsul has only the default of each. */
 function checkOption(option: string, text: string): void {
   const [name = "", value = ""] = option.split("=");
   if (!["ns", "partition"].includes(name) || !["", "default"].includes(value))
-    throw new TypeError(`"${text}" asks for ${option}: there are no namespaces, partitions and peers here`);
+    throw new TypeError(`"${text}" uses ${option}, but Konsul has no namespaces, partitions or peering`);
 }
 
 export function datacentersOf({ data }: Context): readonly string[] | undefined {

@@ -1,18 +1,18 @@
 import type { Source, State } from "../watch/source.ts";
 import { Dict, Int, Item, typeOf } from "./values.ts";
 
-/** The data of the cluster, as a template asks for them. */
+/** The cluster's data, as a template requests it. */
 export interface Data {
   /** Undefined: it is not known yet, and the template is rendered again when it is. */
   readonly state: (source: Source) => State | undefined;
-  /** The file stays as it is until this is there. */
+  /** Blocks the rendering until this exists. */
   readonly wait: (what: string) => void;
 }
 
-/** What functions know beside their arguments. */
+/** What functions get besides their arguments. */
 export interface Context {
   readonly data: Data;
-  /** What the function `scratch` gives. */
+  /** The result of the function `scratch`. */
   readonly scratch: object;
   /** The text of a named template. */
   readonly execute: (name: string, dot: unknown) => string;
@@ -29,24 +29,24 @@ export interface TemplateFunction {
 
 export type Functions = Readonly<Record<string, TemplateFunction>>;
 
-/** Reads an argument of one kind. @throws TypeError */
+/** Checks and converts an argument. @throws TypeError */
 export type Kind<Value> = (given: unknown) => Value;
 
 function wrong(wanted: string, given: unknown): TypeError {
-  return new TypeError(`it wants ${wanted}, and has ${typeOf(given)}`);
+  return new TypeError(`expected ${wanted}, got ${typeOf(given)}`);
 }
 
 export const anything: Kind<unknown> = (given) => given;
 
 export const aText: Kind<string> = (given) => {
   if (typeof given === "string") return given;
-  throw wrong("a text", given);
+  throw wrong("a string", given);
 };
 
-/** A whole number that is used as a length or a place. */
+/** An integer that is used as a length or an index. */
 export const aWhole: Kind<number> = (given) => {
   if (given instanceof Int) return Number(given.value);
-  throw wrong("a whole number", given);
+  throw wrong("an integer", given);
 };
 
 export const aTruth: Kind<boolean> = (given) => {
@@ -65,12 +65,12 @@ export const textsOf: Kind<readonly string[]> = (given) => aList(given).map(aTex
 export const records: Kind<readonly Item[]> = (given) =>
   aList(given).map((item) => {
     if (item instanceof Item) return item;
-    throw wrong("records of the cluster", item);
+    throw wrong("catalog or key-value records", item);
   });
 
 export const aMap: Kind<Dict> = (given) => {
   if (given instanceof Dict && given.isOwn) return given;
-  throw wrong("a map of any values", given);
+  throw wrong("a map created by the template", given);
 };
 
 export function nullary(work: (context: Context) => unknown): TemplateFunction {

@@ -13,12 +13,12 @@ export interface Branch {
   readonly otherwise: readonly Node[];
 }
 
-/** Commands in a row: each gets the result of the one before as its last argument. */
+/** A pipeline: each command gets the previous one's result as its last argument. */
 export interface Pipe {
   readonly line: number;
-  /** Variables for the result; for a range those of place and item. */
+  /** The variables that receive the result; for a range, the index and the item. */
   readonly names: readonly string[];
-  /** `:=` makes the variables, `=` changes those that there are. */
+  /** `:=` declares the variables, and `=` assigns existing ones. */
   readonly isNew: boolean;
   readonly commands: readonly Command[];
 }
@@ -28,7 +28,7 @@ export interface Command {
   readonly more: readonly Operand[];
 }
 
-/** A value, and the fields that lead on from it: `$server.Meta.zone`. */
+/** A value and a chain of fields: `$server.Meta.zone`. */
 export interface Operand {
   readonly base:
     | { readonly kind: "literal"; readonly value: unknown }

@@ -1,6 +1,6 @@
 /**
- * A text of Go is a row of bytes, and need not be UTF-8. Here it is a string in which a byte that is no UTF-8 stands as
- * a lone surrogate, U+DC80 to U+DCFF. So a value of any bytes comes out of a template as it went in.
+ * A Go string is a sequence of bytes, and need not be UTF-8. Here an invalid byte becomes a lone surrogate, U+DC80 to
+ * U+DCFF, so any value passes through a template unchanged.
  */
 const ESCAPED = /([\uDC80-\uDCFF])/u;
 const VALID =
@@ -35,7 +35,7 @@ export function lengthOf(text: string): number {
   return text.isWellFormed() ? Buffer.byteLength(text) : toBytes(text).length;
 }
 
-/** The order of the bytes. */
+/** Compares in byte order. */
 export function compareTexts(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let at = 0; at < length; at += 1) {
@@ -45,7 +45,7 @@ export function compareTexts(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Surrogates stand for characters behind all others. */
+/** Surrogates encode characters that sort after all others. */
 function rank(unit: number): number {
   return unit >= 0xd800 && unit <= 0xdfff ? unit + 0x10000 : unit;
 }

@@ -1,12 +1,12 @@
 import { compareTexts } from "./text.ts";
 
 /**
- * Values of a template, as Go has them: a text is a string, a float64 a number, a list an array, and nothing
- * undefined. The other kinds are the classes below.
+ * Template values with Go's semantics. A Go string is a string, a float64 a number, a slice an array, and nil
+ * undefined. The other types are the classes below.
  */
 export type IntType = "int" | "int32" | "int64" | "uint8" | "uint64";
 
-/** A whole number. It differs from a float64 of the same value, as in Go. */
+/** An integer. As in Go, it differs from a float64 of the same value. */
 export class Int {
   readonly value: bigint;
   readonly type: IntType;
@@ -16,7 +16,7 @@ export class Int {
   }
 }
 
-/** A number that is too large goes on from the other end, as in Go. */
+/** Wraps around on overflow, as in Go. */
 export function int(value: bigint | number, type: IntType = "int"): Int {
   const whole = BigInt(value);
   return new Int(type.startsWith("u") ? BigInt.asUintN(64, whole) : BigInt.asIntN(64, whole), type);
@@ -28,9 +28,9 @@ export type Key = string | bigint | number | boolean;
 export class Dict {
   readonly entries: Map<Key, unknown>;
   readonly type: string;
-  /** What an unknown key gives: nothing in a map of any values, an empty text in a map of texts. */
+  /** The value of a missing key: nil in a map of any values, and "" in a map of strings. */
   readonly missing: unknown;
-  /** JSON has `null` for a map that was never made. */
+  /** A nil map is `null` in JSON. */
   readonly isNil: boolean;
 
   constructor(
@@ -43,7 +43,7 @@ export class Dict {
     [this.type, this.missing] = [type, missing];
   }
 
-  /** A map of any values, which the template made. Others belong to records of the cluster, which all templates share. */
+  /** The template created this map, and may change it. Other maps belong to records that all templates share. */
   get isOwn(): boolean {
     return this.type.endsWith("]interface {}");
   }
@@ -81,12 +81,12 @@ function compareKeys(a: Key, b: Key): number {
   return KINDS.indexOf(typeof a) - KINDS.indexOf(typeof b);
 }
 
-/** A record of the cluster: its fields are known, so that a misspelt one is a mistake. */
+/** A struct, such as a catalog record. Its fields are known, so a misspelt one is an error. */
 export class Item {
   /** Its type in Go, such as `dependency.Node`. */
   readonly type: string;
   readonly fields: ReadonlyMap<string, unknown>;
-  /** Further fields that can be asked for, but are not printed. */
+  /** Further fields that can be read, but are not printed. */
   readonly #more: Readonly<Record<string, unknown>>;
 
   constructor(type: string, fields: Readonly<Record<string, unknown>>, more: Readonly<Record<string, unknown>> = {}) {
@@ -106,7 +106,7 @@ export class Item {
   }
 }
 
-/** The whole numbers from one up to, but without, another: never made all at once. */
+/** A lazy, half-open range of integers. */
 export class Count {
   readonly from: bigint;
   readonly to: bigint;
@@ -123,7 +123,7 @@ export class Count {
 
 const LISTS_OF_TEXTS = new WeakSet<readonly unknown[]>();
 
-/** A list that Go knows as one of texts alone. */
+/** Marks a list as a Go `[]string`. */
 export function textList(list: readonly string[]): readonly string[] {
   LISTS_OF_TEXTS.add(list);
   return list;
@@ -145,7 +145,7 @@ export function isTrue(value: unknown): boolean {
   return value !== undefined && value !== false && value !== 0 && value !== "";
 }
 
-/** Whether two values are the same, with all that is in them. An int is no int64, as in Go. */
+/** Deep equality. As in Go, an int never equals an int64. */
 export function isSame(a: unknown, b: unknown): boolean {
   if (a instanceof Int && b instanceof Int) return a.type === b.type && a.value === b.value;
   if (Array.isArray(a) && Array.isArray(b))

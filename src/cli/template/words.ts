@@ -2,7 +2,7 @@ import type { Action, Word } from "./lex.ts";
 import { literalOf } from "./literal.ts";
 import { TemplateError } from "./syntax.ts";
 
-/** The words of an action, from the front. */
+/** A cursor over the tokens of an action. */
 export class Words {
   readonly #action: Action;
   #at: number;
@@ -31,7 +31,7 @@ export class Words {
     this.#at += count;
   }
 
-  /** Whether the next word was this sign. */
+  /** Consumes the next token if it is this punctuation. */
   take(sign: string): boolean {
     const isNext = this.next?.kind === "sign" && this.next.text === sign;
     if (isNext) this.#at += 1;
@@ -48,11 +48,11 @@ export class Words {
   /** The name of a template, in quotes. */
   name(): string {
     const { kind, text, line } = this.shift();
-    if (kind !== "text" && kind !== "raw") throw new TemplateError("the name of a template stands in quotes", line);
+    if (kind !== "text" && kind !== "raw") throw new TemplateError("a template name must be in quotes", line);
     return String(literalOf(kind, text, line));
   }
 
   end(): void {
-    if (this.next !== undefined) throw new TemplateError(`"${this.next.text}" has no place here`, this.line);
+    if (this.next !== undefined) throw new TemplateError(`unexpected "${this.next.text}"`, this.line);
   }
 }

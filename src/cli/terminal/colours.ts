@@ -2,7 +2,7 @@ type Colour = "bold" | "green" | "yellow" | "red" | "dim";
 
 const CODES: Readonly<Record<Colour, number>> = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33 };
 
-/** Colours for words of the API, so that a table can be read at a glance. */
+/** Colours of the API's state values. */
 const COLOUR_OF_WORD: ReadonlyMap<string, Colour> = new Map([
   ["healthy", "green"],
   ["passing", "green"],
@@ -31,7 +31,7 @@ export function paint(colour: Colour, text: string): string {
   return isColoured() ? `\u001B[${CODES[colour]}m${text}\u001B[0m` : text;
 }
 
-/** Colours a word for a state, such as `healthy`. Other text stays unchanged. Spaces behind the word do not matter. */
+/** Colours a state such as `healthy`, ignoring trailing spaces. Other text is unchanged. */
 export function paintState(text: string): string {
   const colour = COLOUR_OF_WORD.get(text.trimEnd());
   return colour === undefined ? text : paint(colour, text);

@@ -1,7 +1,7 @@
 import { createConsola } from "consola/core";
 import { hideProgress } from "./progress.ts";
 
-/** Messages for people. They go to standard error, as standard output is for data. */
+/** Messages for the user. They go to standard error, as standard output is for data. */
 export const say = createConsola({
   throttle: 0,
   reporters: [

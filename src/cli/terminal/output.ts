@@ -3,17 +3,17 @@ import type { ParsedArgs } from "../command.ts";
 import { paint, paintState } from "./colours.ts";
 import { say } from "./messages.ts";
 
-/** How an answer reads for people. */
+/** The human-readable form of a result. */
 export interface TextOutput {
-  /** The data that the command was asked for: standard output. */
+  /** The requested data, for standard output. */
   readonly text?: string;
-  /** Messages about the work that the command did: standard error. */
+  /** Messages about what was done, for standard error. */
   readonly note?: string | readonly string[];
 }
 
 /**
- * Prints an answer as text for people, or with `--json` as JSON. Bytes are the agent's own JSON and stay unchanged, so
- * that numbers keep all digits.
+ * Prints a result as text, or with `--json` as JSON. Bytes are the agent's own JSON and are printed unchanged, so that
+ * numbers keep all digits.
  */
 export function printResult(args: ParsedArgs, json: unknown, { text: shown, note }: TextOutput): number {
   if (args.has("json")) {
@@ -25,7 +25,7 @@ export function printResult(args: ParsedArgs, json: unknown, { text: shown, note
   return 0;
 }
 
-/** Says what an agent answered to a change, and the name of what was changed. */
+/** Prints the agent's message for a write, and the name of what it changed. */
 export function printConfirmation(args: ParsedArgs, body: Readonly<Record<string, unknown>>): number {
   const name = body["name"] ?? body["accessor_id"] ?? body["node_id"];
   return printResult(args, body, { note: `${text(body["message"])}${name === undefined ? "" : ` ${text(name)}`}` });
@@ -36,7 +36,7 @@ export function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** A plain table; on a terminal that wants colours the head is bold and states have theirs. */
+/** A plain table. With colours, the header is bold and states are coloured. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const cells = rows.map((row) => row.map(printable));
   const widths = head.map((name, at) => Math.max(name.length, ...cells.map((row) => Bun.stringWidth(row[at] ?? ""))));
@@ -53,7 +53,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   return [first, ...cells.map((row) => line(row, paintState))].join("\n");
 }
 
-/** The fields of an object, one a row. */
+/** The fields of an object, one per row. */
 export function fieldTable(fields: Readonly<Record<string, unknown>>, head = "FIELD"): string {
   return table(
     [head, "VALUE"],

@@ -3,10 +3,7 @@ const CLEAR_LINE = "\r\u001B[K";
 
 let isShown = false;
 
-/**
- * Runs `work`, and shows meanwhile how far it is, on a terminal only. `describe` says it in a few words. Short work
- * shows nothing.
- */
+/** Runs `work`, and on a terminal shows its progress from `describe`. Short work shows nothing. */
 export async function withProgress<T>(describe: () => string, work: () => Promise<T>): Promise<T> {
   if (!process.stderr.isTTY || process.env["TERM"] === "dumb") return work();
   const from = performance.now();
@@ -22,7 +19,7 @@ export async function withProgress<T>(describe: () => string, work: () => Promis
   }
 }
 
-/** A message takes the place of the line that says how far a command is. */
+/** Clears the progress line, so that a message can be printed. */
 export function hideProgress(): void {
   if (isShown) process.stderr.write(CLEAR_LINE);
   isShown = false;

@@ -1,6 +1,6 @@
 import { say } from "./messages.ts";
 
-/** Ends the process when standard output takes no more: its reader has ended, or the disk is full. */
+/** Exits when standard output fails, because its reader has exited or the disk is full. */
 export function exitOnOutputError(): void {
   process.stdout.on("error", (cause: Error) => {
     // A reader such as `head` closes the pipe when it has enough. That is no failure.
@@ -11,12 +11,12 @@ export function exitOnOutputError(): void {
   process.stderr.on("error", () => undefined);
 }
 
-/** Resolves when the output is taken, so that a long output is never held as a whole. */
+/** Resolves when the write is flushed. This backpressure keeps a long output from being buffered whole. */
 export async function write(output: string | Uint8Array): Promise<void> {
   await new Promise<void>((resolve) => void process.stdout.write(output, () => resolve()));
 }
 
-/** Resolves when all output is taken. The end of the process drops the rest. */
+/** Resolves when all output is flushed. Exiting earlier would drop the rest. */
 export async function endOutput(): Promise<void> {
   await new Promise<void>((resolve) => void process.stdout.end(resolve));
 }

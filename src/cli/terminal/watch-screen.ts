@@ -9,8 +9,8 @@ const HIDE_CURSOR = "\u001B[?25l";
 const SHOW_CURSOR = "\u001B[?25h";
 
 /**
- * Draws again and again until the command is interrupted. On a terminal the new text replaces the old one. If the first
- * drawing fails, the command fails. Later errors are only printed, because the agent may come back.
+ * Redraws until interrupted, in place on a terminal. If the first draw fails, the command fails. Later errors are only
+ * printed, because the agent may come back.
  */
 export async function watchScreen(intervalMs: number, draw: () => Promise<string>): Promise<number> {
   const show = process.stdout.isTTY ? showInPlace : showBelow;
@@ -24,7 +24,7 @@ export async function watchScreen(intervalMs: number, draw: () => Promise<string
     for (;;) {
       if (shown !== "") show(shown);
       if (await Promise.race([interrupted, Bun.sleep(intervalMs).then(() => false)])) return 0;
-      shown = await drawn(draw);
+      shown = await drawOrReport(draw);
     }
   } finally {
     if (process.stdout.isTTY) process.stdout.write(SHOW_CURSOR);
@@ -40,8 +40,8 @@ function showBelow(shown: string): void {
   process.stdout.write(`${shown}\n`);
 }
 
-/** Where output may go into another program, a failure is no part of it. */
-async function drawn(draw: () => Promise<string>): Promise<string> {
+/** If the output may be piped, an error goes to standard error instead. */
+async function drawOrReport(draw: () => Promise<string>): Promise<string> {
   try {
     return await draw();
   } catch (cause) {

@@ -8,7 +8,7 @@ import { checkAclFiltering } from "./acl-filtering.ts";
 import { pathOf, type RemoteSource, type Source, type State } from "./source.ts";
 
 /**
- * The present state, then every later one. States in quick succession may be skipped. `isPolled`: reads do not block,
+ * The current state, then every later one. States in quick succession may be skipped. `isPolled`: reads do not block,
  * but are repeated every few seconds. @throws CommandFailed
  */
 export async function* follow(client: Client, source: Source, isPolled = false): AsyncGenerator<State> {
@@ -17,7 +17,7 @@ export async function* follow(client: Client, source: Source, isPolled = false):
     return;
   }
   try {
-    yield* distinct(states(client, source, isPolled), ({ isThere, bytes }) => `${isThere} ${Bun.hash(bytes)}`);
+    yield* distinct(states(client, source, isPolled), ({ exists, bytes }) => `${exists} ${Bun.hash(bytes)}`);
   } catch (cause) {
     // Consul's API gives its reasons as plain text.
     const text = source.kind === "catalog" && cause instanceof KonsulError ? cause.details.text : undefined;
@@ -26,12 +26,12 @@ export async function* follow(client: Client, source: Source, isPolled = false):
 }
 
 async function* states(client: Client, source: RemoteSource, isPolled: boolean): AsyncGenerator<State> {
-  const settings = { isPolled, onError: tellWaiting };
+  const settings = { isPolled, onError: reportWaiting };
   if (source.kind !== "prefix" && source.kind !== "pairs") {
     const read = async (reply: Reply): Promise<{ state: State }> => {
-      if (reply.status === 404) return { state: { isThere: false, bytes: new Uint8Array() } };
+      if (reply.status === 404) return { state: { exists: false, bytes: new Uint8Array() } };
       const bytes = source.kind === "catalog" ? await checkAclFiltering(client, source.path, reply) : reply.bytes;
-      return { state: { isThere: true, bytes } };
+      return { state: { exists: true, bytes } };
     };
     yield* followQuery(client.transport, { ...settings, path: pathOf(source), read });
     return;
@@ -40,33 +40,33 @@ async function* states(client: Client, source: RemoteSource, isPolled: boolean):
     const lines = entries.map(
       (entry) => `${source.kind === "pairs" ? JSON.stringify(entry) : lineOf(toEntry(entry))}\n`,
     );
-    yield { isThere: true, bytes: new TextEncoder().encode(lines.join("")) };
+    yield { exists: true, bytes: new TextEncoder().encode(lines.join("")) };
   }
 }
 
-function tellWaiting(error: KonsulError): void {
+function reportWaiting(error: KonsulError): void {
   say.info(`${toCommandError(error).message}. Waiting until it responds`);
 }
 
 const POLL_MS = 1000;
 
 /**
- * The present content of a file, then every later one. A file that vanishes keeps its last content: many programs
+ * The current content of a file, then every later one. A file that vanishes keeps its last content: many programs
  * remove a file before they write it again. @throws CommandFailed if it cannot be read at first
  */
 export async function* followFile(path: string): AsyncGenerator<State> {
   let last: Buffer | undefined;
-  for (let hasSaid = false; ;) {
+  for (let hasReported = false; ;) {
     try {
       const bytes = readFileSync(path);
       const isNew = last?.equals(bytes) !== true;
-      [last, hasSaid] = [bytes, false];
-      if (isNew) yield { isThere: true, bytes };
+      [last, hasReported] = [bytes, false];
+      if (isNew) yield { exists: true, bytes };
     } catch (cause) {
       const failure = unreadable(path, cause);
       if (last === undefined) throw failure;
-      if (!hasSaid) say.info(`${failure.message}. Its last content stays in use`);
-      hasSaid = true;
+      if (!hasReported) say.info(`${failure.message}. Its last content stays in use`);
+      hasReported = true;
     }
     await Bun.sleep(POLL_MS);
   }

@@ -10,21 +10,21 @@ import { write } from "../terminal/standard-output.ts";
 export async function watch(args: ParsedArgs): Promise<number> {
   const [key] = args.positionals;
   const prefix = args.one("prefix");
-  if ((key === undefined) === (prefix === undefined)) throw new UsageError("Give a KEY, or --prefix PREFIX");
+  if ((key === undefined) === (prefix === undefined)) throw new UsageError("Use either KEY or --prefix");
   const scope = key === undefined ? { prefix: prefix ?? "" } : { key };
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
-  for await (const event of withCommandErrors(followEvents(client.transport, { scope, onError: tellEnded })))
+  for await (const event of withCommandErrors(followEvents(client.transport, { scope, onError: reportReconnect })))
     await show(args, event);
   return 0;
 }
 
-function tellEnded(): void {
-  say.info("The stream ended: connecting again");
+function reportReconnect(): void {
+  say.info("The stream ended: reconnecting");
 }
 
-/** Resolves when the line is taken. Until then changes wait in the agent's bounded window, not in this process. */
+/** Resolves when the line is flushed. Until then changes wait in the agent's bounded window, not in this process. */
 async function show(args: ParsedArgs, { name, id, data }: ServerEvent): Promise<void> {
   if (args.has("json")) await write(`${JSON.stringify({ event: name, id, ...data })}\n`);
   else if (name === "put") await write(`put ${text(data["key"])} ${text(data["value"] ?? data["value_base64"])}\n`);

@@ -5,7 +5,7 @@ import { say } from "../terminal/messages.ts";
 import { backoffMs, type RunCommand } from "./run-on-change.ts";
 
 /** A command, and the new files for which it has not succeeded yet. */
-interface Owed {
+interface PendingReload {
   readonly outputs: Set<string>;
   failures: number;
   /** Exit code of the last attempt. */
@@ -13,55 +13,57 @@ interface Owed {
   dueAt: number;
 }
 
-/** The commands behind files. Each runs once for all of its new files, and again until it has succeeded. */
+/**
+ * The reload commands of rendered files. Each runs once for all its changed files, and is retried until it succeeds.
+ */
 export class Reloads {
   readonly #run: RunCommand;
-  readonly #owed = new Map<string, Owed>();
+  readonly #pending = new Map<string, PendingReload>();
 
   constructor(run: RunCommand) {
     this.#run = run;
   }
 
   /** Whether an earlier process ended before its reload succeeded. */
-  isLeft(output: string): boolean {
-    return isMarked(output) && ![...this.#owed.values()].some(({ outputs }) => outputs.has(output));
+  isUnfinished(output: string): boolean {
+    return isMarked(output) && ![...this.#pending.values()].some(({ outputs }) => outputs.has(output));
   }
 
   /** To be called before the file changes, as this process may be killed at any moment. */
-  owe(output: string, command: string): void {
-    const owed = this.#owed.get(command) ?? { outputs: new Set(), failures: 0, code: 0, dueAt: 0 };
-    owed.outputs.add(output);
-    owed.dueAt = 0;
-    this.#owed.set(command, owed);
+  schedule(output: string, command: string): void {
+    const pending = this.#pending.get(command) ?? { outputs: new Set(), failures: 0, code: 0, dueAt: 0 };
+    pending.outputs.add(output);
+    pending.dueAt = 0;
+    this.#pending.set(command, pending);
     mark(output);
   }
 
-  /** Runs the commands whose time has come. Gives the exit code of one that has not succeeded yet, or 0. */
+  /** Runs the commands that are due. Returns the exit code of one that has not succeeded yet, or 0. */
   async run(): Promise<number> {
-    for (const [command, owed] of this.#owed) {
-      if (performance.now() < owed.dueAt) continue;
-      owed.code = await this.#run(["/bin/sh", "-c", command]);
-      if (owed.code === 0) {
-        this.#owed.delete(command);
-        for (const output of owed.outputs) unmark(output);
+    for (const [command, pending] of this.#pending) {
+      if (performance.now() < pending.dueAt) continue;
+      pending.code = await this.#run(["/bin/sh", "-c", command]);
+      if (pending.code === 0) {
+        this.#pending.delete(command);
+        for (const output of pending.outputs) unmark(output);
       } else {
-        owed.failures += 1;
-        owed.dueAt = performance.now() + backoffMs(owed.failures);
+        pending.failures += 1;
+        pending.dueAt = performance.now() + backoffMs(pending.failures);
       }
     }
-    return [...this.#owed.values()].at(-1)?.code ?? 0;
+    return [...this.#pending.values()].at(-1)?.code ?? 0;
   }
 
-  /** The time until the next attempt; undefined: nothing is owed. */
+  /** The time until the next attempt; undefined: nothing is pending. */
   get pauseMs(): number | undefined {
-    const times = [...this.#owed.values()].map(({ dueAt }) => dueAt);
+    const times = [...this.#pending.values()].map(({ dueAt }) => dueAt);
     return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - performance.now());
   }
 }
 
 /**
- * An empty file beside an output: its reload has not succeeded yet. So the next process makes up for it, however this
- * one ends.
+ * An empty marker file beside an output means that its reload has not succeeded yet, so the next process runs it,
+ * however this one exits.
  */
 function markOf(output: string): string {
   return join(dirname(output), `.${basename(output)}.reload`);
@@ -72,14 +74,14 @@ export function isMarked(output: string): boolean {
 }
 
 export function mark(output: string): void {
-  // Beside a device or pipe there is no place for files.
+  // A device or pipe has no directory for the marker.
   if (statSync(output, { throwIfNoEntry: false })?.isFile() === false) return;
   try {
     mkdirSync(dirname(output), { recursive: true });
     writeFileSync(markOf(output), "");
   } catch (cause) {
     const reason = messageOf(cause);
-    say.info(`If the command for ${output} fails, the next start will not know it: ${reason}`);
+    say.info(`If the command for ${output} fails, a restart will not retry it: ${reason}`);
   }
 }
 
@@ -87,6 +89,6 @@ export function unmark(output: string): void {
   try {
     rmSync(markOf(output), { force: true });
   } catch {
-    // Where no file can be made, there is none.
+    // If the marker could not be created, there is none to remove.
   }
 }

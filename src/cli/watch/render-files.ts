@@ -13,14 +13,14 @@ import { hasContent, replace } from "./replace-file.ts";
 import type { RunCommand } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 
-/** Changes that belong together come one after the other: a file is made once for all of them. */
-const CALM: Debounce = { leastMs: 100, mostMs: 100 };
+/** Related changes arrive in quick succession, and are rendered together. */
+const DEFAULT_DEBOUNCE: Debounce = { minMs: 100, maxMs: 100 };
 
-/** A file that is made from a template. */
+/** A file that is rendered from a template. */
 export interface Target {
   readonly input: string;
   readonly output: string;
-  /** For a shell, when the file has changed. */
+  /** Runs in a shell when the file has changed. */
   readonly command: string | undefined;
 }
 
@@ -32,47 +32,47 @@ export function targetOf(written: string): Target {
   return { input, output, command: command.length === 0 ? undefined : command.join(":") };
 }
 
-interface How {
-  /** Ends when all files are made. */
+interface RenderOptions {
+  /** Return once all files are rendered. */
   readonly isOnce: boolean;
-  readonly calm: Debounce | undefined;
+  readonly debounce: Debounce | undefined;
   readonly run: RunCommand;
 }
 
-/** Keeps the files as the cluster is. Gives the exit code of a command that failed. @throws CommandFailed */
-export async function renderFiles(client: Client, targets: readonly Target[], how: How): Promise<number> {
-  const { isOnce, calm = CALM, run } = how;
+/** Keeps the files up to date. Returns the exit code of a failed command. @throws CommandFailed */
+export async function renderFiles(client: Client, targets: readonly Target[], options: RenderOptions): Promise<number> {
+  const { isOnce, debounce = DEFAULT_DEBOUNCE, run } = options;
   const templates = targets.map((target) => ({ target, template: parsed(target.input) }));
   const known = new SourceCache(client);
   const reloads = new Reloads(run);
-  let said: ReadonlySet<string> = new Set();
+  let reported: ReadonlySet<string> = new Set();
   for (;;) {
-    const lacks: (readonly string[])[] = [];
+    const unresolved: (readonly string[])[] = [];
     for (const { target, template } of templates) {
       const rendered = render(template, target.input, known);
-      if (rendered instanceof Uint8Array) deliver(target, rendered, reloads);
-      else lacks.push(rendered);
+      if (rendered instanceof Uint8Array) writeOutput(target, rendered, reloads);
+      else unresolved.push(rendered);
     }
-    const missing = new Set(lacks.flat());
-    for (const what of missing) if (!said.has(what)) say.info(`There is no ${what}: waiting for it`);
-    said = missing;
+    const missing = new Set(unresolved.flat());
+    for (const what of missing) if (!reported.has(what)) say.info(`There is no ${what}: waiting for it`);
+    reported = missing;
     const code = await reloads.run();
-    if (isOnce && lacks.length === 0) return code;
-    // What a template asks for becomes known bit by bit. That is no change of the cluster.
-    const isKnown = lacks.every((names) => names.length > 0);
-    await known.changed(isKnown ? calm : CALM, reloads.pauseMs);
+    if (isOnce && unresolved.length === 0) return code;
+    // A template's dependencies are discovered step by step. That is not a change, so --wait does not apply.
+    const isKnown = unresolved.every((names) => names.length > 0);
+    await known.changed(isKnown ? debounce : DEFAULT_DEBOUNCE, reloads.pauseMs);
   }
 }
 
 /** Writes the file if it is new, and leaves its command to `reloads`. @throws CommandFailed */
-function deliver({ output, command }: Target, bytes: Uint8Array, reloads: Reloads): void {
+function writeOutput({ output, command }: Target, bytes: Uint8Array, reloads: Reloads): void {
   const isNew = !hasContent(output, bytes);
   if (command === undefined) unmark(output);
-  else if (isNew || reloads.isLeft(output)) reloads.owe(output, command);
+  else if (isNew || reloads.isUnfinished(output)) reloads.schedule(output, command);
   if (isNew) replace(output, bytes);
 }
 
-/** The file, or the names of what it needs and is missing. Without names, something is not known yet. */
+/** The rendered file, or the names of its missing dependencies. An empty list means that some are still loading. */
 function render(template: Template, input: string, known: SourceCache): Uint8Array | readonly string[] {
   const missing: string[] = [];
   let isKnown = true;
@@ -87,7 +87,7 @@ function render(template: Template, input: string, known: SourceCache): Uint8Arr
       wait: (what) => void missing.push(what),
     });
   } catch (cause) {
-    // Functions get nothing in the place of data that are not there, and may refuse that.
+    // Functions get nil in place of missing data, and may reject it.
     if (isKnown && missing.length === 0) throw failureOf(input, cause);
   }
   if (!isKnown) return [];

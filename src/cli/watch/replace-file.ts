@@ -19,7 +19,7 @@ export function hasContent(output: string, bytes: Uint8Array): boolean {
   return isFile && readFileSync(output).equals(bytes);
 }
 
-/** A reader sees the old file or the new one, never a half. @throws CommandFailed */
+/** A reader sees the old file or the new one, never a partial one. @throws CommandFailed */
 export function replace(output: string, bytes: Uint8Array): void {
   try {
     mkdirSync(dirname(output), { recursive: true });

@@ -9,12 +9,12 @@ export function backoffMs(failures: number): number {
   return Math.min(1000 * 2 ** (failures - 1), 60_000);
 }
 
-/** Runs a command with the data on its standard input, and gives its exit code. */
+/** Runs a command with the data on its standard input, and returns its exit code. */
 export type RunCommand = (command: readonly string[], input?: Uint8Array) => Promise<number>;
 
 /**
- * A signal that ends this process ends the running command first. The listeners stay for good: a signal that came just
- * after their removal would be lost, and this process would go on.
+ * A signal that ends this process ends the running command first. The listeners are never removed: a signal that came just
+ * after their removal would be lost, and this process would keep running.
  */
 export function commandRunner(): RunCommand {
   let child: Bun.Subprocess | undefined;
@@ -32,7 +32,7 @@ export function commandRunner(): RunCommand {
       return NOT_FOUND_CODE;
     }
     const code = await child.exited;
-    if (code !== 0) say.error(`${command.join(" ")} ended with ${code}`);
+    if (code !== 0) say.error(`${command.join(" ")} exited with ${code}`);
     return code;
   };
 }

@@ -3,16 +3,16 @@ import { CommandFailed } from "../errors.ts";
 import { follow } from "./follow.ts";
 import type { Source, State } from "./source.ts";
 
-/** The runtime sends 256 requests at once, so the reads of further sources may not wait for a change. */
-const WAITING_MAX = 200;
+/** The runtime allows 256 concurrent requests, so further sources are polled instead of using blocking queries. */
+const BLOCKING_QUERIES_MAX = 200;
 
-/** How long changes gather: until there was none for `leastMs`, but at most `mostMs`. */
+/** Changes are batched until there was none for `minMs`, but for at most `maxMs`. */
 export interface Debounce {
-  readonly leastMs: number;
-  readonly mostMs: number;
+  readonly minMs: number;
+  readonly maxMs: number;
 }
 
-/** The present state of each source that was asked for. A source is followed from its first use on. */
+/** The current state of each requested source. A source is watched from its first use. */
 export class SourceCache {
   readonly #client: Client;
   readonly #states = new Map<string, State | undefined>();
@@ -40,20 +40,20 @@ export class SourceCache {
    * Waits for the next change and for those that follow it closely, or until `pauseMs` are over. @throws CommandFailed
    * if the token may not read a source
    */
-  async changed({ leastMs, mostMs }: Debounce, pauseMs?: number): Promise<void> {
-    let isMoving = await this.#soon(pauseMs);
-    const end = performance.now() + mostMs;
-    while (isMoving && performance.now() < end) {
+  async changed({ minMs, maxMs }: Debounce, pauseMs?: number): Promise<void> {
+    let isChanging = await this.#changesWithin(pauseMs);
+    const end = performance.now() + maxMs;
+    while (isChanging && performance.now() < end) {
       this.#next = Promise.withResolvers<true>();
-      isMoving = await this.#soon(Math.min(leastMs, end - performance.now()));
+      isChanging = await this.#changesWithin(Math.min(minMs, end - performance.now()));
     }
-    // All that has come so far is seen now.
+    // The caller now sees every change so far.
     this.#next = Promise.withResolvers<true>();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Whether a change came, and not the end of this time. */
-  async #soon(waitMs: number | undefined): Promise<boolean> {
+  /** Whether a change arrives before the timeout. */
+  async #changesWithin(waitMs: number | undefined): Promise<boolean> {
     if (waitMs === undefined) return this.#next.promise;
     const { promise, resolve } = Promise.withResolvers<false>();
     const timer = setTimeout(() => resolve(false), waitMs);
@@ -65,7 +65,7 @@ export class SourceCache {
   }
 
   async #follow(id: string, source: Source): Promise<void> {
-    for await (const state of follow(this.#client, source, this.#states.size > WAITING_MAX)) {
+    for await (const state of follow(this.#client, source, this.#states.size > BLOCKING_QUERIES_MAX)) {
       this.#states.set(id, state);
       this.#next.resolve(true);
     }

@@ -7,17 +7,17 @@ export type Source =
   | { readonly kind: "prefix"; readonly prefix: string }
   | { readonly kind: "service"; readonly name: string; readonly isPassing: boolean }
   | { readonly kind: "services" }
-  /** Keys with all that is known of them. */
+  /** Keys with their metadata. */
   | { readonly kind: "pairs"; readonly prefix: string }
   /** A list of Consul's API, which also shows nodes: path and query below `/v1/`. */
   | { readonly kind: "catalog"; readonly path: string }
   /** On this machine. */
   | { readonly kind: "file"; readonly path: string };
 
-/** How a source is at one moment. */
+/** The content of a source at one point in time. */
 export interface State {
   /** A key, or a service, may be missing. */
-  readonly isThere: boolean;
+  readonly exists: boolean;
   /** The value of a key, the lines of an export, JSON, or a file: the same text that other commands print. */
   readonly bytes: Uint8Array;
 }

@@ -9,38 +9,36 @@ import { backoffMs, commandRunner } from "./run-on-change.ts";
 import { SourceCache, type Debounce } from "./source-cache.ts";
 import { nameOf, type Source, type State } from "./source.ts";
 
-const AT_ONCE: Debounce = { leastMs: 0, mostMs: 0 };
+const NO_DEBOUNCE: Debounce = { minMs: 0, maxMs: 0 };
 
-/**
- * Runs a command with the present state of a source, and again after each change. Or keeps files up to date that are
- * made from templates.
- */
+/** Runs a command with the current state of a source and after each change, or keeps rendered templates up to date. */
 export async function watch(args: ParsedArgs): Promise<number> {
   const templates = args.all("template");
   const sources = sourcesOf(args);
   const [source] = sources;
   if (sources.length + Math.min(1, templates.length) !== 1)
-    throw new UsageError("Give one of --key KEY, --prefix PREFIX, --service NAME, --services, or --template");
-  const calm = calmOf(args.one("wait"));
-  if (calm !== undefined && templates.length === 0) throw new UsageError("--wait goes with --template");
+    throw new UsageError("Use exactly one of --key KEY, --prefix PREFIX, --service NAME, --services, or --template");
+  const debounce = parseDebounce(args.one("wait"));
+  if (debounce !== undefined && templates.length === 0) throw new UsageError("--wait needs --template");
+  if (args.has("passing") && !args.has("service")) throw new UsageError("--passing needs --service");
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
   if (source !== undefined) return watchSource(args, client, source);
   if (args.positionals.length > 0)
-    throw new UsageError("A command stands in --template IN:OUT:COMMAND, as each file may have its own");
-  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), calm, run: commandRunner() });
+    throw new UsageError("With --template, put the command into the flag: --template IN:OUT:COMMAND");
+  return renderFiles(client, templates.map(targetOf), { isOnce: args.has("once"), debounce, run: commandRunner() });
 }
 
 /** `MIN:MAX` or `MIN`, as in consul-template. @throws UsageError */
-function calmOf(written: string | undefined): Debounce | undefined {
+function parseDebounce(written: string | undefined): Debounce | undefined {
   if (written === undefined) return undefined;
-  const [least, most, ...more] = written.split(":").map(parseDuration);
-  if (least?.ok !== true || most?.ok === false || more.length > 0)
+  const [min, max, ...more] = written.split(":").map(parseDuration);
+  if (min?.ok !== true || max?.ok === false || more.length > 0)
     throw new UsageError(`--wait must be MIN:MAX such as 5s:30s: it is "${written}"`);
-  const mostMs = most === undefined ? least.value * 4 : most.value;
-  if (mostMs < least.value) throw new UsageError(`--wait must be MIN:MAX, and ${written} begins with the longer time`);
-  return { leastMs: least.value, mostMs };
+  const maxMs = max === undefined ? min.value * 4 : max.value;
+  if (maxMs < min.value) throw new UsageError(`--wait must be MIN:MAX with MIN at most MAX: it is "${written}"`);
+  return { minMs: min.value, maxMs };
 }
 
 function sourcesOf(args: ParsedArgs): readonly Source[] {
@@ -54,25 +52,25 @@ function sourcesOf(args: ParsedArgs): readonly Source[] {
 }
 
 /**
- * While the command runs, changes gather: it is called next with the newest state. A command that fails is called again
- * with the same state.
+ * Changes are coalesced while the command runs, and it next gets the newest state. A failed command is retried with the
+ * same state.
  */
 async function watchSource(args: ParsedArgs, client: Client, source: Source): Promise<number> {
   const [run, known] = [commandRunner(), new SourceCache(client)];
   let seen: State | undefined;
   for (let failures = 0; ;) {
     const state = known.get(source);
-    if (state?.isThere === false && state !== seen) {
-      // An empty configuration in the place of a good one would do harm.
+    if (state?.exists === false && state !== seen) {
+      // Replacing a good configuration with an empty one would do harm.
       say.info(`There is no ${nameOf(source)}: waiting for it`);
       failures = 0;
-    } else if (state?.isThere === true && (state !== seen || failures > 0)) {
+    } else if (state?.exists === true && (state !== seen || failures > 0)) {
       const code = args.positionals.length === 0 ? await print(state.bytes) : await run(args.positionals, state.bytes);
       if (args.has("once")) return code;
       failures = code === 0 ? 0 : failures + 1;
     }
     seen = state;
-    await known.changed(AT_ONCE, failures === 0 ? undefined : backoffMs(failures));
+    await known.changed(NO_DEBOUNCE, failures === 0 ? undefined : backoffMs(failures));
   }
 }
 

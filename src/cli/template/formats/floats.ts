@@ -1,10 +1,10 @@
-/** The shortest digits that give this number again, and the place of the point behind the first one. */
+/** The shortest digits that round-trip, and the decimal exponent of the first one. */
 function shortest(value: number): { readonly digits: string; readonly exponent: number } {
   const [mantissa = "", exponent = "0"] = value.toExponential().split("e");
   return { digits: mantissa.replace(".", ""), exponent: Number(exponent) };
 }
 
-/** A number times 10^places as a whole one; a half goes to the even neighbour, as in Go. */
+/** The number times 10^places as an integer, rounded half to even as in Go. */
 function scaled(value: number, places: number): bigint {
   const bits = new DataView(new ArrayBuffer(8));
   bits.setFloat64(0, value);

@@ -4,13 +4,13 @@ import { plain } from "./printf.ts";
 import { compareTexts, fromBytes } from "../text.ts";
 
 interface Style {
-  /** Blanks for each level. */
+  /** Spaces per indentation level. */
   readonly indent?: string;
-  /** Signs of HTML stay as they are. */
+  /** HTML characters are not escaped. */
   readonly isRaw?: boolean;
 }
 
-/** A value in JSON, as Go writes it: maps by key, and `<`, `>`, `&` by their numbers. @throws TypeError */
+/** Encodes JSON as Go does: maps sorted by key, and `<`, `>` and `&` escaped. @throws TypeError */
 export function toJson(value: unknown, style: Style = {}, outer = "\n"): string {
   const inner = style.indent === undefined ? "" : outer + style.indent;
   const end = style.indent === undefined ? "" : outer;
@@ -40,7 +40,7 @@ function textOf(text: string, { isRaw = false }: Style): string {
     isRaw ? /[\u2028\u2029]/g : /[<>&\u2028\u2029]/g,
     (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
-  // Each byte that is no UTF-8 is written so.
+  // Go writes each invalid UTF-8 byte like this.
   return text.isWellFormed() ? escaped : escaped.replaceAll("\uFFFD", String.raw`\ufffd`);
 }
 

@@ -3,7 +3,7 @@ import { hex, quoted } from "./quote.ts";
 import { runesOf, toBytes } from "../text.ts";
 import { Count, Dict, Int, Item, fromKey, typeOf } from "../values.ts";
 
-/** A value in the text of a template. */
+/** A value as an action prints it. */
 export function shown(value: unknown): string {
   if (value instanceof Count) throw new TypeError("a loop cannot be printed: range over it");
   return value === undefined ? "<no value>" : plain(value);
@@ -14,7 +14,7 @@ export function plain(value: unknown): string {
   return typeof value === "string" ? value : written(value, { verb: "v", flags: "" });
 }
 
-/** All values, with blanks between those that are no texts. */
+/** Go's `print`: a space separates operands if neither is a string. */
 export function printed(values: readonly unknown[]): string {
   return values
     .map((value, at) => {
@@ -24,7 +24,7 @@ export function printed(values: readonly unknown[]): string {
     .join("");
 }
 
-/** What stands between `%` and the letter. */
+/** A verb with its flags, width and precision. */
 interface Verb {
   readonly verb: string;
   readonly flags: string;
@@ -33,12 +33,12 @@ interface Verb {
 }
 
 const VERB = /%(?<flags>[#0+\- ]*)(?<width>\*|\d+)?(?:\.(?<precision>\*|\d*))?(?:\[(?<place>\d+)\])?(?<verb>[^])?/gu;
-/** Go also takes a place for a width, as in `%[1]*d`. */
+/** Go also accepts an argument index for a width, as in `%[1]*d`. */
 const OTHER_PLACE = /%[#0+\- ]*[\d.*]*\[(?!\d+\]\p{L})/u;
 
-/** Go's `printf`. What does not fit is shown in the text, as there. */
+/** Go's `printf`. As in Go, a mismatched verb is reported in the output. */
 export function printf(format: string, values: readonly unknown[]): string {
-  if (OTHER_PLACE.test(format)) throw new TypeError("a place such as [1] may stand only before the letter");
+  if (OTHER_PLACE.test(format)) throw new TypeError("an argument index such as [1] is supported only directly before the verb");
   const given = new Given(values);
   const parts: string[] = [];
   let end = 0;
@@ -49,7 +49,7 @@ export function printf(format: string, values: readonly unknown[]): string {
   return parts.join("") + format.slice(end) + given.extra();
 }
 
-/** The values for a format, in turn. */
+/** The arguments of a format, consumed in order. */
 class Given {
   readonly #values: readonly unknown[];
   #at = 0;
@@ -69,7 +69,7 @@ class Given {
     return bad + written(this.#next(), sized({ verb, flags }, width, precision));
   }
 
-  /** Values for which the format has no place. */
+  /** Arguments that the format did not use. */
   extra(): string {
     const left = this.#isPlaced ? [] : this.#values.slice(this.#at);
     const shapes = left.map((value) => (value === undefined ? "<nil>" : `${typeOf(value)}=${plain(value)}`));
@@ -81,7 +81,7 @@ class Given {
     return this.#values[this.#at - 1];
   }
 
-  /** A number in the format, or `*` for the next value. A text says what is wrong. */
+  /** A literal number, or `*` for the next argument. A string result describes an error. */
   #size(size: string | undefined, name: string): number | string | undefined {
     if (size !== "*") return size === undefined ? undefined : Number(size);
     const value = this.#next();
@@ -89,7 +89,7 @@ class Given {
   }
 }
 
-/** A negative width puts the text to the left. */
+/** A negative width aligns left. */
 function sized(verb: Verb, width: number | string | undefined, precision: number | string | undefined): Verb {
   return {
     ...verb,
@@ -114,9 +114,9 @@ function written(value: unknown, asked: Verb): string {
   return `map[${pairs.join(" ")}]`;
 }
 
-/** What Go knows, and this does not. */
+/** A format that Go supports, but this implementation does not. */
 function unknown({ flags, verb }: Verb): TypeError {
-  return new TypeError(`%${flags}${verb} is not known here for this value`);
+  return new TypeError(`%${flags}${verb} is not supported for this value`);
 }
 
 /** A verb that does not fit the value. */

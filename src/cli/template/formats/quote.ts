@@ -14,11 +14,11 @@ const NAMED: Readonly<Record<string, string>> = {
 
 export interface Quoting {
   readonly quote?: '"' | "'";
-  /** Other letters are written by their number. */
+  /** Non-ASCII characters are escaped. */
   readonly isAscii?: boolean;
 }
 
-/** A text in quotes, as a constant of Go. */
+/** A string as a quoted Go literal. */
 export function quoted(text: string, { quote = '"', isAscii = false }: Quoting = {}): string {
   const signs = runesOf(text).map((sign) => {
     const code = sign.codePointAt(0) ?? 0;

@@ -16,7 +16,7 @@ const DAYS = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", 
 const PARTS =
   /January|Jan(?!\p{Ll})|Monday|Mon(?!\p{Ll})|MST|2006|002|__2|_2(?!006)|0[1-6]|15|PM|pm|[-Z]07:00:00|[-Z]070000|[-Z]07:00|[-Z]0700|[-Z]07|[.,](?:0+|9+)(?!\d)|[1-5]/gu;
 
-/** A moment in UTC, in the form of an example: Go writes 2006-01-02 15:04:05 for that. */
+/** Formats a time in UTC with a Go layout such as 2006-01-02 15:04:05. */
 export function formatTime(moment: Date, layout: string): string {
   const [month, day, hour] = [moment.getUTCMonth(), moment.getUTCDate(), moment.getUTCHours()];
   const year = moment.getUTCFullYear();
@@ -61,7 +61,7 @@ function two(value: number): string {
   return String(value).padStart(2, "0");
 }
 
-/** `.000` has all its digits, `.999` none at the end that is 0. */
+/** `.000` keeps trailing zeros, and `.999` drops them. */
 function fraction(moment: Date, part: string): string {
   const digits = String(moment.getUTCMilliseconds())
     .padStart(3, "0")

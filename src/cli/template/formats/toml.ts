@@ -8,7 +8,7 @@ type Entries = readonly (readonly [string, unknown])[];
 /** A map in TOML: first its plain values, then its tables. @throws TypeError */
 export function toToml(value: unknown): string {
   const entries = entriesOf(value);
-  if (entries === undefined) throw new TypeError(`TOML begins with a map, and this is ${typeOf(value)}`);
+  if (entries === undefined) throw new TypeError(`TOML needs a map at the top level, got ${typeOf(value)}`);
   return table(entries, []).trim();
 }
 

@@ -5,7 +5,7 @@ import { toBytes } from "../text.ts";
 import { Dict, Int, Item, fromKey, type Key } from "../values.ts";
 
 const VERSION = "1.1";
-/** Go reads dates and times as texts, a set as a map, and writes its maps as maps. */
+/** Go's YAML library reads dates and times as strings and a set as a map, and writes maps without a tag. */
 const UNKNOWN = new Set(["timestamp", "omap", "set"].map((name) => `tag:yaml.org,2002:${name}`));
 
 function known(tags: Tags): Tags {
@@ -74,7 +74,7 @@ function nodeOf(value: unknown): unknown {
   if (typeof value === "number") return new Digits(floatOf(value));
   if (typeof value === "string") return value.isWellFormed() ? textOf(value) : bytesOf(value);
   if (Array.isArray(value)) return value.map(nodeOf);
-  // Go's names of fields are written in small letters.
+  // Go lowercases field names.
   if (value instanceof Item)
     return new Map([...value.fields].map(([name, one]) => [textOf(name.toLowerCase()), nodeOf(one)]));
   if (!(value instanceof Dict)) return value;
@@ -88,7 +88,7 @@ function floatOf(value: number): string {
   return floatText(value, "g");
 }
 
-/** In quotes where another type would be read without them, and line by line where there are several. */
+/** Quoted if it would otherwise parse as another type, and a block scalar if it has several lines. */
 function textOf(text: string): Scalar {
   const scalar = new Scalar(text);
   const mayBeOther = /^[-+.\d~<=]|^(?:y|n|yes|no|on|off|true|false|null|)$/i.test(text);
@@ -97,7 +97,7 @@ function textOf(text: string): Scalar {
   return scalar;
 }
 
-/** Whether a reader of YAML 1.1 or 1.2 takes it for a text. What is no single value needs quotes for another reason. */
+/** Whether YAML 1.1 and 1.2 both parse it as a string. What is not a scalar needs quotes for another reason. */
 function isPlainText(text: string): boolean {
   if (/^(?:[yn]|<<)$/i.test(text)) return false;
   try {
@@ -110,14 +110,14 @@ function isPlainText(text: string): boolean {
   }
 }
 
-/** What is no UTF-8. */
+/** A string that is not valid UTF-8. */
 function bytesOf(text: string): Scalar {
   const scalar = new Scalar(toBytes(text));
   scalar.type = "QUOTE_DOUBLE";
   return scalar;
 }
 
-/** Numbers by their value, `a2` before `a10`, and letters behind other signs. */
+/** Natural order: numbers by value, `a2` before `a10`, and letters after other characters. */
 function compareNaturally(a: Key, b: Key): number {
   if (typeof a !== "string" || typeof b !== "string")
     return typeof a === typeof b ? (a < b ? -1 : 1) : typeof a === "string" ? 1 : -1;

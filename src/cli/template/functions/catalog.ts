@@ -9,7 +9,7 @@ const STATUSES: ReadonlySet<string> = new Set(["any", "passing", "warning", "cri
 
 /** Services and nodes. */
 export const CATALOG: Functions = {
-  /** The filter may stand in the text, or be the second argument. */
+  /** The filter can be part of the query, or the second argument. */
   service: variadic(aText, {}, (given, context) => instances(given.join("|"), context)),
   services: variadic(aText, {}, (given, context) => {
     if (readQuery("services", given.join(""), context) === undefined) return [];
@@ -30,13 +30,13 @@ export const CATALOG: Functions = {
     if (query === undefined) return [];
     return found(context, "catalog/nodes", ({ bytes }) => ordered(rowsOf(bytes).map(node), "Node", "Address"));
   }),
-  /** All data centres answer here: the argument would leave out others. */
+  /** The argument would omit unreachable datacenters, and there is only this one. */
   datacenters: variadic(aTruth, { most: 1 }, (_, context) => textList((datacentersOf(context) ?? []).toSorted())),
 };
 
 const made = new WeakMap<State, readonly Item[]>();
 
-/** The records of a source. They are made once for each of its states, and not for each rendering. */
+/** The records of a source, built once per state instead of per rendering. */
 function found(context: Context, path: string, make: (state: State) => readonly Item[]): readonly Item[] {
   return fromSource(context, { kind: "catalog", path }, make);
 }
@@ -62,7 +62,7 @@ function instances(written: string, context: Context): readonly Item[] {
   const statuses = filter.split(",").map((status) => status.trim());
   const wanted = filter === "" ? ["passing"] : statuses.filter((status) => status !== "");
   const unknown = wanted.find((status) => !STATUSES.has(status));
-  if (unknown !== undefined) throw new TypeError(`"${unknown}" is no status: there are ${[...STATUSES].join(", ")}`);
+  if (unknown !== undefined) throw new TypeError(`"${unknown}" is not a status: use one of ${[...STATUSES].join(", ")}`);
   const asked = new URLSearchParams({
     ...(tag === "" ? {} : { tag }),
     ...(near === "" ? {} : { near }),
@@ -76,7 +76,7 @@ function instances(written: string, context: Context): readonly Item[] {
   return isAny ? all : all.filter(({ fields }) => wanted.includes(String(fields.get("Status"))));
 }
 
-/** The name of the asked agent's node. */
+/** The node name of the agent that is called. */
 function ownName({ data }: Context): string | undefined {
   const state = data.state({ kind: "catalog", path: "agent/self" });
   return state === undefined ? undefined : textIn(toFields(toRecord(state.bytes)["Config"]), "NodeName");

@@ -6,7 +6,7 @@ import { toToml } from "../formats/toml.ts";
 import { Dict } from "../values.ts";
 import { fromYaml, toYaml } from "../formats/yaml.ts";
 
-/** Other forms of values, and hashes. */
+/** Encodings and hashes. */
 export const CODECS: Functions = {
   base64Encode: unary(aText, (value) => Buffer.from(toBytes(value)).toString("base64")),
   base64Decode: unary(aText, (value) => decoded(value, /^[A-Za-z\d+/]*={0,2}$/)),
@@ -31,9 +31,9 @@ export const CODECS: Functions = {
 
 /** @throws TypeError */
 export function decoded(value: string, form: RegExp): string {
-  // Go passes over ends of lines.
+  // Go ignores newlines.
   const signs = value.replaceAll(/[\r\n]/g, "");
-  if (!form.test(signs) || signs.length % 4 !== 0) throw new TypeError("it wants base64 with padding");
+  if (!form.test(signs) || signs.length % 4 !== 0) throw new TypeError("expected base64 with padding");
   return fromBytes(Buffer.from(signs, "base64"));
 }
 

@@ -2,13 +2,13 @@ import { expandAddressTemplate, interfaceAddresses } from "../../../config/consu
 import { anything, variadic, nullary, unary, aText, binary, type Functions } from "../signature.ts";
 import { fromBytes } from "../text.ts";
 
-/** What is around a template: variables of the environment, files, and other templates. */
+/** Environment variables, files and other templates. */
 export const ENVIRONMENT: Functions = {
   env: unary(aText, (name) => process.env[name] ?? ""),
   envOrDefault: binary([aText, aText], (name, standard) => process.env[name] ?? standard),
   mustEnv: unary(aText, (name) => {
     const value = process.env[name] ?? "";
-    if (value === "") throw new TypeError(`the variable ${name} is empty`);
+    if (value === "") throw new TypeError(`the environment variable ${name} is empty`);
     return value;
   }),
   file: unary(aText, (path, { data }) => {

@@ -12,7 +12,7 @@ import { pair } from "./records.ts";
 export const KEYS: Functions = {
   key: unary(aText, (path, context) => valueOf(path, context, true) ?? ""),
   keyExists: unary(aText, (path, context) => valueOf(path, context, false) !== undefined),
-  /** An empty value gives the default as well. */
+  /** An empty value also yields the default. */
   keyOrDefault: binary([aText, aText], (path, standard, context) => {
     const value = valueOf(path, context, false) ?? "";
     return value === "" ? standard : value;
@@ -31,7 +31,7 @@ function valueOf(path: string, context: Context, isNeeded: boolean): string | un
   if (path === "") return undefined;
   const query = readQuery("key", path, context);
   const state = query && context.data.state({ kind: "key", key: query.name });
-  if (state?.isThere === true) return fromBytes(state.bytes);
+  if (state?.exists === true) return fromBytes(state.bytes);
   if (state !== undefined && isNeeded) context.data.wait(`key ${query?.name ?? ""}`);
   return undefined;
 }
@@ -51,7 +51,7 @@ function below(written: string, context: Context, isWanted: Filter): readonly It
   return all.filter(({ fields }) => isWanted(String(fields.get("Key"))));
 }
 
-/** The file stays as it is while there are no such keys. */
+/** Blocks the rendering while there are no such keys. */
 function neededBelow(written: string, context: Context, isWanted: Filter): readonly Item[] {
   const found = below(written, context, isWanted);
   if (found.length === 0) context.data.wait(`key below ${written}`);
@@ -77,7 +77,7 @@ function byKey(pairs: readonly Item[]): Dict {
   return groups;
 }
 
-/** Maps in maps, one for each part of a path. */
+/** Nested maps, one level per path segment. */
 function exploded(pairs: readonly (readonly [path: string, value: unknown])[]): Dict {
   const top = new Dict([]);
   for (const [path, value] of pairs) {
@@ -86,7 +86,7 @@ function exploded(pairs: readonly (readonly [path: string, value: unknown])[]): 
     let map = top;
     for (const part of parts) {
       const inner = map.entries.get(part) ?? new Dict([]);
-      if (!(inner instanceof Dict)) throw new TypeError(`${part} in ${path} has a value, and keys below it`);
+      if (!(inner instanceof Dict)) throw new TypeError(`${part} in ${path} has both a value and keys under it`);
       map.entries.set(part, inner);
       map = inner;
     }

@@ -3,7 +3,7 @@ import { anything, variadic, unary, aText, type Functions } from "../signature.t
 import { compareTexts, fromBytes, lengthOf, toBytes } from "../text.ts";
 import { Count, Dict, Int, int, isTrue, textList, typeOf } from "../values.ts";
 
-/** The functions that Go's templates have themselves. `and` and `or` are part of the evaluation. */
+/** The built-in functions of Go's templates. `and` and `or` are in the evaluator, because they short-circuit. */
 export const LANGUAGE: Functions = {
   not: unary(anything, (value) => !isTrue(value)),
   len: unary(anything, (value) => int(sizeOf(value))),
@@ -18,7 +18,7 @@ export const LANGUAGE: Functions = {
   ),
   urlquery: variadic(anything, {}, (given) => inQuery(joined(given))),
   call: variadic(anything, { least: 1 }, ([value]) => {
-    throw new TypeError(`it wants a function, and no value is one: this is ${typeOf(value)}`);
+    throw new TypeError(`expected a function, got ${typeOf(value)}`);
   }),
   eq: variadic(anything, { least: 2 }, ([first, ...others]) => others.some((other) => isEqual(first, other))),
   ne: variadic(anything, { least: 2, most: 2 }, ([a, b]) => !isEqual(a, b)),
@@ -40,32 +40,32 @@ function at(item: unknown, place: unknown): unknown {
   if (item instanceof Dict) {
     const wanted = /^map\[(string|int)\]/.exec(item.type)?.[1];
     if (wanted !== undefined && typeOf(place) !== wanted)
-      throw new TypeError(`its keys are of type ${wanted}, and this is ${typeOf(place)}`);
+      throw new TypeError(`expected a key of type ${wanted}, got ${typeOf(place)}`);
     return item.get(place);
   }
   const isText = typeof item === "string";
-  if (!isText && !Array.isArray(item)) throw new TypeError(`${typeOf(item)} has no places`);
+  if (!isText && !Array.isArray(item)) throw new TypeError(`${typeOf(item)} cannot be indexed`);
   const found = placeIn(place, sizeOf(item) - 1);
   return isText ? int(toBytes(item)[found] ?? 0, "uint8") : item[found];
 }
 
 function placeIn(place: unknown, last: number): number {
-  if (!(place instanceof Int)) throw new TypeError(`a place is a whole number, and this is ${typeOf(place)}`);
-  if (place.value < 0n || place.value > last) throw new TypeError(`there is no place ${place.value}`);
+  if (!(place instanceof Int)) throw new TypeError(`an index must be an integer, got ${typeOf(place)}`);
+  if (place.value < 0n || place.value > last) throw new TypeError(`index ${place.value} is out of range`);
   return Number(place.value);
 }
 
 function slice([item, ...places]: readonly unknown[]): unknown {
   const isText = typeof item === "string";
-  if (!isText && !Array.isArray(item)) throw new TypeError(`${typeOf(item)} cannot be cut`);
-  if (isText && places.length === 3) throw new TypeError("a text is cut at two places");
+  if (!isText && !Array.isArray(item)) throw new TypeError(`${typeOf(item)} cannot be sliced`);
+  if (isText && places.length === 3) throw new TypeError("a string slice takes at most two indexes");
   const size = sizeOf(item);
   const [from = 0, to = size] = places.map((place) => placeIn(place, size));
-  if (from > to) throw new TypeError(`${from} is behind ${to}`);
+  if (from > to) throw new TypeError(`invalid slice: ${from} is greater than ${to}`);
   return isText ? fromBytes(toBytes(item).subarray(from, to)) : sliced(item, from, to);
 }
 
-/** A part of a list of texts is one, too. */
+/** A slice of a string list is a string list. */
 export function sliced(list: readonly unknown[], from: number, to: number): readonly unknown[] {
   const part = list.slice(from, to);
   return typeOf(list) === "[]string" ? textList(part.map(String)) : part;

@@ -33,7 +33,7 @@ export const LISTS: Functions = {
   mergeMapWithOverride: binary([aMap, aMap], (into, from) => merged(into, from, true)),
 };
 
-/** Whether a list has a value, or a text a part. Values of different kinds are never the same. */
+/** Whether a list contains a value, or a string a substring. Values of different types are never equal. */
 function isIn(all: unknown, value: unknown): boolean {
   if (typeof all === "string") return typeof value === "string" && all.includes(value);
   if (!Array.isArray(all)) return false;
@@ -48,7 +48,7 @@ function boundOf(value: unknown): bigint {
 
 function wholeIn(value: unknown): bigint {
   if (value instanceof Int) return value.value;
-  throw new TypeError(`it wants a whole number, and has ${typeOf(value)}`);
+  throw new TypeError(`expected an integer, got ${typeOf(value)}`);
 }
 
 export function tagsOf(item: Item): readonly string[] {
@@ -85,7 +85,7 @@ function metaKey(names: readonly string[], item: Item): string {
   return parts.join("_");
 }
 
-/** Puts the entries of one map into another, also into the maps in it. */
+/** Merges one map into another, recursively. */
 export function merged(into: Dict, from: Dict, isWinner: boolean): Dict {
   for (const [key, value] of from.entries) {
     const known = into.entries.get(key);
@@ -95,7 +95,7 @@ export function merged(into: Dict, from: Dict, isWinner: boolean): Dict {
   return into;
 }
 
-/** Nothing, or the value that a variable of its type has at first. */
+/** Whether the value is nil or its type's zero value. */
 export function isEmpty(value: unknown): boolean {
   if (value instanceof Int) return value.value === 0n;
   if (value instanceof Dict) return value.entries.size === 0;

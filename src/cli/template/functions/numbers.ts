@@ -1,7 +1,7 @@
 import { anything, unary, aText, binary, type Functions, type TemplateFunction } from "../signature.ts";
 import { Int, int, typeOf, type IntType } from "../values.ts";
 
-/** Arithmetic. The piped number comes first: `3 | subtract 1` is 2. A float64 makes the result one. */
+/** Arithmetic. The piped number comes first: `3 | subtract 1` is 2. With a float64 operand, the result is a float64. */
 export const NUMBERS: Functions = {
   add: calculated({ whole: (a, b) => a + b, float: (a, b) => a + b }),
   subtract: calculated({ whole: (a, b) => a - b, float: (a, b) => a - b }),
@@ -14,7 +14,7 @@ export const NUMBERS: Functions = {
   parseFloat: unary(aText, (value) => (value === "" ? 0 : parseNumber(value))),
   parseInt: unary(aText, (value) => int(parseWhole(value), "int64")),
   parseUint: unary(aText, (value) => {
-    if (!/^\d*$/.test(value) || BigInt(value) > 2n ** 64n - 1n) throw new TypeError(`"${value}" is no such number`);
+    if (!/^\d*$/.test(value) || BigInt(value) > 2n ** 64n - 1n) throw new TypeError(`"${value}" is not an unsigned integer`);
     return int(BigInt(value), "uint64");
   }),
 };
@@ -27,7 +27,7 @@ interface Calculation {
 function calculated({ whole, float }: Calculation): TemplateFunction {
   return binary([anything, anything], (b, a) => {
     if (a instanceof Int && b instanceof Int) return int(whole(a.value, b.value), commonType(a, b));
-    if (float === undefined) throw new TypeError("it wants whole numbers");
+    if (float === undefined) throw new TypeError("expected integers");
     return float(numberOf(a), numberOf(b));
   });
 }
@@ -46,14 +46,14 @@ function difference(a: unknown, b: unknown): number {
 }
 
 export function divisor(value: bigint): bigint {
-  if (value === 0n) throw new TypeError("a whole number cannot be divided by 0");
+  if (value === 0n) throw new TypeError("integer division by zero");
   return value;
 }
 
 export function numberOf(value: unknown): number {
   if (value instanceof Int) return Number(value.value);
   if (typeof value === "number") return value;
-  throw new TypeError(`it wants a number, and has ${typeOf(value)}`);
+  throw new TypeError(`expected a number, got ${typeOf(value)}`);
 }
 
 /** An empty text is 0. @throws TypeError */
@@ -61,7 +61,7 @@ export function parseWhole(value: string): bigint {
   const number = /^[+-]?\d+$/.test(value) ? BigInt(value.replace(/^\+/, "")) : undefined;
   if (value === "") return 0n;
   if (number === undefined || BigInt.asIntN(64, number) !== number)
-    throw new TypeError(`"${value}" is no whole number`);
+    throw new TypeError(`"${value}" is not an integer`);
   return number;
 }
 
@@ -71,7 +71,7 @@ export function parseNumber(value: string): number {
   if (/^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i.test(digits)) return Number(digits);
   if (/^[+-]?inf(?:inity)?$/i.test(value)) return value.startsWith("-") ? -Infinity : Infinity;
   if (/^nan$/i.test(value)) return Number.NaN;
-  throw new TypeError(`"${value}" is no number`);
+  throw new TypeError(`"${value}" is not a number`);
 }
 
 const [TRUE, FALSE] = [

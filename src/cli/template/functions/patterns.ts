@@ -39,7 +39,7 @@ function compile(pattern: string): RE2JS {
     compiled.set(pattern, made);
     return made;
   } catch (cause) {
-    throw new TypeError(`"${pattern}" is no pattern: ${messageOf(cause)}`, {
+    throw new TypeError(`"${pattern}" is not a valid regular expression: ${messageOf(cause)}`, {
       cause,
     });
   }
@@ -49,14 +49,14 @@ function isMatch(pattern: string, value: string): boolean {
   return compile(pattern).matcher(value).find();
 }
 
-/** All matches from the front, or at most so many; -1 is all. */
+/** The first `most` matches, or all for -1. */
 function matches(pattern: string, value: string, most = -1): readonly Match[] {
   const matcher = compile(pattern).matcher(value);
   const found: Match[] = [];
   let end = -1;
   while (found.length !== most && matcher.find()) {
     const [from, to] = [matcher.start(), matcher.end()];
-    // As in Go, an empty match right behind another does not count.
+    // As in Go, an empty match directly after another does not count.
     if (from === to && from === end) continue;
     end = to;
     const groups = Array.from({ length: matcher.groupCount() + 1 }, (_, at) => matcher.group(at) ?? "");
@@ -76,7 +76,7 @@ function replaced(pattern: string, value: string, by: (match: Match) => string):
   return result + value.slice(end);
 }
 
-/** `$1`, `${1}` and `${name}` are what the groups have found, and `$$` is a dollar. */
+/** `$1`, `${1}` and `${name}` expand to the captured groups, and `$$` to a dollar sign. */
 function expander(by: string): (match: Match) => string {
   return ({ group }) =>
     by.replaceAll(/\$(?:(\$)|(\w+)|\{(\w+)\})/g, (_, dollar?: string, name?: string, other?: string) =>

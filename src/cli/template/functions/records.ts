@@ -3,7 +3,7 @@ import { toEntry } from "../../kv/entry.ts";
 import { compareTexts, fromBytes } from "../text.ts";
 import { Dict, Item, int, textList, texts } from "../values.ts";
 
-/** Records of the cluster, with the fields and the order of consul-template. */
+/** Catalog and key-value records, with the fields and order of consul-template. */
 type Fields = Readonly<Record<string, unknown>>;
 
 export function textIn(fields: Fields, name: string): string {
@@ -52,7 +52,7 @@ export function healthService(row: Fields): Item {
   return new Item(
     "dependency.HealthService",
     {
-      // Without the right to see nodes there is no node, and a template that asks for one is refused.
+      // Without permission to read nodes there is no node, and a template that uses it fails.
       ...(row["Node"] === undefined
         ? {}
         : {
@@ -96,7 +96,7 @@ export function statusOf(checks: readonly Item[]): string {
   return ["critical", "warning"].find((status) => checks.some((check) => check.get("Status") === status)) ?? "passing";
 }
 
-/** The catalogue does not say how checks work. */
+/** The catalog does not return check definitions. */
 const DEFINITION = new Item("api.HealthCheckDefinition", {
   Interval: "0s",
   Timeout: "0s",

@@ -31,7 +31,7 @@ export class Scratch {
 
   #map(name: string): Dict {
     const known = this.values.get(name) ?? new Dict([]);
-    if (!(known instanceof Dict)) throw new TypeError(`"${name}" is no map`);
+    if (!(known instanceof Dict)) throw new TypeError(`"${name}" is not a map`);
     this.values.set(name, known);
     return known;
   }

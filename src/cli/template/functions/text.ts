@@ -3,7 +3,7 @@ import { lower, runesOf, upper } from "../text.ts";
 import { formatTime } from "../formats/time.ts";
 import { textList, texts } from "../values.ts";
 
-/** Functions for texts. The text comes last, so that a pipe may bring it. */
+/** String functions. The string is the last argument, so that it can be piped. */
 export const TEXTS: Functions = {
   toLower: unary(aText, lower),
   toUpper: unary(aText, upper),
@@ -29,15 +29,15 @@ export const TEXTS: Functions = {
 
 export function repeated(value: string, times: number): string {
   if (times < 0) throw new TypeError(`${times} is less than 0`);
-  if (value.length * times > 2 ** 29) throw new TypeError(`${times} times is too much`);
+  if (value.length * times > 2 ** 29) throw new TypeError(`${times} repetitions are too many`);
   return value.repeat(times);
 }
 
-/** What Go takes for blanks. */
+/** Go's whitespace. */
 const BLANKS = String.raw`[\t\n\v\f\r \x85\xA0\u1680\u2000-\u200A\u2028\u2029\u202F\u205F\u3000]`;
 const BLANKS_AROUND = new RegExp(`^${BLANKS}+|(?<!${BLANKS})${BLANKS}+$`, "g");
 
-/** An empty text stands between all letters. */
+/** An empty string matches between all characters. */
 export function replaced(from: string, to: string, value: string): string {
   return value.replaceAll(from === "" ? /(?:)/gu : from, () => to);
 }
@@ -63,7 +63,7 @@ export function withoutSuffix(suffix: string, value: string): string {
   return value.endsWith(suffix) ? value.slice(0, value.length - suffix.length) : value;
 }
 
-/** Without a mark, each letter is a part. */
+/** An empty separator splits into characters. */
 export function splitAt(value: string, mark: string): readonly string[] {
   return mark === "" ? runesOf(value) : value.split(mark);
 }

@@ -1,18 +1,18 @@
 import { divisor } from "../numbers.ts";
 
-/** A decimal number: `digits` without the last `places` of them, and these behind the point. */
+/** A decimal number: `digits` divided by 10^`places`. */
 export interface Decimal {
   readonly digits: bigint;
   readonly places: number;
 }
 
-/** Of a quotient. */
+/** Decimal places of a quotient. */
 const PLACES = 16;
 
-/** Arithmetic as people do it on paper. */
+/** Exact decimal arithmetic. */
 export const decimals = {
   from: (value: number): Decimal => {
-    if (!Number.isFinite(value)) throw new TypeError("it wants a finite number");
+    if (!Number.isFinite(value)) throw new TypeError("expected a finite number");
     const [mantissa = "", exponent = "0"] = value.toExponential().split("e");
     const [whole = "", rest = ""] = mantissa.split(".");
     const places = rest.length - Number(exponent);

@@ -14,7 +14,7 @@ const PATHS: Functions = {
   isAbs: unary(aText, (path) => path.startsWith("/")),
 };
 
-/** Paths, URLs, and texts in other signs. */
+/** Paths, URLs and encodings. */
 export const SPRIG_ENCODINGS: Functions = {
   ...PATHS,
   ...Object.fromEntries(
@@ -36,8 +36,8 @@ export const SPRIG_ENCODINGS: Functions = {
   urlJoin: unary(aMap, joinedUrl),
   semverCompare: binary([aText, aText], (range, version) => {
     if (/!|\d-[\da-z]/i.test(range))
-      throw new TypeError(`"${range}": "!=" and versions such as 1.0.0-beta are not known here`);
-    if (!/^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(version)) throw new TypeError(`"${version}" is no version`);
+      throw new TypeError(`"${range}": "!=" and versions such as 1.0.0-beta are not supported`);
+    if (!/^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(version)) throw new TypeError(`"${version}" is not a version`);
     const whole = version
       .replace(/^v/, "")
       .replace(/^\d+(?=$|[-+])/, "$&.0")
@@ -55,7 +55,7 @@ function toBase32(value: string): string {
 }
 
 function fromBase32(value: string): string {
-  if (value.length % 8 !== 0 || !/^[A-Z2-7]*=*$/.test(value)) throw new TypeError("it wants base32 with padding");
+  if (value.length % 8 !== 0 || !/^[A-Z2-7]*=*$/.test(value)) throw new TypeError("expected base32 with padding");
   const bits = runesOf(value.replace(/=+$/, ""))
     .map((sign) => BASE32.indexOf(sign).toString(2).padStart(5, "0"))
     .join("");

@@ -6,10 +6,10 @@ import { sliced } from "../language.ts";
 import { isEmpty } from "../lists.ts";
 import { wholeOf } from "./numbers.ts";
 
-/** Nothing is no list here. */
+/** Unlike `aList`, this rejects nil. */
 const items: Kind<readonly unknown[]> = (given) => {
   if (Array.isArray(given)) return given;
-  throw new TypeError(`it wants a list, and has ${typeOf(given)}`);
+  throw new TypeError(`expected a list, got ${typeOf(given)}`);
 };
 const list = variadic(anything, {}, (given) => given);
 const append = binary([items, anything], (all, value) => [...all, value]);
@@ -35,7 +35,7 @@ export const SPRIG_LISTS: Functions = {
   slice: variadic(anything, { least: 1, most: 3 }, ([given, from, to]) => {
     const all = items(given);
     const [begin, end] = [Number(wholeOf(from)), to === undefined ? all.length : Number(wholeOf(to))];
-    if (begin < 0 || end > all.length || begin > end) throw new TypeError(`there are no places ${begin} to ${end}`);
+    if (begin < 0 || end > all.length || begin > end) throw new TypeError(`the range ${begin} to ${end} is out of bounds`);
     return sliced(all, begin, end);
   }),
   chunk: binary([aWhole, items], (size, all) => {
@@ -52,7 +52,7 @@ function hasSame(all: readonly unknown[], value: unknown): boolean {
   return all.some((one) => isSame(one, value));
 }
 
-/** Plain texts are found at once, others are compared with each. */
+/** Strings are looked up in a set. Other values are compared pairwise. */
 function unique(all: readonly unknown[]): readonly unknown[] {
   const [texts, others]: [Set<string>, unknown[]] = [new Set(), []];
   return all.filter((value) => {
@@ -63,7 +63,7 @@ function unique(all: readonly unknown[]): readonly unknown[] {
   });
 }
 
-/** The items of a list as texts, without those that are nothing. */
+/** The items of a list as strings, without nils. */
 export function textsIn(all: unknown): readonly string[] {
   if (all === undefined) return [];
   const values: readonly unknown[] = Array.isArray(all) ? all : [all];

@@ -26,7 +26,7 @@ export const SPRIG_MAPS: Functions = {
       .filter(({ entries }) => entries.has(aText(name)))
       .map((map) => map.get(name)),
   ),
-  /** By name: Go gives another order each time. */
+  /** Sorted by name, because Go's order is random. */
   keys: variadic(aMap, {}, (maps) => textList(maps.flatMap((map) => map.sorted().map(([key]) => String(key))))),
   values: unary(aMap, (map) => map.sorted().map(([, value]) => value)),
   pick: variadic(anything, { least: 1 }, ([map, ...names]) => kept(aMap(map), (name) => names.includes(name))),

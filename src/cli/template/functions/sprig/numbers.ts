@@ -51,7 +51,7 @@ export const SPRIG_NUMBERS: Functions = {
   float64: unary(anything, floatOf),
   atoi: unary(aText, (value) => int(/^[+-]?\d+$/.test(value) ? BigInt(value.replace(/^\+/, "")) : 0)),
   toDecimal: unary(anything, (value) => int(/^[0-7]+$/.test(plain(value)) ? BigInt(`0o${plain(value)}`) : 0, "int64")),
-  /** Of seconds, which are a text or an int64. */
+  /** Takes seconds, as a string or an int64. */
   duration: unary(anything, (value) => {
     const isKnown = typeof value === "string" || (value instanceof Int && value.type === "int64");
     return formatGoDuration(isKnown ? Number(wholeOf(value)) * 1e9 : 0);
@@ -74,10 +74,10 @@ function ofWhole(work: (a: bigint, b: bigint) => bigint): TemplateFunction {
   return variadic(anything, { least: 1 }, (given) => int(given.map(wholeOf).reduce(work), "int64"));
 }
 
-/** Anything as a aWhole number; 0 where it is none. */
+/** Converts any value to an integer, or to 0 if it cannot. */
 export function wholeOf(value: unknown): bigint {
   if (value instanceof Int) return value.value;
-  // What is too large becomes the least int64.
+  // An overflow gives the minimum int64.
   if (typeof value === "number") return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : -(2n ** 63n);
   if (typeof value === "boolean") return value ? 1n : 0n;
   const digits = typeof value === "string" ? value.replace(/\.0+$/, "") : "";
@@ -97,7 +97,7 @@ function floatOf(value: unknown): number {
   }
 }
 
-/** 0.1 and 0.2 are 0.3: as decimal numbers, from the left. */
+/** Folds from the left in decimal arithmetic, so that 0.1 plus 0.2 is 0.3. */
 function exactly(given: readonly unknown[], work: (a: Decimal, b: Decimal) => Decimal): number {
   return decimals.toNumber(given.map((value) => decimals.from(floatOf(value))).reduce(work));
 }

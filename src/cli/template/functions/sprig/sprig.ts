@@ -43,7 +43,7 @@ const VALUES: Functions = {
   sha512sum: unary(aText, (value) => hash("sha512", value)),
 };
 
-/** These have a second name, under which a mistake ends the rendering. Here it always does. */
+/** Sprig has a `must…` variant of these, which fails the rendering on an error. Here both variants do. */
 const WITH_MUST = new Set(
   (
     "append chunk compact deepCopy first has initial last merge mergeOverwrite prepend push regexFind regexFindAll regexMatch " +

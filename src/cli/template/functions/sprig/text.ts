@@ -74,7 +74,7 @@ export const SPRIG_TEXTS: Functions = {
   splitList: binary([aText, aText], (mark, value) => textList(splitAt(value, mark))),
 };
 
-/** Without the arguments that are nothing. */
+/** Skips nil arguments. */
 function ofAll(work: (value: unknown) => string, mark: string): TemplateFunction {
   return variadic(anything, {}, (given) =>
     given
@@ -84,9 +84,9 @@ function ofAll(work: (value: unknown) => string, mark: string): TemplateFunction
   );
 }
 
-/** From one byte to another. @throws TypeError */
+/** Slices by byte offsets. @throws TypeError */
 function cut(value: string, from: number, to = lengthOf(value)): string {
-  if (from > to) throw new TypeError(`there are no places ${from} to ${to}`);
+  if (from > to) throw new TypeError(`the range ${from} to ${to} is out of bounds`);
   return fromBytes(toBytes(value).subarray(from, to));
 }
 
@@ -127,7 +127,7 @@ function abbreviated(value: string, offset: number, width: number): string {
   return `...${cut(value, size - (width - 3))}`;
 }
 
-/** Lines of at most so many signs; a longer word is cut, or stands alone. */
+/** Wraps at a width. A longer word is split, or gets its own line. */
 function wrapped(value: string, least: number, mark: string, isCut: boolean): string {
   const width = Math.max(least, 1);
   let [lines, at] = ["", 0];
