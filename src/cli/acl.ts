@@ -92,7 +92,9 @@ export async function policySet(args: ParsedArgs): Promise<number> {
   const file = args.one("file");
   const rules = args.all("rule").map(parseRule);
   if ((file === undefined) === (rules.length === 0)) {
-    throw new UsageError("Use either --rule, such as --rule kv:prefix:web/:read,list (repeatable), or --file POLICY.json");
+    throw new UsageError(
+      "Use either --rule, such as --rule kv:prefix:web/:read,list (repeatable), or --file POLICY.json",
+    );
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
   return printConfirmation(

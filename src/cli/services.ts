@@ -46,7 +46,8 @@ function reasonOf(instance: unknown): string {
 export async function register(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
   const port = args.one("port");
-  if (port === undefined) throw new UsageError("--port is missing: set it to the service's port, or to 0 if it has none");
+  if (port === undefined)
+    throw new UsageError("--port is missing: set it to the service's port, or to 0 if it has none");
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
     throw new UsageError(`--port must be a number from 0 to 65535: it is "${port}"`);
   const meta = args.all("meta").map((pair) => {

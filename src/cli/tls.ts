@@ -70,8 +70,7 @@ function namesOf(args: ParsedArgs, node: string): readonly Name[] {
     throw new UsageError(`--host must be a name or an address, without a port: it is "${host}"`);
   }
   const cluster = args.one("cluster");
-  if (cluster !== undefined && !/^[\w.-]{1,64}$/.test(cluster))
-    throw new UsageError("--cluster must be a cluster ID");
+  if (cluster !== undefined && !/^[\w.-]{1,64}$/.test(cluster)) throw new UsageError("--cluster must be a cluster ID");
   const isForClientAgents = args.has("agent");
   if (isForClientAgents && cluster === undefined) throw new UsageError("--agent needs the cluster's ID: --cluster ID");
   return [

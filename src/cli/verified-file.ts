@@ -29,7 +29,11 @@ interface VerifyOptions<T> {
  * Writes a temporary file beside the target, verifies it, and only then renames it, so a failure at any step leaves the
  * target unchanged. @throws CommandFailed
  */
-export async function writeVerified<T>(file: string, chunks: AsyncIterable<Uint8Array>, options: VerifyOptions<T>): Promise<T> {
+export async function writeVerified<T>(
+  file: string,
+  chunks: AsyncIterable<Uint8Array>,
+  options: VerifyOptions<T>,
+): Promise<T> {
   try {
     if (isStream(file)) return await writeBeside(file, tmpdir(), { chunks, ...options });
     const target = resolveLinks(file);
@@ -100,7 +104,9 @@ async function fill(fd: number, chunks: AsyncIterable<Uint8Array>, isFile = true
 
 function unwritable(file: string, { message }: Error): CommandFailed {
   const directory = dirname(resolve(file));
-  return new CommandFailed(`Cannot write ${file}: ${existsSync(directory) ? message : `the directory ${directory} does not exist`}`);
+  return new CommandFailed(
+    `Cannot write ${file}: ${existsSync(directory) ? message : `the directory ${directory} does not exist`}`,
+  );
 }
 
 /** Makes the rename survive a power failure. */

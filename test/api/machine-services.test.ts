@@ -113,11 +113,11 @@ test.concurrent("a registration without any server counts here, and everywhere o
     await konsul(["service", "register", "db", "--address", "127.0.0.1", "--port", "1"], { url }),
     await konsul(["services", "register", "-name=mail"], asConsul),
   ])
-    expect([code, problems]).toEqual([0, expect.stringContaining("Only this machine's agent knows this")]);
+    expect([code, problems]).toEqual([0, expect.stringContaining("Only the local agent has this change")]);
   const asked = await konsul(["kv", "get", "a", "--timeout", "5s"], { url });
   expect([asked.code === 0, asked.problems]).toEqual([
     false,
-    expect.stringContaining("Waiting, as the agent says: No server can be reached"),
+    expect.stringContaining("Retrying: No server can be reached"),
   ]);
   const again = await startCluster({ ...settings, "raft.bind_addr": peers[0] }, 1);
   await untilBody(again.nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);

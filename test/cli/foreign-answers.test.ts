@@ -37,7 +37,7 @@ test("no command of Consul takes the page for an answer", async () => {
 test("a backup stays as it was until the new one is checked", async () => {
   writeFileSync("good.snap", "yesterday's good backup");
   const [code, out, problems] = await captured(async () => runConsul(["snapshot", "save", at, "good.snap"]));
-  expect([code, out, problems]).toEqual([1, "", expect.stringContaining("is no Consul or Konsul agent")]);
+  expect([code, out, problems]).toEqual([1, "", expect.stringContaining("is not a Consul or Konsul agent")]);
   expect(readFileSync("good.snap", "utf8")).toBe("yesterday's good backup");
 });
 

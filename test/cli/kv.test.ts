@@ -56,8 +56,8 @@ describe("kv import", () => {
     const good = '{"key":"u/a","value":"1"}\n';
     for (const [wrong, cause] of [
       ['{"key":"u/b","value":"1","flgas":3}', 'Line 2 of FILE, key "u/b": "flgas" is no field (did you mean flags?)'],
-      ['{"key":"u/b","value":80}', 'Line 2 of FILE, key "u/b": value must be text in quotes: it is 80'],
-      ['{"key":"u/b","value":"1","value_base64":"MQ=="}', "there must be value or value_base64, and not both"],
+      ['{"key":"u/b","value":80}', 'Line 2 of FILE, key "u/b": value must be a string: it is 80'],
+      ['{"key":"u/b","value":"1","value_base64":"MQ=="}', "exactly one of value and value_base64 is required"],
       ['{"key":"u/b","value_base64":"x"}', "must be base64"],
       ['{"key":"u/b","value":"1","flags":18446744073709551616}', "from 0 to 2^64-1"],
       ['{"value":"1"}', "Line 2 of FILE has no key"],

@@ -16,7 +16,7 @@ test("a command that lacks something names exactly that", async () => {
     ["service register web --address 127.10.0.1", "--port is missing"],
     ["service register web --address 127.10.0.1 --port 99999", 'it is "99999"'],
     ["kv set a b", "did you mean kv put?"],
-    ["cluster leave", "The ID of the node that is to leave is missing"],
+    ["cluster leave", "konsul cluster leave needs ID"],
     ["lock k --conflict-exit-code 256 -- true", "--conflict-exit-code must be a whole number from 0 to 255"],
   ] as const) {
     expect([words, await konsul(words.split(" "), { url: agent.url })]).toMatchObject([
@@ -44,7 +44,7 @@ test("service get says why an instance is critical, and that a filter matches no
   await agent.call(`PUT /health/check/${encodeURIComponent(id)}`, { status: "critical", output: "the disk is full" });
   expect((await konsul(["service", "get", "web"], { url: agent.url })).out).toContain("the disk is full");
   const passing = await konsul(["service", "get", "web", "--passing"], { url: agent.url });
-  expect([passing.code, passing.problems]).toEqual([0, "No instance of web is as you asked\n"]);
+  expect([passing.code, passing.problems]).toEqual([0, "No instance of web matches the filters\n"]);
 });
 
 test("a denied command says where a token is named", async () => {

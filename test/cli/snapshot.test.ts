@@ -49,7 +49,7 @@ test("a backup that is cut off is refused, from standard input as well", async (
     [["snapshot", "restore", file, "--yes"], ""],
   ] as const) {
     const { code, problems } = await konsul(words, { url: agent.url, input: given });
-    expect([code, problems]).toEqual([1, expect.stringContaining("is no good backup")]);
+    expect([code, problems]).toEqual([1, expect.stringContaining("is not a valid backup")]);
   }
 });
 
@@ -67,7 +67,7 @@ test("a restore into another cluster counts tokens, and says that the operator's
   const tried = (await restore("--dry-run", next)).out;
   expect([tried, tried]).toEqual([expect.stringContaining("1 token and 1 policy"), expect.stringContaining(lost)]);
   const { problems } = await restore("--yes", next);
-  expect(problems).toContain("Restored 0 keys and 0 services; 1 token and 1 policy took the place");
+  expect(problems).toContain("Restored 0 keys and 0 services; 1 token and 1 policy replaced the previous");
   expect(problems).toContain(lost);
   // The advice holds: the refusal says how a new first token is made.
   expect((await konsul(["acl", "bootstrap"], next)).problems).toContain("acl-bootstrap-reset");

@@ -86,7 +86,7 @@ test("watch --template makes a file when all that it needs is there, and runs it
   expect((await konsul([...words, "--once"], { url })).code).toBe(0);
   expect(contentOf(log)).toBe(before);
   for (const [wrong, problem] of [
-    ["{{ keyy }}", "line 1: there is no function keyy"],
+    ["{{ keyy }}", "line 1: function keyy is not defined"],
     [`{{ ${"(".repeat(30_000)} }}`, "nested too deeply"],
   ] as const) {
     writeFileSync(input, wrong);

@@ -110,7 +110,7 @@ describe("a backup", () => {
     for (const [name, bytes] of wrong) {
       writeFileSync(join(folder, name), bytes);
       const refused = await konsul(["snapshot", "restore", join(folder, name), "--yes"], { url: node.url });
-      expect([name, refused.code, refused.problems]).toEqual([name, 1, expect.stringContaining("no good backup")]);
+      expect([name, refused.code, refused.problems]).toEqual([name, 1, expect.stringContaining("not a valid backup")]);
       const answer = await fetch(`${node.url}/snapshot`, { method: "PUT", body: bytes });
       const body: { readonly error?: string; readonly message?: string } = Object(await answer.json());
       expect([name, answer.status, body.error]).toEqual([name, 400, "bad_request"]);
@@ -172,7 +172,7 @@ describe("a backup", () => {
     const cases: readonly (readonly [string, RegExp])[] = [
       [join(folder, "file", "backup"), /^konsul: Cannot write .*backup: ENOTDIR.*\n$/],
       [join(folder, "none", "backup"), /^konsul: Cannot write .*none\/backup: there is no folder \/.*\/none\n$/],
-      [join(folder, "link"), /^konsul: .* is not overwritten.*\n$/],
+      [join(folder, "link"), /^konsul: .* will not be overwritten.*\n$/],
       ...(disk === undefined ? [] : [[join(disk, "backup"), /^konsul: Cannot write .*backup: ENOSPC.*\n$/] as const]),
     ];
     for (const [file, wanted] of cases) {

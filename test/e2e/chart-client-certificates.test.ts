@@ -93,7 +93,7 @@ test("where the chart requires certificates of clients, its probes and its job s
   const refused = await konsul(["health", "--live", named], { url, environment: bare });
   expect([refused.code, refused.problems]).toEqual([1, expect.not.stringContaining("is not trusted")]);
   const unnamed = await konsul(["health", "--live"], { url, environment });
-  expect([unnamed.code, unnamed.problems]).toEqual([1, expect.stringContaining("or that name with --tls-server-name")]);
+  expect([unnamed.code, unnamed.problems]).toEqual([1, expect.stringContaining("or --tls-server-name")]);
   const flags = job.env.find(({ name }) => name === "FLAGS")?.value?.split(" ") ?? [];
   expect((await konsul(["cluster", "peers", named, ...flags], { url })).problems).toBe("");
 }, 300_000);

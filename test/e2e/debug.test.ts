@@ -110,7 +110,7 @@ describe("konsul debug", () => {
     const unwritable = await konsul(["debug", "--profile=0", "--out", "/proc/nothing/bundle"], run);
     expect([unwritable.code, unwritable.problems]).toEqual([
       1,
-      expect.stringContaining("Name another place with --out"),
+      expect.stringContaining("Choose another path with --out"),
     ]);
     const wrong = await konsul(["debug", "--profile=soon"], run);
     expect([wrong.code, wrong.problems]).toEqual([

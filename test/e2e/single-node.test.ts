@@ -98,7 +98,7 @@ describe("a single durable node", () => {
     await agent.end("SIGTERM");
     expect(agent.log()).toContain("Nothing is kept");
     const refused = await konsul(["agent", "--dev", "--data-dir", folder]);
-    expect([refused.code, refused.problems]).toEqual([2, expect.stringContaining("--dev keeps nothing")]);
+    expect([refused.code, refused.problems]).toEqual([2, expect.stringContaining("--dev stores nothing")]);
     expect([...new Bun.Glob("**").scanSync({ cwd: folder, onlyFiles: false })]).toEqual([]);
   });
 

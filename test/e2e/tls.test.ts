@@ -121,9 +121,9 @@ describe("konsul tls", () => {
     const key = join(authority.folder, "konsul-ca-key.pem");
     const otherKey = join(other.folder, "konsul-ca-key.pem");
     for (const [wrong, code, wanted] of [
-      [[`--ca=${text}`], 1, `${text} is no certificate`],
-      [[`--ca=${key}`], 1, `${key} is no certificate`],
-      [[`--ca-key=${text}`], 1, `${text} is no key that can sign here`],
+      [[`--ca=${text}`], 1, `${text} is not a certificate`],
+      [[`--ca=${key}`], 1, `${key} is not a certificate`],
+      [[`--ca-key=${text}`], 1, `${text} is not an unencrypted RSA`],
       [[`--ca-key=${otherKey}`], 1, `${otherKey} is not the key of ${authority.ca}`],
       [["--host=10.0.0.1:7000"], 2, '--host must be a name or an address, without a port: it is "10.0.0.1:7000"'],
       [["--host=10.0.0.256"], 2, 'it is "10.0.0.256"'],

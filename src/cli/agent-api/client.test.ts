@@ -50,7 +50,7 @@ test("an answer that breaks off in its middle is the command's failure, and says
     async () => Array.fromAsync(client.download("/snapshot")),
     async () => client.upload("PUT", "/snapshot", new Blob(["x"])),
   ];
-  const broke = /^CommandFailed: The connection to \S+ broke before the whole answer was there/;
+  const broke = /^CommandFailed: The connection to \S+ closed before the response was complete/;
   for (const ask of asks) expect(await failureOf(ask())).toMatch(broke);
   stop();
 });
@@ -113,6 +113,6 @@ test("an answer that ends with its connection is not whole without its last brac
   const socket = { data: (one: Bun.Socket) => void one.end(cut) };
   const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
   const client = new Client(new ParsedArgs([], new Map([["http-addr", [`http://127.0.0.1:${server.port}`]]])));
-  expect(await failureOf(client.json("GET", "/a"))).toContain("broke before the whole answer was there");
+  expect(await failureOf(client.json("GET", "/a"))).toContain("closed before the response was complete");
   server.stop(true);
 });

@@ -174,5 +174,7 @@ export async function getFromLeader(args: ParsedArgs, path: string): Promise<Rea
 /** A client agent accepts changes to its services even while the cluster cannot. The user must know that. */
 export function warnIfPending(headers: Headers): void {
   if (headers.get("x-konsul-pending") !== "true") return;
-  say.warn("Only the local agent has this change so far, and will sync it to the cluster later: see konsul cluster status");
+  say.warn(
+    "Only the local agent has this change so far, and will sync it to the cluster later: see konsul cluster status",
+  );
 }

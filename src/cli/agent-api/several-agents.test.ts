@@ -137,7 +137,7 @@ test("an empty no_proxy does not hide NO_PROXY, so that a token does not go to t
   Object.assign(process.env, { http_proxy: proxy.address, no_proxy: "", NO_PROXY: "agent.invalid" });
   try {
     expect(await clientOf(["http://agent.invalid:1"]).json("GET", "/kv/a").catch(String)).toMatch(
-      /no such host|cannot be resolved/,
+      /no such host|name resolution/,
     );
   } finally {
     for (const name of ["http_proxy", "no_proxy", "NO_PROXY"]) {

@@ -31,7 +31,10 @@ export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionEr
     mayHaveArrived || timeoutMs !== undefined
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
       : connectFailedMessage(url, systemCode);
-  return new NoResponse(probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`, mayHaveArrived);
+  return new NoResponse(
+    probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`,
+    mayHaveArrived,
+  );
 }
 
 function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failure"], isUnknown: boolean): string {

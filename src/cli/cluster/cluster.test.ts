@@ -31,7 +31,7 @@ test("a cluster is healthy only where the leader says so: one that leads no more
   expect(await healthOf(known)).toEqual([0, "healthy: 3 of 3 voters answer, 1 more may fail\n"]);
   printed.mockClear();
   const partial = { state: "healthy", voters: 3, healthy_voters: null, failure_tolerance: null, partial: true };
-  expect(await healthOf(partial)).toEqual([1, "unknown: the leader has just changed, ask again\n"]);
+  expect(await healthOf(partial)).toEqual([1, "unknown: the leader has just changed, try again\n"]);
 });
 
 test("the leader's own address is needed only if the agent cannot pass the question on", async () => {
@@ -71,6 +71,6 @@ test("a demoted voter is told with the tolerance that is left", async () => {
   });
   expect(await demote(new ParsedArgs(["c"], new Map([["http-addr", [server.url.href]]])))).toBe(0);
   await server.stop(true);
-  expect(told.mock.calls.map(([line]) => line)).toEqual(["Demoted c\n", "2 voters left: none may fail\n"]);
+  expect(told.mock.calls.map(([line]) => line)).toEqual(["Demoted c\n", "2 voters left: the failure tolerance is 0\n"]);
   told.mockRestore();
 });

@@ -13,7 +13,8 @@ export async function upgrade(args: ParsedArgs): Promise<number> {
   });
   const first = `cluster version ${text(current)}${next === null ? "" : `, can be raised to ${text(next)}`}`;
   const note = (Array.isArray(behind) ? behind : []).map(String);
-  if (next !== null) note.push("When you are sure, run konsul cluster upgrade finalize. You cannot downgrade after that");
+  if (next !== null)
+    note.push("When you are sure, run konsul cluster upgrade finalize. You cannot downgrade after that");
   return printResult(args, body, {
     text: `${first}\n${table(["ID", "RELEASE", "ROLE", "CLUSTER VERSIONS"], rows)}`,
     note,

@@ -98,9 +98,7 @@ export class ConsulClient {
 
   #notAnAgent(text: string): CommandFailed {
     const shown = text.trim().slice(0, SHOWN);
-    return new CommandFailed(
-      `${this.base} is not a Consul or Konsul agent, or its response is truncated: ${shown}`,
-    );
+    return new CommandFailed(`${this.base} is not a Consul or Konsul agent, or its response is truncated: ${shown}`);
   }
 
   async #fetch(path: string, { method = "GET", body, query = {}, timeoutMs }: RequestOptions): Promise<Response> {

@@ -20,7 +20,14 @@ const BATCH = {
 const RETRY_TIMEOUT_MS = 60_000;
 const RETRY_MS = 500;
 /** Transient errors, from a leader election or overload. */
-const TRANSIENT_ERRORS = new Set(["no_leader", "overloaded", "shutting_down", "rate_limited", "timeout", "outcome_unknown"]);
+const TRANSIENT_ERRORS = new Set([
+  "no_leader",
+  "overloaded",
+  "shutting_down",
+  "rate_limited",
+  "timeout",
+  "outcome_unknown",
+]);
 /** Default limits of an agent. */
 const [KEY_BYTES, VALUE_BYTES] = [1024, 512 * 1024];
 
@@ -48,8 +55,8 @@ export async function importKeys(args: ParsedArgs): Promise<number> {
     await withProgress(
       () => `Checking: ${total} keys`,
       async () => {
-        for await (const input of read()) {
-          if (isLarge(input.entry)) await checkAtAgent(client, input, name);
+        for await (const one of read()) {
+          if (isLarge(one.entry)) await checkAtAgent(client, one, name);
           total += 1;
         }
       },

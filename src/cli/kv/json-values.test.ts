@@ -31,8 +31,8 @@ test("a file in UTF-16 gives the same objects as one in UTF-8", async () => {
 
 test("a file that is cut off, or holds something else, is refused with its line", async () => {
   for (const [text, wanted] of [
-    ['{"a":1}\n{"b":"}', "Line 2 of f holds an object that does not end"],
-    ['[{"a":1},\n', "Line 2 of f ends within a list"],
+    ['{"a":1}\n{"b":"}', "Line 2 of f has an unterminated object"],
+    ['[{"a":1},\n', "Line 2 of f ends inside a list"],
     ["\n \n", "There is nothing in f"],
     ["\n\nkey,value\n", 'Line 3 of f is not JSON: an object is expected where "k" is'],
     ['[{"a":1}]\n[{"a":1}]', "Line 2 of f is not JSON"],

@@ -129,8 +129,7 @@ class Splitter {
   #keep(part: Uint8Array): void {
     this.#parts.push(part);
     this.#size += part.length;
-    if (this.#size > OBJECT_BYTES_MAX)
-      throw this.#error(this.#firstLine, "has an object that is larger than any key");
+    if (this.#size > OBJECT_BYTES_MAX) throw this.#error(this.#firstLine, "has an object that is larger than any key");
   }
 
   #finish(last: Uint8Array): JsonObject {
@@ -139,10 +138,7 @@ class Splitter {
     try {
       return { text: fromUtf8(bytes), line: this.#firstLine, isListed: this.#isListed };
     } catch {
-      throw this.#error(
-        this.#firstLine,
-        "is not UTF-8: convert it first, or its values would be corrupted",
-      );
+      throw this.#error(this.#firstLine, "is not UTF-8: convert it first, or its values would be corrupted");
     }
   }
 

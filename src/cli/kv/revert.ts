@@ -49,7 +49,8 @@ async function revertKey(args: ParsedArgs, key: string, times: Times): Promise<n
     const hint = key.endsWith("/") && response.status === 404 ? `.${prefixHint(args, key)}` : "";
     throw new CommandFailed(`${failure(response).message}${hint}`);
   };
-  const preview = async (): Promise<ApiResponse> => client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
+  const preview = async (): Promise<ApiResponse> =>
+    client.request("PUT", pathOf(key, { ...parameters, dry_run: "true" }));
   if (shouldPrompt(args)) {
     const response = await preview();
     const plan = isUnknownParameter(response) ? {} : bodyOf(response);

@@ -62,7 +62,7 @@ function merged(one: Scope, other: Scope): Scope {
   if (a === b && "key" in one) return other;
   let length = 0;
   while (length < a.length && a[length] === b[length]) length += 1;
-  // Half of a surrogate pair is no text.
+  // Half of a surrogate pair is not valid text.
   return { prefix: a.slice(0, length).replace(/\p{Surrogate}$/u, "") };
 }
 

@@ -20,7 +20,7 @@ export async function lock(args: ParsedArgs): Promise<number> {
   const conflictCode = Number(args.one("conflict-exit-code") ?? 1);
   if (!Number.isInteger(conflictCode) || conflictCode < 0 || conflictCode > 255)
     throw new UsageError("--conflict-exit-code must be a whole number from 0 to 255");
-  // With 0 a conflict is no failure, and it prints no message either, as cron sends every line by mail.
+  // With 0 a conflict is not a failure, and it prints no message either, as cron sends every line by mail.
   if (conflictCode === 0) say.level = LogLevels.warn;
   try {
     return await runLocked(args);

@@ -39,7 +39,7 @@ function byProgress(a: DirectorySummary, b: DirectorySummary): number {
   return b.identity.epoch.counter - a.identity.epoch.counter || b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex;
 }
 
-/** Shows the content of each folder, and recommends the one with the longest log. */
+/** Shows the content of each data directory, and recommends the one with the most recent log. */
 export async function inspect(args: ParsedArgs): Promise<number> {
   const [good, bad]: [DirectorySummary[], string[]] = [[], []];
   for (const folder of args.positionals) {
@@ -59,11 +59,11 @@ export async function inspect(args: ParsedArgs): Promise<number> {
   printResult(args, json, tables.length === 0 ? {} : { text: tables.join("\n") });
   if (!args.has("json")) {
     if (best !== undefined && args.positionals.length > 1)
-      say.info(`The log in ${best.folder} goes furthest: recover from that one`);
+      say.info(`The log in ${best.folder} is the most recent: recover from that directory`);
     for (const problem of bad) say.error(problem);
   }
   if (new Set(good.map(({ identity }) => identity.clusterId)).size > 1) {
-    throw new CommandFailed("These folders belong to different clusters: look at each cluster by itself");
+    throw new CommandFailed("These data directories belong to different clusters: inspect each cluster separately");
   }
   return bad.length === 0 ? 0 : 1;
 }
@@ -71,7 +71,7 @@ export async function inspect(args: ParsedArgs): Promise<number> {
 export async function recover(args: ParsedArgs): Promise<number> {
   const from = args.one("from");
   if (from === undefined)
-    throw new UsageError("--from is missing: the data folder that has the most, as konsul recover inspect says");
+    throw new UsageError("--from is missing: set it to the data directory that konsul recover inspect recommends");
   const to = resolve(args.one("to") ?? `${resolve(from)}.recovered`);
   const peersFile = args.one("peers");
   const peers = peersFile === undefined ? [] : readPeers(peersFile);
@@ -87,7 +87,7 @@ export async function recover(args: ParsedArgs): Promise<number> {
     `Entries up to ${commitHint} were surely committed. Entries up to ${lastIndex} count as committed now.`,
     "Writes that only the lost nodes had are lost.",
     ...(historyProblem === undefined ? [] : [`Old values of keys are not taken over: ${historyProblem}`]),
-    `Start this node with the settings it had and --data-dir ${to}; the others join it with EMPTY data folders.`,
+    `Start this node with its previous configuration and --data-dir ${to}. The other servers must join with EMPTY data directories.`,
     ...peers.map((peer) => `May join: ${peer}`),
   ];
   return printResult(args, json, { text: to, note });

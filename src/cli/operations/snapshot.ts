@@ -47,7 +47,8 @@ async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary>
 
 /** The file appears only after it has been read back and verified. */
 async function saveTo(file: string, chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
-  if (existsSync(file)) throw new CommandFailed(`${file} already exists and will not be overwritten: choose another name`);
+  if (existsSync(file))
+    throw new CommandFailed(`${file} already exists and will not be overwritten: choose another name`);
   return writeVerified(file, chunks, { check: read, name: renameNoReplace });
 }
 

@@ -10,7 +10,10 @@ type Files = ReadonlyMap<string, string>;
 const OWNER_ONLY = { mode: 0o600 };
 
 /** The archive format for each file extension. */
-const ARCHIVES: readonly (readonly [extension: RegExp, pack: (directory: string, files: Files) => Promise<Uint8Array>])[] = [
+const ARCHIVES: readonly (readonly [
+  extension: RegExp,
+  pack: (directory: string, files: Files) => Promise<Uint8Array>,
+])[] = [
   [/\.zip$/, async (directory, files) => zipSync(within(directory, files, strToU8))],
   [
     /\.(?:tar\.gz|tgz)$/,

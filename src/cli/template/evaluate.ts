@@ -1,10 +1,8 @@
 import { unreachable } from "../../base/index.ts";
-import { called, failingAt, isTooDeep } from "./calls.ts";
-import { shown } from "./formats/printf.ts";
+import { formatValue } from "./formats/printf.ts";
 import { FUNCTIONS, methodOf } from "./functions.ts";
 import { Scratch } from "./functions/scratch.ts";
-import { fieldOf, itemsOf } from "./members.ts";
-import type { Context, Data } from "./signature.ts";
+import { callFunction, isStackOverflow, withLineNumber, type Context, type TemplateData } from "./signature.ts";
 import {
   TemplateError,
   type Branch,
@@ -14,7 +12,7 @@ import {
   type Pipe,
   type Template,
 } from "./syntax.ts";
-import { isTrue } from "./values.ts";
+import { Dict, fromKey, Int, int, IntRange, isTrue, Struct, typeOf } from "./values.ts";
 
 /** How a list of nodes was exited early. */
 type Left = "break" | "continue" | undefined;
@@ -27,7 +25,7 @@ interface Variable {
 }
 
 /** Renders a template with this data. @throws TemplateError */
-export function evaluate(template: Template, data: Data): string {
+export function evaluate(template: Template, data: TemplateData): string {
   return new Evaluation(template, data).run(template.nodes, undefined);
 }
 
@@ -37,7 +35,7 @@ class Evaluation {
   readonly #template: Template;
   readonly #context: Context;
 
-  constructor(template: Template, data: Data) {
+  constructor(template: Template, data: TemplateData) {
     this.#template = template;
     const execute = (name: string, dot: unknown): string => this.run(this.#named(name), dot);
     this.#context = { data, scratch: new Scratch(), execute };
@@ -76,7 +74,7 @@ class Evaluation {
         return undefined;
       case "action": {
         const value = this.#pipe(node.pipe, dot);
-        if (node.pipe.names.length === 0) this.#parts.push(shown(value));
+        if (node.pipe.names.length === 0) this.#parts.push(formatValue(value));
         return undefined;
       }
       case "template":
@@ -96,11 +94,11 @@ class Evaluation {
 
   #called({ name, pipe, line }: Extract<Node, { kind: "template" }>, dot: unknown): string {
     const value = pipe === undefined ? undefined : this.#pipe(pipe, dot);
-    return failingAt(line, () => {
+    return withLineNumber(line, () => {
       try {
         return this.run(this.#named(name), value);
       } catch (cause) {
-        if (isTooDeep(cause)) throw new TypeError(`the template "${name}" recurses too deeply`, { cause });
+        if (isStackOverflow(cause)) throw new TypeError(`the template "${name}" recurses too deeply`, { cause });
         throw cause;
       }
     });
@@ -123,7 +121,7 @@ class Evaluation {
     const { names, isNew, line } = pipe;
     const outer = this.#variables;
     let isEmpty = true;
-    for (const [place, item] of failingAt(line, () => itemsOf(value, names.length))) {
+    for (const [place, item] of withLineNumber(line, () => itemsOf(value, names.length))) {
       isEmpty = false;
       const values = names.length === 2 ? [place, item] : [item];
       for (const [at, name] of names.entries()) this.#set(name, values[at], { isNew, line });
@@ -165,8 +163,8 @@ class Evaluation {
       const method = methodOf(value, name);
       const given = at === fields.length - 1 ? [...more.map((one) => this.#operand(one, place)), ...piped] : [];
       if (method === undefined && given.length > 0) throw new TemplateError(`${name} takes no arguments`, line);
-      value = failingAt(line, () =>
-        method === undefined ? fieldOf(value, name) : called(name, method, given, this.#context),
+      value = withLineNumber(line, () =>
+        method === undefined ? fieldOf(value, name) : callFunction(name, method, given, this.#context),
       );
     }
     return value;
@@ -178,7 +176,7 @@ class Evaluation {
     const given = [...more.map((one) => this.#operand(one, place)), ...piped];
     const found = FUNCTIONS.get(name);
     if (found === undefined) throw new TemplateError(`function ${name} is not defined`, line);
-    return failingAt(line, () => called(name, found, given, this.#context));
+    return withLineNumber(line, () => callFunction(name, found, given, this.#context));
   }
 
   /** `and` and `or` return the first value that decides, and do not evaluate the rest. */
@@ -221,4 +219,30 @@ interface Place {
   readonly line: number;
   /** The result of the previous command in the pipeline. */
   readonly piped: readonly unknown[];
+}
+
+/** @throws TypeError */
+export function fieldOf(value: unknown, name: string): unknown {
+  if (value === undefined) throw new TypeError(`cannot read the field ${name} of nil`);
+  if (value instanceof Dict) return value.get(name);
+  if (value instanceof Struct) return value.get(name);
+  throw new TypeError(`there is no field ${name}: ${typeOf(value)} has none`);
+}
+
+/** The items of a range, with their indexes or keys. @throws TypeError */
+export function itemsOf(value: unknown, names: number): Iterable<readonly [unknown, unknown]> {
+  if (value === undefined) return [];
+  if (Array.isArray(value)) return placed(value);
+  if (value instanceof Dict) return value.sorted().map(([key, item]) => [fromKey(key), item]);
+  if (value instanceof IntRange) return placed(value);
+  if (value instanceof Int && names < 2) return placed(new IntRange(0n, value.value, value.type));
+  throw new TypeError(`range expected a list or a map, got ${typeOf(value)}`);
+}
+
+function* placed(items: Iterable<unknown>): Generator<readonly [unknown, unknown]> {
+  let place = 0;
+  for (const item of items) {
+    yield [int(place), item];
+    place += 1;
+  }
 }

@@ -1,25 +1,25 @@
+import { BUILTINS } from "./functions/builtins.ts";
 import { CATALOG } from "./functions/catalog.ts";
 import { CODECS } from "./functions/codecs.ts";
 import { ENVIRONMENT } from "./functions/environment.ts";
 import { KEYS } from "./functions/keys.ts";
-import { LANGUAGE } from "./functions/language.ts";
 import { LISTS } from "./functions/lists.ts";
 import { NUMBERS } from "./functions/numbers.ts";
 import { PATTERNS } from "./functions/patterns.ts";
+import { statusOf } from "./functions/records.ts";
 import { Scratch } from "./functions/scratch.ts";
 import { SPRIG } from "./functions/sprig/sprig.ts";
-import { TEXTS } from "./functions/text.ts";
-import { statusOf } from "./functions/records.ts";
+import { STRINGS } from "./functions/strings.ts";
 import { nullary, records, type TemplateFunction } from "./signature.ts";
 
 /** The template functions, by their names in consul-template. */
 export const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map(
-  [LANGUAGE, CATALOG, KEYS, ENVIRONMENT, TEXTS, LISTS, NUMBERS, CODECS, PATTERNS, SPRIG].flatMap((theme) =>
+  [BUILTINS, CATALOG, KEYS, ENVIRONMENT, STRINGS, LISTS, NUMBERS, CODECS, PATTERNS, SPRIG].flatMap((theme) =>
     Object.entries(theme),
   ),
 );
 
-const REFUSED: readonly (readonly [pattern: RegExp, reason: string])[] = [
+const UNSUPPORTED: readonly (readonly [pattern: RegExp, reason: string])[] = [
   [/^(?:secrets?|pki\w+)$/, "needs Vault, which Konsul does not integrate with"],
   [/^nomad/, "needs Nomad, which Konsul does not integrate with"],
   [/^(?:connect|caRoots|caLeaf)$/, "belongs to Connect, which Konsul does not have"],
@@ -33,9 +33,9 @@ const REFUSED: readonly (readonly [pattern: RegExp, reason: string])[] = [
 ];
 
 /** Why a template cannot call a function; undefined: it can. */
-export function refusalOf(name: string): string | undefined {
+export function unsupportedFunctionError(name: string): string | undefined {
   if (FUNCTIONS.has(name) || name === "and" || name === "or") return undefined;
-  const reason = REFUSED.find(([pattern]) => pattern.test(name))?.[1];
+  const reason = UNSUPPORTED.find(([pattern]) => pattern.test(name))?.[1];
   return reason === undefined ? `function ${name} is not defined` : `the function ${name} ${reason}`;
 }
 

@@ -1,7 +1,7 @@
 import { TemplateError } from "./syntax.ts";
 
 /** A token of an action. */
-export interface Word {
+export interface Token {
   readonly kind: "text" | "raw" | "letter" | "number" | "field" | "variable" | "name" | "sign";
   readonly text: string;
   readonly line: number;
@@ -11,7 +11,7 @@ export interface Word {
 
 /** The tokens between `{{` and `}}`. */
 export interface Action {
-  readonly words: readonly Word[];
+  readonly words: readonly Token[];
   readonly line: number;
 }
 
@@ -31,14 +31,14 @@ const WORD = new RegExp(
     .join("|")})`,
   "uy",
 );
-const KIND_NAMES: readonly Word["kind"][] = ["text", "raw", "letter", "number", "field", "variable", "name", "sign"];
+const KIND_NAMES: readonly Token["kind"][] = ["text", "raw", "letter", "number", "field", "variable", "name", "sign"];
 const CLOSE = /[ \t\r\n]*(?:[ \t\r\n]-)?\}\}/y;
 const COMMENT = /(?:-[ \t\r\n])?\/\*[^]*?\*\/[ \t\r\n]*-?\}\}/y;
 /** The whitespace that `{{-` and `-}}` trim. */
 const LEADING = /^[ \t\r\n]+/;
 
 /** Splits a template into text and actions, without comments. @throws TemplateError */
-export function cut(text: string): readonly (string | Action)[] {
+export function lex(text: string): readonly (string | Action)[] {
   const parts: (string | Action)[] = [];
   const lines = new Lines(text);
   let [at, isTrimmed] = [0, false];
@@ -73,8 +73,8 @@ function lastKept(text: string): number {
   return at;
 }
 
-function wordsOf(text: string, from: number, lines: Lines): { readonly words: readonly Word[]; readonly end: number } {
-  const words: Word[] = [];
+function wordsOf(text: string, from: number, lines: Lines): { readonly words: readonly Token[]; readonly end: number } {
+  const words: Token[] = [];
   for (let at = from; ;) {
     CLOSE.lastIndex = at;
     if (CLOSE.test(text)) return { words, end: CLOSE.lastIndex };

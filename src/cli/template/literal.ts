@@ -1,6 +1,6 @@
-import type { Word } from "./lex.ts";
+import { fromBytes, runesOf } from "./go-strings.ts";
+import type { Token } from "./lex.ts";
 import { TemplateError } from "./syntax.ts";
-import { fromBytes, runesOf } from "./text.ts";
 import { int } from "./values.ts";
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -19,7 +19,7 @@ const ESCAPE =
   /((?:\\x[\da-fA-F]{2}|\\[0-3][0-7]{2})+)|\\u([\da-fA-F]{4})|\\U([\da-fA-F]{8})|\\([abfnrtv\\'"])|\\.?/gsu;
 
 /** The value of a Go literal. @throws TemplateError */
-export function literalOf(kind: Word["kind"], text: string, line: number): unknown {
+export function literalOf(kind: Token["kind"], text: string, line: number): unknown {
   if (kind === "raw") return text.slice(1, -1).replaceAll("\r", "");
   if (kind === "text") return unescaped(text, line);
   if (kind === "letter") {

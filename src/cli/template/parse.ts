@@ -1,14 +1,14 @@
-import { cut, type Action, type Word } from "./lex.ts";
+import { lex, type Action, type Token } from "./lex.ts";
 import { literalOf } from "./literal.ts";
 import { TemplateError, type Command, type Node, type Operand, type Pipe, type Template } from "./syntax.ts";
-import { Words } from "./words.ts";
+import { TokenCursor } from "./token-cursor.ts";
 
 /** Why a template may not call this function; undefined: it may. */
-export type Refusal = (name: string) => string | undefined;
+export type FunctionCheck = (name: string) => string | undefined;
 
 /** Parses a template in the language of consul-template, which is that of Go. @throws TemplateError */
-export function parseTemplate(text: string, refusal: Refusal): Template {
-  const parser = new Parser(cut(text), refusal);
+export function parseTemplate(text: string, checkFunction: FunctionCheck): Template {
+  const parser = new Parser(lex(text), checkFunction);
   const { nodes, end } = parser.list({ isTop: true, isInRange: false });
   if (end !== undefined) throw new TemplateError(`unexpected {{ ${wordOf(end)} }}`, end.line);
   return { nodes, named: parser.named };
@@ -30,13 +30,13 @@ function wordOf({ words }: Action): string {
 class Parser {
   readonly named = new Map<string, readonly Node[]>();
   readonly #parts: readonly (string | Action)[];
-  readonly #refusal: Refusal;
+  readonly #checkFunction: FunctionCheck;
   #at = 0;
   /** Names of the variables that may be used here. */
   #variables: string[] = ["$"];
 
-  constructor(parts: readonly (string | Action)[], refusal: Refusal) {
-    [this.#parts, this.#refusal] = [parts, refusal];
+  constructor(parts: readonly (string | Action)[], checkFunction: FunctionCheck) {
+    [this.#parts, this.#checkFunction] = [parts, checkFunction];
   }
 
   /** Nodes up to an action that ends them. */
@@ -54,7 +54,7 @@ class Parser {
   #action(action: Action, place: Place): readonly Node[] {
     const { line } = action;
     const kind = wordOf(action);
-    const words = new Words(action, kind === "" ? 0 : 1);
+    const words = new TokenCursor(action, kind === "" ? 0 : 1);
     switch (kind) {
       case "if":
       case "with":
@@ -80,12 +80,12 @@ class Parser {
         words.end();
         return [{ kind }];
       default:
-        return [{ kind: "action", pipe: this.#whole(new Words(action, 0)) }];
+        return [{ kind: "action", pipe: this.#whole(new TokenCursor(action, 0)) }];
     }
   }
 
   /** Up to its `{{ end }}`. It sees no variables from outside. */
-  #define(name: string, words: Words): void {
+  #define(name: string, words: TokenCursor): void {
     words.end();
     const outer = this.#variables;
     this.#variables = ["$"];
@@ -98,7 +98,7 @@ class Parser {
     else if (!isEmpty(nodes)) throw new TemplateError(`template "${name}" is defined twice`, words.line);
   }
 
-  #branch(kind: "if" | "with" | "range", words: Words, place: Place): Node {
+  #branch(kind: "if" | "with" | "range", words: TokenCursor, place: Place): Node {
     const outer = this.#variables.length;
     const pipe = this.#whole(words, kind === "range" ? 2 : 1);
     const inner = { isTop: false, isInRange: place.isInRange || kind === "range" };
@@ -110,27 +110,27 @@ class Parser {
   }
 
   #otherwise(end: Action, kind: "if" | "with" | "range", place: Place): readonly Node[] {
-    const words = new Words(end, 1);
+    const words = new TokenCursor(end, 1);
     if (wordOf(end) === "end") {
       words.end();
       return [];
     }
     // {{ else if … }} is an {{ if }} in the else branch. Both end with the same {{ end }}.
-    if (kind !== "range" && words.next?.text === kind) return [this.#branch(kind, new Words(end, 2), place)];
+    if (kind !== "range" && words.next?.text === kind) return [this.#branch(kind, new TokenCursor(end, 2), place)];
     words.end();
     const { nodes, end: last } = this.list(place);
     if (last === undefined || wordOf(last) !== "end") throw new TemplateError("{{ else }} has no {{ end }}", end.line);
-    new Words(last, 1).end();
+    new TokenCursor(last, 1).end();
     return nodes;
   }
 
-  #whole(words: Words, names = 1): Pipe {
+  #whole(words: TokenCursor, names = 1): Pipe {
     const pipe = this.#pipe(words, names);
     words.end();
     return pipe;
   }
 
-  #pipe(words: Words, namesMax = 0): Pipe {
+  #pipe(words: TokenCursor, namesMax = 0): Pipe {
     const { line } = words;
     const { names, isNew } = this.#names(words, namesMax);
     const commands: Command[] = [];
@@ -141,7 +141,7 @@ class Parser {
   }
 
   /** `$name :=`, and for a range `$place, $item :=`. */
-  #names(words: Words, namesMax: number): { readonly names: readonly string[]; readonly isNew: boolean } {
+  #names(words: TokenCursor, namesMax: number): { readonly names: readonly string[]; readonly isNew: boolean } {
     const sign = [1, 3].find((at) => [":=", "="].includes(words.ahead(at)));
     const names = sign === undefined ? [] : [words.ahead(0), ...(sign === 3 ? [words.ahead(2)] : [])];
     if (sign === undefined || names.some((name) => !name.startsWith("$")) || (sign === 3 && words.ahead(1) !== ","))
@@ -154,7 +154,7 @@ class Parser {
     return { names, isNew };
   }
 
-  #command(words: Words, isPiped: boolean): Command {
+  #command(words: TokenCursor, isPiped: boolean): Command {
     const { line } = words;
     const operands: Operand[] = [];
     while (!words.isOver && !["|", ")"].includes(words.next?.text ?? "")) operands.push(this.#operand(words));
@@ -167,7 +167,7 @@ class Parser {
     return { first, more };
   }
 
-  #operand(words: Words): Operand {
+  #operand(words: TokenCursor): Operand {
     const word = words.shift();
     const { line, kind, text } = word;
     const fields = kind === "field" ? [text.slice(1)] : [];
@@ -180,7 +180,7 @@ class Parser {
     return { base, fields };
   }
 
-  #base({ kind, text, line }: Word, words: Words): Operand["base"] {
+  #base({ kind, text, line }: Token, words: TokenCursor): Operand["base"] {
     if (kind === "field" || text === ".") return { kind: "dot" };
     if (kind === "variable") {
       this.#checkVariable(text, line);
@@ -195,8 +195,8 @@ class Parser {
     if (kind !== "name") return { kind: "literal", value: literalOf(kind, text, line) };
     if (text === "nil") return { kind: "nil" };
     if (text === "true" || text === "false") return { kind: "literal", value: text === "true" };
-    const refusal = this.#refusal(text);
-    if (refusal !== undefined) throw new TemplateError(refusal, line);
+    const error = this.#checkFunction(text);
+    if (error !== undefined) throw new TemplateError(error, line);
     return { kind: "function", name: text };
   }
 

@@ -33,10 +33,12 @@ export function readQuery(kind: keyof typeof FORMS, text: string, context: Conte
   const { tag = "", name = "", near = "", filter = "", options, datacenter } = groups;
   for (const option of options?.split("&") ?? []) checkOption(option, text);
   if (datacenter !== undefined) {
-    const datacenters = datacentersOf(context);
+    const datacenters = readDatacenters(context);
     if (datacenters === undefined) return undefined;
     if (!datacenters.includes(datacenter))
-      throw new TypeError(`"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters.join(", ")}`);
+      throw new TypeError(
+        `"${text}" names the datacenter ${datacenter}, but this cluster is ${datacenters.join(", ")}`,
+      );
   }
   return { tag, name, near, filter };
 }
@@ -48,7 +50,7 @@ function checkOption(option: string, text: string): void {
     throw new TypeError(`"${text}" uses ${option}, but Konsul has no namespaces, partitions or peering`);
 }
 
-export function datacentersOf({ data }: Context): readonly string[] | undefined {
+export function readDatacenters({ data }: Context): readonly string[] | undefined {
   const state = data.state({ kind: "catalog", path: "catalog/datacenters" });
   return state === undefined ? undefined : listOf(state.bytes).map(String);
 }

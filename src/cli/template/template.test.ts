@@ -1,26 +1,26 @@
 import { expect, test } from "bun:test";
 import { evaluate } from "./evaluate.ts";
-import { refusalOf } from "./functions.ts";
+import { unsupportedFunctionError } from "./functions.ts";
 import { parseTemplate } from "./parse.ts";
 
 // test/cli/templates compares the results with those of consul-template, on a real cluster.
 
 function render(template: string): string {
-  return evaluate(parseTemplate(template, refusalOf), { state: () => undefined, wait: () => undefined });
+  return evaluate(parseTemplate(template, unsupportedFunctionError), { state: () => undefined, wait: () => undefined });
 }
 
 test("a mistake in a template is named with its line", () => {
   for (const [template, wanted] of [
     ["\n{{ if true }}", "line 2: {{ if }} has no {{ end }}"],
     ["{{ end }}", "line 1: {{ end }} ends nothing"],
-    ['{{ keys "a" }}', "line 1: there is no function keys"],
-    ["{{ $x }}", "there is no variable $x"],
+    ['{{ keys "a" }}', "line 1: function keys is not defined"],
+    ["{{ $x }}", "undefined variable $x"],
     ['{{ key "a }}', 'syntax error at: "a }}'],
     ["{{ key", "an action has no }}"],
     ['{{ key (env "a" }}', "unclosed parenthesis"],
     ['{{ parseJSON "x" }}', "line 1: parseJSON: "],
     ['a\n{{ print\n  (parseInt "x") }}', 'line 3: parseInt: "x" is not an integer'],
-    ['{{ key "a" "b" }}', "line 1: key: it takes 1 arguments, and has 2"],
+    ['{{ key "a" "b" }}', "line 1: key: expected 1 arguments, got 2"],
     ['{{ service "a b@c d" }}', 'service: "a b@c d" is not a valid query: the form is TAG.NAME@DATACENTER~NEAR|FILTER'],
     ['{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}', 'the template "a" recurses too deeply'],
     ['{{ sockaddr "GetNothing" }}', "sockaddr: GetNothing is not supported"],

@@ -1,4 +1,4 @@
-import { compareTexts } from "./text.ts";
+import { compareStrings } from "./go-strings.ts";
 
 /**
  * Template values with Go's semantics. A Go string is a string, a float64 a number, a slice an array, and nil
@@ -76,13 +76,13 @@ export function fromKey(key: Key): unknown {
 const KINDS = ["string", "bigint", "number", "boolean"];
 
 function compareKeys(a: Key, b: Key): number {
-  if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
+  if (typeof a === "string" && typeof b === "string") return compareStrings(a, b);
   if (typeof a === typeof b) return a < b ? -1 : a > b ? 1 : 0;
   return KINDS.indexOf(typeof a) - KINDS.indexOf(typeof b);
 }
 
 /** A struct, such as a catalog record. Its fields are known, so a misspelt one is an error. */
-export class Item {
+export class Struct {
   /** Its type in Go, such as `dependency.Node`. */
   readonly type: string;
   readonly fields: ReadonlyMap<string, unknown>;
@@ -101,13 +101,13 @@ export class Item {
   }
 
   /** The same record with another value in one field. */
-  with(name: string, value: unknown): Item {
-    return new Item(this.type, { ...Object.fromEntries(this.fields), [name]: value }, this.#more);
+  with(name: string, value: unknown): Struct {
+    return new Struct(this.type, { ...Object.fromEntries(this.fields), [name]: value }, this.#more);
   }
 }
 
 /** A lazy, half-open range of integers. */
-export class Count {
+export class IntRange {
   readonly from: bigint;
   readonly to: bigint;
   readonly type: IntType;
@@ -124,7 +124,7 @@ export class Count {
 const LISTS_OF_TEXTS = new WeakSet<readonly unknown[]>();
 
 /** Marks a list as a Go `[]string`. */
-export function textList(list: readonly string[]): readonly string[] {
+export function stringList(list: readonly string[]): readonly string[] {
   LISTS_OF_TEXTS.add(list);
   return list;
 }
@@ -132,8 +132,8 @@ export function textList(list: readonly string[]): readonly string[] {
 export function typeOf(value: unknown): string {
   if (value === undefined) return "<nil>";
   if (value instanceof Int || value instanceof Dict) return value.type;
-  if (value instanceof Item) return `*${value.type}`;
-  if (value instanceof Count) return "<-chan int64";
+  if (value instanceof Struct) return `*${value.type}`;
+  if (value instanceof IntRange) return "<-chan int64";
   if (Array.isArray(value)) return LISTS_OF_TEXTS.has(value) ? "[]string" : "[]interface {}";
   return typeof value === "boolean" ? "bool" : typeof value === "number" ? "float64" : typeof value;
 }
@@ -146,14 +146,14 @@ export function isTrue(value: unknown): boolean {
 }
 
 /** Deep equality. As in Go, an int never equals an int64. */
-export function isSame(a: unknown, b: unknown): boolean {
+export function deepEqual(a: unknown, b: unknown): boolean {
   if (a instanceof Int && b instanceof Int) return a.type === b.type && a.value === b.value;
   if (Array.isArray(a) && Array.isArray(b))
-    return a.length === b.length && a.every((one: unknown, at) => isSame(one, b[at]));
+    return a.length === b.length && a.every((one: unknown, at) => deepEqual(one, b[at]));
   if (a instanceof Dict && b instanceof Dict)
     return (
       a.entries.size === b.entries.size &&
-      [...a.entries].every(([key, one]) => b.entries.has(key) && isSame(one, b.entries.get(key)))
+      [...a.entries].every(([key, one]) => b.entries.has(key) && deepEqual(one, b.entries.get(key)))
     );
   return a === b;
 }

@@ -3,7 +3,7 @@ import { say } from "./messages.ts";
 /** Exits when standard output fails, because its reader has exited or the disk is full. */
 export function exitOnOutputError(): void {
   process.stdout.on("error", (cause: Error) => {
-    // A reader such as `head` closes the pipe when it has enough. That is no failure.
+    // A reader such as `head` closes the pipe when it has enough. That needs no message.
     if (!("code" in cause) || cause.code !== "EPIPE") say.error(`Cannot write to standard output: ${cause.message}`);
     process.exit(1);
   });

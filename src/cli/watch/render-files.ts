@@ -1,12 +1,12 @@
 import type { Client } from "../agent-api/client.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { readText } from "../input.ts";
-import { isTooDeep } from "../template/calls.ts";
 import { evaluate } from "../template/evaluate.ts";
-import { refusalOf } from "../template/functions.ts";
+import { unsupportedFunctionError } from "../template/functions.ts";
+import { toBytes } from "../template/go-strings.ts";
 import { parseTemplate } from "../template/parse.ts";
+import { isStackOverflow } from "../template/signature.ts";
 import { TemplateError, type Template } from "../template/syntax.ts";
-import { toBytes } from "../template/text.ts";
 import { say } from "../terminal/messages.ts";
 import { Reloads, unmark } from "./reloads.ts";
 import { hasContent, replace } from "./replace-file.ts";
@@ -97,13 +97,13 @@ function render(template: Template, input: string, known: SourceCache): Uint8Arr
 function parsed(input: string): Template {
   const text = readText(input);
   try {
-    return parseTemplate(text, refusalOf);
+    return parseTemplate(text, unsupportedFunctionError);
   } catch (cause) {
     throw failureOf(input, cause);
   }
 }
 
 function failureOf(input: string, cause: unknown): unknown {
-  if (isTooDeep(cause)) return new CommandFailed(`${input}: blocks, brackets or values are nested too deeply`);
+  if (isStackOverflow(cause)) return new CommandFailed(`${input}: blocks, brackets or values are nested too deeply`);
   return cause instanceof TemplateError ? new CommandFailed(`${input}, ${cause.message}`) : cause;
 }

@@ -20,7 +20,7 @@ export async function watch(args: ParsedArgs): Promise<number> {
     throw new UsageError("Use exactly one of --key KEY, --prefix PREFIX, --service NAME, --services, or --template");
   const debounce = parseDebounce(args.one("wait"));
   if (debounce !== undefined && templates.length === 0) throw new UsageError("--wait needs --template");
-  if (args.has("passing") && !args.has("service")) throw new UsageError("--passing needs --service");
+  if (args.has("passing") && !args.has("service")) say.warn("--passing has no effect without --service");
   const client = new Client(args);
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");

@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { Client } from "../../../src/cli/agent-api/client.ts";
 import { ParsedArgs } from "../../../src/cli/command.ts";
 import { evaluate } from "../../../src/cli/template/evaluate.ts";
-import { refusalOf } from "../../../src/cli/template/functions.ts";
+import { unsupportedFunctionError } from "../../../src/cli/template/functions.ts";
 import { parseTemplate } from "../../../src/cli/template/parse.ts";
 import { follow } from "../../../src/cli/watch/follow.ts";
 import type { Source, State } from "../../../src/cli/watch/source.ts";
@@ -37,7 +37,7 @@ function renderer(url: string, token = "") {
 
 /** Evaluates it again until all that it asks for is known. */
 async function rendered(text: string, client: Client, states: Map<string, State | undefined>): Promise<string> {
-  const template = parseTemplate(text, refusalOf);
+  const template = parseTemplate(text, unsupportedFunctionError);
   for (;;) {
     const unknown: Source[] = [];
     const missing: string[] = [];
@@ -75,15 +75,15 @@ test.each(THEMES)("%s: each template gives the text of consul-template, or is re
 
 test("what Konsul does not have is refused by its name, where an empty list would replace a good file", async () => {
   for (const [template, wanted] of [
-    ['{{ service "web@dc2" }}', '"web@dc2" asks the data centre dc2: this cluster is dc1'],
+    ['{{ service "web@dc2" }}', '"web@dc2" names the datacenter dc2, but this cluster is dc1'],
     ['\n{{ key "app/name@dc2" }}', "line 2: key: "],
     ['{{ service "web?peer=other" }}', "peer=other"],
     ['{{ service "web?ns=other" }}', "ns=other"],
     ['{{ connect "web" }}', "the function connect belongs to Connect"],
-    ['{{ secret "a" }}', "the function secret asks Vault"],
-    ["{{ nomadServices }}", "asks Nomad"],
-    ["{{ peerings }}", "asks for other clusters"],
-    ['{{ service "web|heatlhy" }}', '"heatlhy" is no status'],
+    ['{{ secret "a" }}', "the function secret needs Vault"],
+    ["{{ nomadServices }}", "needs Nomad"],
+    ["{{ peerings }}", "needs other clusters"],
+    ['{{ service "web|heatlhy" }}', '"heatlhy" is not a status'],
   ] as const)
     expect(await render(template).then(() => "", String)).toContain(wanted);
 });
@@ -104,9 +104,9 @@ test("what a token may not see is refused, where Consul's API gives an empty lis
     '{{ len (tree "app") }}',
     '{{ keyOrDefault "app/a" "standard" }}',
   ])
-    expect(await without(template).then(() => "", String)).toMatch(/may not see|This needs/);
+    expect(await without(template).then(() => "", String)).toMatch(/may not read|This needs/);
   expect(await withRight("{{ range nodes }}{{ .Node }}{{ end }}").then(() => "", String)).toContain(
-    "may not see any node",
+    "may not read any node",
   );
   // As with earlier releases, the right to see a service is enough for its instances.
   expect(await withRight('{{ range service "web" }}{{ .Name }} {{ .Address }}{{ end }}')).toBe("web 10.0.0.1");

@@ -1,7 +1,7 @@
+import { compareStrings, fromBytes } from "../go-strings.ts";
+import { Dict, fromKey, Int, Struct, typeOf, type Key } from "../values.ts";
 import { floatText } from "./floats.ts";
-import { Dict, Int, Item, fromKey, typeOf, type Key } from "../values.ts";
 import { plain } from "./printf.ts";
-import { compareTexts, fromBytes } from "../text.ts";
 
 interface Style {
   /** Spaces per indentation level. */
@@ -28,11 +28,11 @@ export function toJson(value: unknown, style: Style = {}, outer = "\n"): string 
 }
 
 function entriesOf(value: unknown): readonly (readonly [string, unknown])[] {
-  if (value instanceof Item) return [...value.fields];
+  if (value instanceof Struct) return [...value.fields];
   if (!(value instanceof Dict)) throw new TypeError(`${typeOf(value)} cannot be written as JSON`);
   return [...value.entries]
     .map(([key, one]) => [plain(fromKey(key)), one] as const)
-    .toSorted(([a], [b]) => compareTexts(a, b));
+    .toSorted(([a], [b]) => compareStrings(a, b));
 }
 
 function textOf(text: string, { isRaw = false }: Style): string {

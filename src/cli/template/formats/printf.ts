@@ -1,21 +1,21 @@
+import { runesOf, toBytes } from "../go-strings.ts";
+import { Dict, fromKey, Int, IntRange, Struct, typeOf } from "../values.ts";
 import { floatText } from "./floats.ts";
 import { hex, quoted } from "./quote.ts";
-import { runesOf, toBytes } from "../text.ts";
-import { Count, Dict, Int, Item, fromKey, typeOf } from "../values.ts";
 
 /** A value as an action prints it. */
-export function shown(value: unknown): string {
-  if (value instanceof Count) throw new TypeError("a loop cannot be printed: range over it");
+export function formatValue(value: unknown): string {
+  if (value instanceof IntRange) throw new TypeError("a loop cannot be printed: range over it");
   return value === undefined ? "<no value>" : plain(value);
 }
 
 /** As `print` shows it, alone or in a list. */
 export function plain(value: unknown): string {
-  return typeof value === "string" ? value : written(value, { verb: "v", flags: "" });
+  return typeof value === "string" ? value : formatWith(value, { verb: "v", flags: "" });
 }
 
 /** Go's `print`: a space separates operands if neither is a string. */
-export function printed(values: readonly unknown[]): string {
+export function sprint(values: readonly unknown[]): string {
   return values
     .map((value, at) => {
       const isApart = at > 0 && typeof value !== "string" && typeof values[at - 1] !== "string";
@@ -38,19 +38,20 @@ const OTHER_PLACE = /%[#0+\- ]*[\d.*]*\[(?!\d+\]\p{L})/u;
 
 /** Go's `printf`. As in Go, a mismatched verb is reported in the output. */
 export function printf(format: string, values: readonly unknown[]): string {
-  if (OTHER_PLACE.test(format)) throw new TypeError("an argument index such as [1] is supported only directly before the verb");
-  const given = new Given(values);
+  if (OTHER_PLACE.test(format))
+    throw new TypeError("an argument index such as [1] is supported only directly before the verb");
+  const given = new Arguments(values);
   const parts: string[] = [];
   let end = 0;
   for (const { 0: all, index, groups = {} } of format.matchAll(VERB)) {
-    parts.push(format.slice(end, index), given.written(groups));
+    parts.push(format.slice(end, index), given.formatWith(groups));
     end = index + all.length;
   }
   return parts.join("") + format.slice(end) + given.extra();
 }
 
 /** The arguments of a format, consumed in order. */
-class Given {
+class Arguments {
   readonly #values: readonly unknown[];
   #at = 0;
   #isPlaced = false;
@@ -59,14 +60,14 @@ class Given {
     this.#values = values;
   }
 
-  written({ flags = "", place, verb, ...sizes }: Readonly<Record<string, string | undefined>>): string {
+  formatWith({ flags = "", place, verb, ...sizes }: Readonly<Record<string, string | undefined>>): string {
     const [width, precision] = [this.#size(sizes["width"], "WIDTH"), this.#size(sizes["precision"], "PREC")];
     const bad = [width, precision].filter((size) => typeof size === "string").join("");
     if (verb === undefined) return `${bad}%!(NOVERB)`;
     if (verb === "%") return `${bad}%`;
     if (place !== undefined) [this.#at, this.#isPlaced] = [Number(place) - 1, true];
     if (!(this.#at in this.#values)) return `${bad}%!${verb}(${place === undefined ? "MISSING" : "BADINDEX"})`;
-    return bad + written(this.#next(), sized({ verb, flags }, width, precision));
+    return bad + formatWith(this.#next(), sized({ verb, flags }, width, precision));
   }
 
   /** Arguments that the format did not use. */
@@ -98,30 +99,30 @@ function sized(verb: Verb, width: number | string | undefined, precision: number
   };
 }
 
-function written(value: unknown, asked: Verb): string {
-  const { verb, flags } = asked;
-  if (verb === "T") return padded(typeOf(value), asked);
-  if (verb === "v" && flags.includes("#") && typeof value === "object" && !(value instanceof Int)) throw unknown(asked);
-  if (value === undefined) return verb === "v" ? padded("<nil>", asked) : `%!${verb}(<nil>)`;
-  if (value instanceof Int) return ofInt(value, asked);
-  if (typeof value === "number") return ofFloat(value, asked);
-  if (typeof value === "string") return ofText(value, asked);
-  if (typeof value === "boolean") return "vt".includes(verb) ? padded(String(value), asked) : unfit(value, verb);
-  if (Array.isArray(value)) return `[${value.map((one: unknown) => written(one, asked)).join(" ")}]`;
-  if (value instanceof Item) return `{${[...value.fields.values()].map((one) => written(one, asked)).join(" ")}}`;
-  if (!(value instanceof Dict)) return unfit(value, verb);
-  const pairs = value.sorted().map(([key, one]) => `${written(fromKey(key), asked)}:${written(one, asked)}`);
+function formatWith(value: unknown, spec: Verb): string {
+  const { verb, flags } = spec;
+  if (verb === "T") return padded(typeOf(value), spec);
+  if (verb === "v" && flags.includes("#") && typeof value === "object" && !(value instanceof Int)) throw unsupported(spec);
+  if (value === undefined) return verb === "v" ? padded("<nil>", spec) : `%!${verb}(<nil>)`;
+  if (value instanceof Int) return formatInt(value, spec);
+  if (typeof value === "number") return formatFloat(value, spec);
+  if (typeof value === "string") return formatString(value, spec);
+  if (typeof value === "boolean") return "vt".includes(verb) ? padded(String(value), spec) : badVerb(value, verb);
+  if (Array.isArray(value)) return `[${value.map((one: unknown) => formatWith(one, spec)).join(" ")}]`;
+  if (value instanceof Struct) return `{${[...value.fields.values()].map((one) => formatWith(one, spec)).join(" ")}}`;
+  if (!(value instanceof Dict)) return badVerb(value, verb);
+  const pairs = value.sorted().map(([key, one]) => `${formatWith(fromKey(key), spec)}:${formatWith(one, spec)}`);
   return `map[${pairs.join(" ")}]`;
 }
 
 /** A format that Go supports, but this implementation does not. */
-function unknown({ flags, verb }: Verb): TypeError {
+function unsupported({ flags, verb }: Verb): TypeError {
   return new TypeError(`%${flags}${verb} is not supported for this value`);
 }
 
 /** A verb that does not fit the value. */
-function unfit(value: unknown, verb: string): string {
-  const shape = value instanceof Count ? "…" : plain(value);
+function badVerb(value: unknown, verb: string): string {
+  const shape = value instanceof IntRange ? "…" : plain(value);
   return `%!${verb}(${typeOf(value)}=${shape})`;
 }
 
@@ -131,8 +132,8 @@ function padded(text: string, { flags, width = 0 }: Verb): string {
   return (flags.includes("0") ? "0" : " ").repeat(missing) + text;
 }
 
-function withoutZeros(asked: Verb): Verb {
-  return { ...asked, flags: asked.flags.replaceAll("0", "") };
+function withoutZeros(spec: Verb): Verb {
+  return { ...spec, flags: spec.flags.replaceAll("0", "") };
 }
 
 /** The sign before a number that is not negative. */
@@ -143,22 +144,22 @@ function plus({ flags, verb }: Verb): string {
 
 const BASES: Readonly<Record<string, number>> = { d: 10, v: 10, b: 2, o: 8, O: 8, x: 16, X: 16 };
 
-function ofInt(value: Int, asked: Verb): string {
-  const { verb, flags, width = 0, precision } = asked;
+function formatInt(value: Int, spec: Verb): string {
+  const { verb, flags, width = 0, precision } = spec;
   if (verb === "v" && flags.includes("#"))
-    return ofInt(value, value.type.startsWith("u") ? { ...asked, verb: "x" } : { ...asked, verb: "d", flags: "" });
+    return formatInt(value, value.type.startsWith("u") ? { ...spec, verb: "x" } : { ...spec, verb: "d", flags: "" });
   const code = Number(value.value);
   if (verb === "c" || verb === "q") {
     const sign = code >= 0 && code <= 0x10ffff ? String.fromCodePoint(code) : "\uFFFD";
-    return padded(verb === "c" ? sign : quoted(sign, { quote: "'", isAscii: flags.includes("+") }), asked);
+    return padded(verb === "c" ? sign : quoted(sign, { quote: "'", isAscii: flags.includes("+") }), spec);
   }
-  if ((verb === "U" && code < 0) || ("UO".includes(verb) && flags.includes("#"))) throw unknown(asked);
-  if (verb === "U") return padded(`U+${hex(code, 4).toUpperCase()}`, withoutZeros(asked));
+  if ((verb === "U" && code < 0) || ("UO".includes(verb) && flags.includes("#"))) throw unsupported(spec);
+  if (verb === "U") return padded(`U+${hex(code, 4).toUpperCase()}`, withoutZeros(spec));
   const base = BASES[verb];
-  if (base === undefined) return unfit(value, verb);
+  if (base === undefined) return badVerb(value, verb);
   if (precision === 0 && value.value === 0n) return " ".repeat(width);
   const isNegative = value.value < 0n;
-  const sign = isNegative ? "-" : plus(asked);
+  const sign = isNegative ? "-" : plus(spec);
   const isFilled = precision === undefined && flags.includes("0") && !flags.includes("-");
   const digits = (isNegative ? -value.value : value.value)
     .toString(base)
@@ -170,43 +171,43 @@ function ofInt(value: Int, asked: Verb): string {
         ? ({ 2: "0b", 8: digits.startsWith("0") ? "" : "0", 16: "0x" }[base] ?? "")
         : "";
   const number = prefix + digits;
-  return padded(sign + (verb === "X" ? number.toUpperCase() : number), withoutZeros(asked));
+  return padded(sign + (verb === "X" ? number.toUpperCase() : number), withoutZeros(spec));
 }
 
-function ofFloat(value: number, asked: Verb): string {
-  const { verb, flags, width = 0, precision } = asked;
+function formatFloat(value: number, spec: Verb): string {
+  const { verb, flags, width = 0, precision } = spec;
   const form = ({ v: "g", g: "g", G: "g", e: "e", E: "e", f: "f", F: "f" } as const)[verb];
-  if ("xXb".includes(verb) || (flags.includes("#") && verb !== "v")) throw unknown(asked);
-  if (form === undefined) return unfit(value, verb);
+  if ("xXb".includes(verb) || (flags.includes("#") && verb !== "v")) throw unsupported(spec);
+  if (form === undefined) return badVerb(value, verb);
   const text = floatText(value, form, precision ?? (form === "g" ? undefined : 6));
   const isNumber = Number.isFinite(value);
   const digits = text.replace(/^[+-]/, "");
-  const sign = text.startsWith("-") ? "-" : value === Infinity ? "+" : Number.isNaN(value) ? "" : plus(asked);
+  const sign = text.startsWith("-") ? "-" : value === Infinity ? "+" : Number.isNaN(value) ? "" : plus(spec);
   const isFilled = isNumber && flags.includes("0") && !flags.includes("-");
   const number = sign + digits.padStart(isFilled ? width - sign.length : 0, "0");
-  return padded("EG".includes(verb) ? number.toUpperCase() : number, withoutZeros(asked));
+  return padded("EG".includes(verb) ? number.toUpperCase() : number, withoutZeros(spec));
 }
 
-function ofText(value: string, asked: Verb): string {
-  const { verb, flags, precision } = asked;
+function formatString(value: string, spec: Verb): string {
+  const { verb, flags, precision } = spec;
   const cut = precision === undefined ? value : runesOf(value).slice(0, precision).join("");
   switch (verb) {
     case "v":
-      return padded(flags.includes("#") ? quoted(cut) : cut, asked);
+      return padded(flags.includes("#") ? quoted(cut) : cut, spec);
     case "s":
-      return padded(cut, asked);
+      return padded(cut, spec);
     case "q": {
       const isRaw = flags.includes("#") && !/[`\p{Cc}\uFEFF]/u.test(cut.replaceAll("\t", ""));
-      return padded(isRaw ? `\`${cut}\`` : quoted(cut, { isAscii: flags.includes("+") }), asked);
+      return padded(isRaw ? `\`${cut}\`` : quoted(cut, { isAscii: flags.includes("+") }), spec);
     }
     case "x":
     case "X": {
       const bytes = [...toBytes(value).subarray(0, precision)].map((byte) => hex(byte, 2));
       const prefix = flags.includes("#") && bytes.length > 0 ? "0x" : "";
       const text = flags.includes(" ") ? bytes.map((byte) => prefix + byte).join(" ") : prefix + bytes.join("");
-      return padded(verb === "X" ? text.toUpperCase() : text, asked);
+      return padded(verb === "X" ? text.toUpperCase() : text, spec);
     }
     default:
-      return unfit(value, verb);
+      return badVerb(value, verb);
   }
 }

@@ -1,4 +1,4 @@
-import { runesOf } from "../text.ts";
+import { runesOf } from "../go-strings.ts";
 
 const PRINTED = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 const NAMED: Readonly<Record<string, string>> = {

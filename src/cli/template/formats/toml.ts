@@ -1,7 +1,7 @@
+import { compareStrings } from "../go-strings.ts";
+import { Dict, fromKey, Int, Struct, typeOf } from "../values.ts";
 import { floatText } from "./floats.ts";
-import { Dict, Int, Item, fromKey, typeOf } from "../values.ts";
 import { plain } from "./printf.ts";
-import { compareTexts } from "../text.ts";
 
 type Entries = readonly (readonly [string, unknown])[];
 
@@ -13,10 +13,10 @@ export function toToml(value: unknown): string {
 }
 
 function entriesOf(value: unknown): Entries | undefined {
-  if (value instanceof Item) return [...value.fields];
+  if (value instanceof Struct) return [...value.fields];
   if (!(value instanceof Dict)) return undefined;
   const named = [...value.entries].map(([key, one]) => [plain(fromKey(key)), one] as const);
-  return named.toSorted(([a], [b]) => compareTexts(a, b));
+  return named.toSorted(([a], [b]) => compareStrings(a, b));
 }
 
 /** The tables of a list of maps. */

@@ -1,8 +1,8 @@
-import { Scalar, parse, parseDocument, stringify, visit, type ScalarTag, type Tags } from "yaml";
+import { parse, parseDocument, Scalar, stringify, visit, type ScalarTag, type Tags } from "yaml";
+import { toBytes } from "../go-strings.ts";
+import { Dict, fromKey, Int, Struct, type Key } from "../values.ts";
 import { floatText } from "./floats.ts";
 import { fromPlain } from "./json.ts";
-import { toBytes } from "../text.ts";
-import { Dict, Int, Item, fromKey, type Key } from "../values.ts";
 
 const VERSION = "1.1";
 /** Go's YAML library reads dates and times as strings and a set as a map, and writes maps without a tag. */
@@ -24,8 +24,8 @@ export function fromYaml(text: string): unknown {
     intAsBigInt: true,
     merge: true,
   });
-  const [mistake] = document.errors;
-  if (mistake !== undefined) throw new TypeError(mistake.message.replace(/; please.*?\)/, "").replace(/:?\n[^]*$/, ""));
+  const [error] = document.errors;
+  if (error !== undefined) throw new TypeError(error.message.replace(/; please.*?\)/, "").replace(/:?\n[^]*$/, ""));
   visit(document, {
     Scalar: (_, scalar) => void (isCutOff(scalar, text) && (scalar.value = String(scalar.value).replace(/\n$/, ""))),
   });
@@ -75,7 +75,7 @@ function nodeOf(value: unknown): unknown {
   if (typeof value === "string") return value.isWellFormed() ? textOf(value) : bytesOf(value);
   if (Array.isArray(value)) return value.map(nodeOf);
   // Go lowercases field names.
-  if (value instanceof Item)
+  if (value instanceof Struct)
     return new Map([...value.fields].map(([name, one]) => [textOf(name.toLowerCase()), nodeOf(one)]));
   if (!(value instanceof Dict)) return value;
   const entries = [...value.entries].toSorted(([a], [b]) => compareNaturally(a, b));

@@ -1,17 +1,17 @@
-import type { Source, State } from "../../watch/source.ts";
 import { toFields, toRecord } from "../../agent-api/json-record.ts";
-import { datacentersOf, readQuery, rowsOf } from "../query.ts";
-import { variadic, aText, aTruth, type Context, type Functions } from "../signature.ts";
-import { Item, textList } from "../values.ts";
-import { healthService, node, nodeService, ordered, snippet, textIn } from "./records.ts";
+import type { Source, State } from "../../watch/source.ts";
+import { readDatacenters, readQuery, rowsOf } from "../query.ts";
+import { aBoolean, aString, variadic, type Context, type Functions } from "../signature.ts";
+import { stringList, Struct } from "../values.ts";
+import { healthService, node, nodeService, ordered, snippet, stringField } from "./records.ts";
 
 const STATUSES: ReadonlySet<string> = new Set(["any", "passing", "warning", "critical", "maintenance"]);
 
 /** Services and nodes. */
 export const CATALOG: Functions = {
   /** The filter can be part of the query, or the second argument. */
-  service: variadic(aText, {}, (given, context) => instances(given.join("|"), context)),
-  services: variadic(aText, {}, (given, context) => {
+  service: variadic(aString, {}, (given, context) => instances(given.join("|"), context)),
+  services: variadic(aString, {}, (given, context) => {
     if (readQuery("services", given.join(""), context) === undefined) return [];
     return found(context, "catalog/services", ({ bytes }) =>
       ordered(
@@ -20,32 +20,32 @@ export const CATALOG: Functions = {
       ),
     );
   }),
-  node: variadic(aText, {}, (given, context) => {
+  node: variadic(aString, {}, (given, context) => {
     const name = readQuery("node", given.join(""), context)?.name;
-    const asked = name === "" ? ownName(context) : name;
-    return asked === undefined ? undefined : nodeOf(asked, context);
+    const resolved = name === "" ? ownName(context) : name;
+    return resolved === undefined ? undefined : nodeOf(resolved, context);
   }),
-  nodes: variadic(aText, {}, (given, context) => {
+  nodes: variadic(aString, {}, (given, context) => {
     const query = readQuery("nodes", given.join(""), context);
     if (query === undefined) return [];
     return found(context, "catalog/nodes", ({ bytes }) => ordered(rowsOf(bytes).map(node), "Node", "Address"));
   }),
   /** The argument would omit unreachable datacenters, and there is only this one. */
-  datacenters: variadic(aTruth, { most: 1 }, (_, context) => textList((datacentersOf(context) ?? []).toSorted())),
+  datacenters: variadic(aBoolean, { most: 1 }, (_, context) => stringList((readDatacenters(context) ?? []).toSorted())),
 };
 
-const made = new WeakMap<State, readonly Item[]>();
+const made = new WeakMap<State, readonly Struct[]>();
 
 /** The records of a source, built once per state instead of per rendering. */
-function found(context: Context, path: string, make: (state: State) => readonly Item[]): readonly Item[] {
+function found(context: Context, path: string, make: (state: State) => readonly Struct[]): readonly Struct[] {
   return fromSource(context, { kind: "catalog", path }, make);
 }
 
 export function fromSource(
   { data }: Context,
   source: Source,
-  make: (state: State) => readonly Item[],
-): readonly Item[] {
+  make: (state: State) => readonly Struct[],
+): readonly Struct[] {
   const state = data.state(source);
   if (state === undefined) return [];
   const items = made.get(state) ?? make(state);
@@ -53,7 +53,7 @@ export function fromSource(
   return items;
 }
 
-function instances(written: string, context: Context): readonly Item[] {
+function instances(written: string, context: Context): readonly Struct[] {
   // As in consul-template, a name that is empty, such as that of an unset variable, has no instances.
   if (written === "") return [];
   const query = readQuery("service", written, context);
@@ -62,13 +62,14 @@ function instances(written: string, context: Context): readonly Item[] {
   const statuses = filter.split(",").map((status) => status.trim());
   const wanted = filter === "" ? ["passing"] : statuses.filter((status) => status !== "");
   const unknown = wanted.find((status) => !STATUSES.has(status));
-  if (unknown !== undefined) throw new TypeError(`"${unknown}" is not a status: use one of ${[...STATUSES].join(", ")}`);
-  const asked = new URLSearchParams({
+  if (unknown !== undefined)
+    throw new TypeError(`"${unknown}" is not a status: use one of ${[...STATUSES].join(", ")}`);
+  const parameters = new URLSearchParams({
     ...(tag === "" ? {} : { tag }),
     ...(near === "" ? {} : { near }),
     ...(wanted.join() === "passing" ? { passing: "true" } : {}),
   });
-  const all = found(context, `health/service/${encodeURIComponent(name)}?${asked.toString()}`, ({ bytes }) => {
+  const all = found(context, `health/service/${encodeURIComponent(name)}?${parameters.toString()}`, ({ bytes }) => {
     const items = rowsOf(bytes).map(healthService);
     return near === "" ? ordered(items, "Node", "ID") : items;
   });
@@ -79,14 +80,14 @@ function instances(written: string, context: Context): readonly Item[] {
 /** The node name of the agent that is called. */
 function ownName({ data }: Context): string | undefined {
   const state = data.state({ kind: "catalog", path: "agent/self" });
-  return state === undefined ? undefined : textIn(toFields(toRecord(state.bytes)["Config"]), "NodeName");
+  return state === undefined ? undefined : stringField(toFields(toRecord(state.bytes)["Config"]), "NodeName");
 }
 
-function nodeOf(name: string, { data }: Context): Item | undefined {
+function nodeOf(name: string, { data }: Context): Struct | undefined {
   const state = data.state({ kind: "catalog", path: `catalog/node/${encodeURIComponent(name)}` });
   if (state === undefined) return undefined;
   const { Node: row, Services: services } = toRecord(state.bytes);
-  if (row === undefined) return new Item("dependency.CatalogNode", { Node: undefined, Services: [] });
+  if (row === undefined) return new Struct("dependency.CatalogNode", { Node: undefined, Services: [] });
   const all = Object.values(toFields(services)).map((one) => nodeService(toFields(one)));
-  return new Item("dependency.CatalogNode", { Node: node(toFields(row)), Services: ordered(all, "Service", "ID") });
+  return new Struct("dependency.CatalogNode", { Node: node(toFields(row)), Services: ordered(all, "Service", "ID") });
 }

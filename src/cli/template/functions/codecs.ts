@@ -1,26 +1,26 @@
 import { createHash, createHmac } from "node:crypto";
 import { fromPlain, toJson } from "../formats/json.ts";
-import { anything, unary, aText, binary, type Functions } from "../signature.ts";
-import { fromBytes, toBytes } from "../text.ts";
 import { toToml } from "../formats/toml.ts";
-import { Dict } from "../values.ts";
 import { fromYaml, toYaml } from "../formats/yaml.ts";
+import { fromBytes, toBytes } from "../go-strings.ts";
+import { anything, aString, binary, unary, type Functions } from "../signature.ts";
+import { Dict } from "../values.ts";
 
 /** Encodings and hashes. */
 export const CODECS: Functions = {
-  base64Encode: unary(aText, (value) => Buffer.from(toBytes(value)).toString("base64")),
-  base64Decode: unary(aText, (value) => decoded(value, /^[A-Za-z\d+/]*={0,2}$/)),
-  base64URLEncode: unary(aText, (value) =>
+  base64Encode: unary(aString, (value) => Buffer.from(toBytes(value)).toString("base64")),
+  base64Decode: unary(aString, (value) => decoded(value, /^[A-Za-z\d+/]*={0,2}$/)),
+  base64URLEncode: unary(aString, (value) =>
     Buffer.from(toBytes(value)).toString("base64").replaceAll("+", "-").replaceAll("/", "_"),
   ),
-  base64URLDecode: unary(aText, (value) => decoded(value, /^[\w-]*={0,2}$/)),
-  md5sum: unary(aText, (value) => hash("md5", value)),
-  sha256Hex: unary(aText, (value) => hash("sha256", value)),
-  hmacSHA256Hex: binary([aText, aText], (message, key) =>
+  base64URLDecode: unary(aString, (value) => decoded(value, /^[\w-]*={0,2}$/)),
+  md5sum: unary(aString, (value) => hash("md5", value)),
+  sha256Hex: unary(aString, (value) => hash("sha256", value)),
+  hmacSHA256Hex: binary([aString, aString], (message, key) =>
     createHmac("sha256", toBytes(key)).update(toBytes(message)).digest("hex"),
   ),
-  parseJSON: unary(aText, (value) => (value === "" ? new Dict([]) : fromPlain(JSON.parse(value)))),
-  parseYAML: unary(aText, (value) => (value === "" ? new Dict([]) : fromYaml(value))),
+  parseJSON: unary(aString, (value) => (value === "" ? new Dict([]) : fromPlain(JSON.parse(value)))),
+  parseYAML: unary(aString, (value) => (value === "" ? new Dict([]) : fromYaml(value))),
   toJSON: unary(anything, (value) => toJson(value)),
   toJSONPretty: unary(anything, (value) => toJson(value, { indent: "  " })),
   toUnescapedJSON: unary(anything, (value) => toJson(value, { isRaw: true })),

@@ -1,26 +1,26 @@
 import { parseExact } from "../../../base/index.ts";
 import { toFields } from "../../agent-api/json-record.ts";
 import type { State } from "../../watch/source.ts";
+import { fromBytes } from "../go-strings.ts";
 import { readQuery } from "../query.ts";
-import { aMap, unary, records, aText, binary, type Context, type Functions } from "../signature.ts";
-import { fromBytes } from "../text.ts";
-import { Dict, type Item } from "../values.ts";
+import { aMap, aString, binary, records, unary, type Context, type Functions } from "../signature.ts";
+import { Dict, type Struct } from "../values.ts";
 import { fromSource } from "./catalog.ts";
 import { pair } from "./records.ts";
 
 /** Keys and their values. */
 export const KEYS: Functions = {
-  key: unary(aText, (path, context) => valueOf(path, context, true) ?? ""),
-  keyExists: unary(aText, (path, context) => valueOf(path, context, false) !== undefined),
+  key: unary(aString, (path, context) => valueOf(path, context, true) ?? ""),
+  keyExists: unary(aString, (path, context) => valueOf(path, context, false) !== undefined),
   /** An empty value also yields the default. */
-  keyOrDefault: binary([aText, aText], (path, standard, context) => {
+  keyOrDefault: binary([aString, aString], (path, fallback, context) => {
     const value = valueOf(path, context, false) ?? "";
-    return value === "" ? standard : value;
+    return value === "" ? fallback : value;
   }),
-  ls: unary(aText, (prefix, context) => below(prefix, context, isDirect)),
-  tree: unary(aText, (prefix, context) => below(prefix, context, isLeaf)),
-  safeLs: unary(aText, (prefix, context) => neededBelow(prefix, context, isDirect)),
-  safeTree: unary(aText, (prefix, context) => neededBelow(prefix, context, isLeaf)),
+  ls: unary(aString, (prefix, context) => below(prefix, context, isDirect)),
+  tree: unary(aString, (prefix, context) => below(prefix, context, isLeaf)),
+  safeLs: unary(aString, (prefix, context) => neededBelow(prefix, context, isDirect)),
+  safeTree: unary(aString, (prefix, context) => neededBelow(prefix, context, isLeaf)),
   byKey: unary(records, byKey),
   explode: unary(records, (pairs) => exploded(pairs.map((one) => [String(one.get("Key")), one.get("Value")]))),
   explodeMap: unary(aMap, (map) => exploded(map.sorted().map(([key, value]) => [String(key), value]))),
@@ -42,7 +42,7 @@ const isDirect: Filter = (key) => key !== "" && !key.includes("/");
 const isLeaf: Filter = (key) => key !== "" && !key.endsWith("/");
 
 /** The pairs whose key begins with the prefix. Their `Key` is the rest of it. */
-function below(written: string, context: Context, isWanted: Filter): readonly Item[] {
+function below(written: string, context: Context, isWanted: Filter): readonly Struct[] {
   if (written === "") return [];
   const query = readQuery("key", written, context);
   if (query === undefined) return [];
@@ -52,19 +52,19 @@ function below(written: string, context: Context, isWanted: Filter): readonly It
 }
 
 /** Blocks the rendering while there are no such keys. */
-function neededBelow(written: string, context: Context, isWanted: Filter): readonly Item[] {
+function neededBelow(written: string, context: Context, isWanted: Filter): readonly Struct[] {
   const found = below(written, context, isWanted);
   if (found.length === 0) context.data.wait(`key below ${written}`);
   return found;
 }
 
-function pairsOf({ bytes }: State, prefix: string): readonly Item[] {
+function pairsOf({ bytes }: State, prefix: string): readonly Struct[] {
   const lines = new TextDecoder().decode(bytes).split("\n");
   return lines.filter((line) => line !== "").map((line) => pair(toFields(parseExact(line)), prefix));
 }
 
 /** Pairs by the first part of their key, and there by the rest of it. */
-function byKey(pairs: readonly Item[]): Dict {
+function byKey(pairs: readonly Struct[]): Dict {
   const groups = new Dict([], "map[string]map[string]*dependency.KeyPair", new Dict([]));
   for (const one of pairs) {
     const [top = "", ...rest] = String(one.get("Key")).split("/");

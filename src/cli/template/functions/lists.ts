@@ -1,21 +1,21 @@
 import {
-  anything,
-  aMap,
   aList,
-  variadic,
-  unary,
-  records,
-  aText,
-  textsOf,
+  aMap,
+  anything,
+  aString,
+  aStringList,
   binary,
+  records,
+  unary,
+  variadic,
   type Functions,
 } from "../signature.ts";
-import { Count, Dict, Int, typeOf, type Item, type Key } from "../values.ts";
-import { parseWhole } from "./numbers.ts";
+import { Dict, Int, IntRange, typeOf, type Key, type Struct } from "../values.ts";
+import { parseInteger } from "./numbers.ts";
 
 /** Functions for lists, and those that group records. */
 export const LISTS: Functions = {
-  join: binary([aText, textsOf], (mark, all) => all.join(mark)),
+  join: binary([aString, aStringList], (mark, all) => all.join(mark)),
   in: binary([anything, anything], (all, value) => isIn(all, value)),
   contains: binary([anything, anything], (value, all) => isIn(all, value)),
   containsAll: binary([aList, anything], (values, all) => values.every((value) => isIn(all, value))),
@@ -24,11 +24,11 @@ export const LISTS: Functions = {
   containsNotAll: binary([aList, anything], (values, all) => !values.every((value) => isIn(all, value))),
   loop: variadic(anything, { least: 1, most: 2 }, (given) => {
     const [to, from = 0n] = given.map(boundOf).toReversed();
-    return new Count(from, to ?? 0n);
+    return new IntRange(from, to ?? 0n);
   }),
   byTag: unary(records, (all) => grouped(all, tagsOf)),
   byPort: unary(records, (all) => grouped(all, (item) => [wholeIn(item.get("Port"))], "map[int][]interface {}")),
-  byMeta: binary([aText, records], (names, all) => grouped(all, (item) => [metaKey(names.split(","), item)])),
+  byMeta: binary([aString, records], (names, all) => grouped(all, (item) => [metaKey(names.split(","), item)])),
   mergeMap: binary([aMap, aMap], (into, from) => merged(into, from, false)),
   mergeMapWithOverride: binary([aMap, aMap], (into, from) => merged(into, from, true)),
 };
@@ -42,7 +42,7 @@ function isIn(all: unknown, value: unknown): boolean {
 }
 
 function boundOf(value: unknown): bigint {
-  if (typeof value === "string") return parseWhole(value);
+  if (typeof value === "string") return parseInteger(value);
   return wholeIn(value);
 }
 
@@ -51,16 +51,16 @@ function wholeIn(value: unknown): bigint {
   throw new TypeError(`expected an integer, got ${typeOf(value)}`);
 }
 
-export function tagsOf(item: Item): readonly string[] {
-  return textsOf(item.get("Tags"));
+export function tagsOf(item: Struct): readonly string[] {
+  return aStringList(item.get("Tags"));
 }
 
 function grouped(
-  all: readonly Item[],
-  keysOf: (item: Item) => readonly Key[],
+  all: readonly Struct[],
+  keysOf: (item: Struct) => readonly Key[],
   type = "map[string][]interface {}",
 ): Dict {
-  const groups = new Map<Key, Item[]>();
+  const groups = new Map<Key, Struct[]>();
   for (const item of all) {
     for (const key of keysOf(item)) {
       const group = groups.get(key) ?? [];
@@ -72,14 +72,14 @@ function grouped(
 }
 
 /** The values of some names in the service's metadata, in one text. `NAME|int` is a number with five digits. */
-function metaKey(names: readonly string[], item: Item): string {
+function metaKey(names: readonly string[], item: Struct): string {
   const parts = names.map((written) => {
     const name = written.replace(/\|int$/, "");
     const isNumber = name !== written;
     const meta = item.get("ServiceMeta");
-    const value = (meta instanceof Dict ? aText(meta.get(name)) : "") || (isNumber ? "0" : `_no_${name}_`);
+    const value = (meta instanceof Dict ? aString(meta.get(name)) : "") || (isNumber ? "0" : `_no_${name}_`);
     if (!isNumber) return value.replaceAll(/[^\w-]/gu, "_");
-    const number = parseWhole(value);
+    const number = parseInteger(value);
     return number < 0n ? `-${String(-number).padStart(4, "0")}` : String(number).padStart(5, "0");
   });
   return parts.join("_");

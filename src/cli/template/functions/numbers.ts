@@ -1,4 +1,4 @@
-import { anything, unary, aText, binary, type Functions, type TemplateFunction } from "../signature.ts";
+import { anything, aString, binary, unary, type Functions, type TemplateFunction } from "../signature.ts";
 import { Int, int, typeOf, type IntType } from "../values.ts";
 
 /** Arithmetic. The piped number comes first: `3 | subtract 1` is 2. With a float64 operand, the result is a float64. */
@@ -10,11 +10,12 @@ export const NUMBERS: Functions = {
   modulo: calculated({ whole: (a, b) => a % divisor(b) }),
   minimum: binary([anything, anything], (b, a) => (difference(a, b) < 0 ? widened(a) : widened(b))),
   maximum: binary([anything, anything], (b, a) => (difference(a, b) > 0 ? widened(a) : widened(b))),
-  parseBool: unary(aText, parseTruth),
-  parseFloat: unary(aText, (value) => (value === "" ? 0 : parseNumber(value))),
-  parseInt: unary(aText, (value) => int(parseWhole(value), "int64")),
-  parseUint: unary(aText, (value) => {
-    if (!/^\d*$/.test(value) || BigInt(value) > 2n ** 64n - 1n) throw new TypeError(`"${value}" is not an unsigned integer`);
+  parseBool: unary(aString, parseTruth),
+  parseFloat: unary(aString, (value) => (value === "" ? 0 : parseNumber(value))),
+  parseInt: unary(aString, (value) => int(parseInteger(value), "int64")),
+  parseUint: unary(aString, (value) => {
+    if (!/^\d*$/.test(value) || BigInt(value) > 2n ** 64n - 1n)
+      throw new TypeError(`"${value}" is not an unsigned integer`);
     return int(BigInt(value), "uint64");
   }),
 };
@@ -57,11 +58,10 @@ export function numberOf(value: unknown): number {
 }
 
 /** An empty text is 0. @throws TypeError */
-export function parseWhole(value: string): bigint {
+export function parseInteger(value: string): bigint {
   const number = /^[+-]?\d+$/.test(value) ? BigInt(value.replace(/^\+/, "")) : undefined;
   if (value === "") return 0n;
-  if (number === undefined || BigInt.asIntN(64, number) !== number)
-    throw new TypeError(`"${value}" is not an integer`);
+  if (number === undefined || BigInt.asIntN(64, number) !== number) throw new TypeError(`"${value}" is not an integer`);
   return number;
 }
 

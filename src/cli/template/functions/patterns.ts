@@ -1,24 +1,26 @@
-import { messageOf } from "../../../base/index.ts";
 import { RE2JS } from "re2js";
-import { unary, aText, ternary, binary, aWhole, type Functions } from "../signature.ts";
-import { textList } from "../values.ts";
+import { messageOf } from "../../../base/index.ts";
+import { anInteger, aString, binary, ternary, unary, type Functions } from "../signature.ts";
+import { stringList } from "../values.ts";
 
 /** Regular expressions as Go has them. */
 export const PATTERNS: Functions = {
-  regexMatch: binary([aText, aText], isMatch),
-  regexReplaceAll: ternary([aText, aText, aText], (pattern, by, value) => replaced(pattern, value, expander(by))),
+  regexMatch: binary([aString, aString], isMatch),
+  regexReplaceAll: ternary([aString, aString, aString], (pattern, by, value) => replaced(pattern, value, expander(by))),
 };
 
 export const SPRIG_PATTERNS: Functions = {
-  regexMatch: binary([aText, aText], isMatch),
-  regexFind: binary([aText, aText], (pattern, value) => matches(pattern, value, 1)[0]?.text ?? ""),
-  regexFindAll: ternary([aText, aText, aWhole], (pattern, value, most) =>
-    textList(matches(pattern, value, most).map((match) => match.text)),
+  regexMatch: binary([aString, aString], isMatch),
+  regexFind: binary([aString, aString], (pattern, value) => matches(pattern, value, 1)[0]?.text ?? ""),
+  regexFindAll: ternary([aString, aString, anInteger], (pattern, value, most) =>
+    stringList(matches(pattern, value, most).map((match) => match.text)),
   ),
-  regexReplaceAll: ternary([aText, aText, aText], (pattern, value, by) => replaced(pattern, value, expander(by))),
-  regexReplaceAllLiteral: ternary([aText, aText, aText], (pattern, value, by) => replaced(pattern, value, () => by)),
-  regexSplit: ternary([aText, aText, aWhole], (pattern, value, most) => textList(split(pattern, value, most))),
-  regexQuoteMeta: unary(aText, (value) => value.replaceAll(/[\\.+*?()|[\]{}^$]/g, String.raw`\$&`)),
+  regexReplaceAll: ternary([aString, aString, aString], (pattern, value, by) => replaced(pattern, value, expander(by))),
+  regexReplaceAllLiteral: ternary([aString, aString, aString], (pattern, value, by) =>
+    replaced(pattern, value, () => by),
+  ),
+  regexSplit: ternary([aString, aString, anInteger], (pattern, value, most) => stringList(split(pattern, value, most))),
+  regexQuoteMeta: unary(aString, (value) => value.replaceAll(/[\\.+*?()|[\]{}^$]/g, String.raw`\$&`)),
 };
 
 interface Match {

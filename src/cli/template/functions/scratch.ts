@@ -1,4 +1,4 @@
-import { anything, unary, aText, ternary, binary, type Functions } from "../signature.ts";
+import { anything, aString, binary, ternary, unary, type Functions } from "../signature.ts";
 import { Dict } from "../values.ts";
 
 /** Values that a template keeps for later, by name. Each rendering begins with an empty one. */
@@ -6,18 +6,18 @@ export class Scratch {
   readonly values = new Map<string, unknown>();
 
   readonly methods: Functions = {
-    Key: unary(aText, (name) => this.values.has(name)),
-    Get: unary(aText, (name) => this.values.get(name)),
-    Set: binary([aText, anything], (name, value) => this.#set(this.values, name, value)),
-    SetX: binary([aText, anything], (name, value) =>
+    Key: unary(aString, (name) => this.values.has(name)),
+    Get: unary(aString, (name) => this.values.get(name)),
+    Set: binary([aString, anything], (name, value) => this.#set(this.values, name, value)),
+    SetX: binary([aString, anything], (name, value) =>
       this.values.has(name) ? "" : this.#set(this.values, name, value),
     ),
-    MapSet: ternary([aText, aText, anything], (name, key, value) => this.#set(this.#map(name).entries, key, value)),
-    MapSetX: ternary([aText, aText, anything], (name, key, value) => {
+    MapSet: ternary([aString, aString, anything], (name, key, value) => this.#set(this.#map(name).entries, key, value)),
+    MapSetX: ternary([aString, aString, anything], (name, key, value) => {
       const { entries } = this.#map(name);
       return entries.has(key) ? "" : this.#set(entries, key, value);
     }),
-    MapValues: unary(aText, (name) => {
+    MapValues: unary(aString, (name) => {
       const map = this.values.get(name);
       return map instanceof Dict ? map.sorted().map(([, value]) => value) : [];
     }),

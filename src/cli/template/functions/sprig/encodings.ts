@@ -1,17 +1,17 @@
 import { posix } from "node:path";
-import { aMap, unary, aText, binary, type Functions } from "../../signature.ts";
-import { fromBytes, runesOf, toBytes } from "../../text.ts";
+import { fromBytes, runesOf, toBytes } from "../../go-strings.ts";
+import { aMap, aString, binary, unary, type Functions } from "../../signature.ts";
 import { Dict } from "../../values.ts";
 import { decoded } from "../codecs.ts";
 
 const PATHS: Functions = {
-  base: unary(aText, (path) => (path === "" ? "." : posix.basename(path) || "/")),
-  dir: unary(aText, (path) =>
+  base: unary(aString, (path) => (path === "" ? "." : posix.basename(path) || "/")),
+  dir: unary(aString, (path) =>
     posix.normalize(path.slice(0, path.lastIndexOf("/") + 1) || ".").replace(/(?<=.)\/$/, ""),
   ),
-  clean: unary(aText, (path) => posix.normalize(path).replace(/(?<=.)\/$/, "")),
-  ext: unary(aText, (path) => /\.[^./]*$/.exec(path)?.[0] ?? ""),
-  isAbs: unary(aText, (path) => path.startsWith("/")),
+  clean: unary(aString, (path) => posix.normalize(path).replace(/(?<=.)\/$/, "")),
+  ext: unary(aString, (path) => /\.[^./]*$/.exec(path)?.[0] ?? ""),
+  isAbs: unary(aString, (path) => path.startsWith("/")),
 };
 
 /** Paths, URLs and encodings. */
@@ -20,11 +20,11 @@ export const SPRIG_ENCODINGS: Functions = {
   ...Object.fromEntries(
     Object.entries(PATHS).map(([name, work]) => [`os${name.charAt(0).toUpperCase()}${name.slice(1)}`, work]),
   ),
-  b64enc: unary(aText, (value) => Buffer.from(toBytes(value)).toString("base64")),
-  b64dec: unary(aText, (value) => decoded(value, /^[A-Za-z\d+/]*={0,2}$/)),
-  b32enc: unary(aText, toBase32),
-  b32dec: unary(aText, fromBase32),
-  adler32sum: unary(aText, (value) => {
+  b64enc: unary(aString, (value) => Buffer.from(toBytes(value)).toString("base64")),
+  b64dec: unary(aString, (value) => decoded(value, /^[A-Za-z\d+/]*={0,2}$/)),
+  b32enc: unary(aString, toBase32),
+  b32dec: unary(aString, fromBase32),
+  adler32sum: unary(aString, (value) => {
     let [a, b] = [1, 0];
     for (const byte of toBytes(value)) {
       a = (a + byte) % 65_521;
@@ -32,9 +32,9 @@ export const SPRIG_ENCODINGS: Functions = {
     }
     return String(b * 65_536 + a);
   }),
-  urlParse: unary(aText, parsedUrl),
+  urlParse: unary(aString, parsedUrl),
   urlJoin: unary(aMap, joinedUrl),
-  semverCompare: binary([aText, aText], (range, version) => {
+  semverCompare: binary([aString, aString], (range, version) => {
     if (/!|\d-[\da-z]/i.test(range))
       throw new TypeError(`"${range}": "!=" and versions such as 1.0.0-beta are not supported`);
     if (!/^v?\d+(?:\.\d+){0,2}(?:[-+][\w.+-]+)?$/.test(version)) throw new TypeError(`"${version}" is not a version`);
@@ -91,7 +91,7 @@ function parsedUrl(value: string): Dict {
 
 function joinedUrl(parts: Dict): string {
   const part = (name: string, before: string, behind = ""): string => {
-    const value = aText(parts.entries.get(name) ?? "");
+    const value = aString(parts.entries.get(name) ?? "");
     return value === "" ? "" : before + value + behind;
   };
   const host = part("userinfo", "", "@") + part("host", "");

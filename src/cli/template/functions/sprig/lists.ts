@@ -1,13 +1,13 @@
 import { plain } from "../../formats/printf.ts";
-import { anything, variadic, unary, binary, aWhole, type Functions, type Kind } from "../../signature.ts";
-import { compareTexts } from "../../text.ts";
-import { isSame, textList, typeOf } from "../../values.ts";
-import { sliced } from "../language.ts";
+import { compareStrings } from "../../go-strings.ts";
+import { anInteger, anything, binary, unary, variadic, type ArgumentType, type Functions } from "../../signature.ts";
+import { deepEqual, stringList, typeOf } from "../../values.ts";
+import { sliced } from "../builtins.ts";
 import { isEmpty } from "../lists.ts";
-import { wholeOf } from "./numbers.ts";
+import { toInteger } from "./numbers.ts";
 
 /** Unlike `aList`, this rejects nil. */
-const items: Kind<readonly unknown[]> = (given) => {
+const items: ArgumentType<readonly unknown[]> = (given) => {
   if (Array.isArray(given)) return given;
   throw new TypeError(`expected a list, got ${typeOf(given)}`);
 };
@@ -34,22 +34,23 @@ export const SPRIG_LISTS: Functions = {
   concat: variadic(items, {}, (lists) => lists.flat()),
   slice: variadic(anything, { least: 1, most: 3 }, ([given, from, to]) => {
     const all = items(given);
-    const [begin, end] = [Number(wholeOf(from)), to === undefined ? all.length : Number(wholeOf(to))];
-    if (begin < 0 || end > all.length || begin > end) throw new TypeError(`the range ${begin} to ${end} is out of bounds`);
+    const [begin, end] = [Number(toInteger(from)), to === undefined ? all.length : Number(toInteger(to))];
+    if (begin < 0 || end > all.length || begin > end)
+      throw new TypeError(`the range ${begin} to ${end} is out of bounds`);
     return sliced(all, begin, end);
   }),
-  chunk: binary([aWhole, items], (size, all) => {
+  chunk: binary([anInteger, items], (size, all) => {
     if (size < 1) throw new TypeError(`${size} is less than 1`);
     return Array.from({ length: Math.ceil(all.length / size) }, (_, at) => all.slice(at * size, (at + 1) * size));
   }),
   sortAlpha: unary(anything, (all) =>
-    textList(Array.isArray(all) ? textsIn(all).toSorted(compareTexts) : [plain(all)]),
+    stringList(Array.isArray(all) ? toStrings(all).toSorted(compareStrings) : [plain(all)]),
   ),
-  toStrings: unary(anything, (all) => textList(textsIn(all))),
+  toStrings: unary(anything, (all) => stringList(toStrings(all))),
 };
 
 function hasSame(all: readonly unknown[], value: unknown): boolean {
-  return all.some((one) => isSame(one, value));
+  return all.some((one) => deepEqual(one, value));
 }
 
 /** Strings are looked up in a set. Other values are compared pairwise. */
@@ -64,7 +65,7 @@ function unique(all: readonly unknown[]): readonly unknown[] {
 }
 
 /** The items of a list as strings, without nils. */
-export function textsIn(all: unknown): readonly string[] {
+export function toStrings(all: unknown): readonly string[] {
   if (all === undefined) return [];
   const values: readonly unknown[] = Array.isArray(all) ? all : [all];
   return values.filter((value) => value !== undefined).map(plain);

@@ -1,34 +1,34 @@
 import { formatGoDuration, parseGoDuration } from "../../../../base/index.ts";
 import { plain } from "../../formats/printf.ts";
 import {
+  anInteger,
   anything,
-  variadic,
-  unary,
-  aText,
-  ternary,
+  aString,
   binary,
-  aWhole,
+  ternary,
+  unary,
+  variadic,
   type Functions,
   type TemplateFunction,
 } from "../../signature.ts";
 import { Int, int } from "../../values.ts";
-import { decimals, type Decimal } from "./decimals.ts";
 import { divisor, parseNumber } from "../numbers.ts";
+import { decimals, type Decimal } from "./decimals.ts";
 
 const most = ofWhole((a, b) => (a > b ? a : b));
 
 export const SPRIG_NUMBERS: Functions = {
   add: variadic(anything, {}, (given) =>
     int(
-      given.map(wholeOf).reduce((a, b) => a + b, 0n),
+      given.map(toInteger).reduce((a, b) => a + b, 0n),
       "int64",
     ),
   ),
-  add1: unary(anything, (value) => int(wholeOf(value) + 1n, "int64")),
-  sub: binary([anything, anything], (a, b) => int(wholeOf(a) - wholeOf(b), "int64")),
+  add1: unary(anything, (value) => int(toInteger(value) + 1n, "int64")),
+  sub: binary([anything, anything], (a, b) => int(toInteger(a) - toInteger(b), "int64")),
   mul: ofWhole((a, b) => a * b),
-  div: binary([anything, anything], (a, b) => int(wholeOf(a) / divisor(wholeOf(b)), "int64")),
-  mod: binary([anything, anything], (a, b) => int(wholeOf(a) % divisor(wholeOf(b)), "int64")),
+  div: binary([anything, anything], (a, b) => int(toInteger(a) / divisor(toInteger(b)), "int64")),
+  mod: binary([anything, anything], (a, b) => int(toInteger(a) % divisor(toInteger(b)), "int64")),
   max: most,
   biggest: most,
   min: ofWhole((a, b) => (a < b ? a : b)),
@@ -42,24 +42,24 @@ export const SPRIG_NUMBERS: Functions = {
   ceil: unary(anything, (value) => Math.ceil(floatOf(value))),
   floor: unary(anything, (value) => Math.floor(floatOf(value))),
   round: variadic(anything, { least: 2, most: 3 }, ([value, places, from = 0.5]) => {
-    const power = 10 ** aWhole(places);
+    const power = 10 ** anInteger(places);
     const digits = power * floatOf(value);
     return (digits - Math.trunc(digits) >= floatOf(from) ? Math.ceil(digits) : Math.floor(digits)) / power;
   }),
-  int: unary(anything, (value) => int(wholeOf(value))),
-  int64: unary(anything, (value) => int(wholeOf(value), "int64")),
+  int: unary(anything, (value) => int(toInteger(value))),
+  int64: unary(anything, (value) => int(toInteger(value), "int64")),
   float64: unary(anything, floatOf),
-  atoi: unary(aText, (value) => int(/^[+-]?\d+$/.test(value) ? BigInt(value.replace(/^\+/, "")) : 0)),
+  atoi: unary(aString, (value) => int(/^[+-]?\d+$/.test(value) ? BigInt(value.replace(/^\+/, "")) : 0)),
   toDecimal: unary(anything, (value) => int(/^[0-7]+$/.test(plain(value)) ? BigInt(`0o${plain(value)}`) : 0, "int64")),
   /** Takes seconds, as a string or an int64. */
   duration: unary(anything, (value) => {
     const isKnown = typeof value === "string" || (value instanceof Int && value.type === "int64");
-    return formatGoDuration(isKnown ? Number(wholeOf(value)) * 1e9 : 0);
+    return formatGoDuration(isKnown ? Number(toInteger(value)) * 1e9 : 0);
   }),
   durationRound: unary(anything, (value) => rounded(typeof value === "string" ? (parseGoDuration(value) ?? 0) : 0)),
-  until: unary(aWhole, (to) => steps(0, to, to < 0 ? -1 : 1)),
-  untilStep: ternary([aWhole, aWhole, aWhole], steps),
-  seq: variadic(aWhole, { most: 3 }, (given) => {
+  until: unary(anInteger, (to) => steps(0, to, to < 0 ? -1 : 1)),
+  untilStep: ternary([anInteger, anInteger, anInteger], steps),
+  seq: variadic(anInteger, { most: 3 }, (given) => {
     const [from, to, step] =
       given.length === 3 ? [given[0], given[2], given[1]] : given.length === 2 ? given : [1, given[0]];
     if (from === undefined || to === undefined) return "";
@@ -71,11 +71,11 @@ export const SPRIG_NUMBERS: Functions = {
 };
 
 function ofWhole(work: (a: bigint, b: bigint) => bigint): TemplateFunction {
-  return variadic(anything, { least: 1 }, (given) => int(given.map(wholeOf).reduce(work), "int64"));
+  return variadic(anything, { least: 1 }, (given) => int(given.map(toInteger).reduce(work), "int64"));
 }
 
 /** Converts any value to an integer, or to 0 if it cannot. */
-export function wholeOf(value: unknown): bigint {
+export function toInteger(value: unknown): bigint {
   if (value instanceof Int) return value.value;
   // An overflow gives the minimum int64.
   if (typeof value === "number") return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : -(2n ** 63n);

@@ -36,7 +36,7 @@ export function lengthOf(text: string): number {
 }
 
 /** Compares in byte order. */
-export function compareTexts(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let at = 0; at < length; at += 1) {
     const [x, y] = [a.charCodeAt(at), b.charCodeAt(at)];

@@ -1,9 +1,9 @@
-import type { Action, Word } from "./lex.ts";
+import type { Action, Token } from "./lex.ts";
 import { literalOf } from "./literal.ts";
 import { TemplateError } from "./syntax.ts";
 
 /** A cursor over the tokens of an action. */
-export class Words {
+export class TokenCursor {
   readonly #action: Action;
   #at: number;
 
@@ -11,7 +11,7 @@ export class Words {
     [this.#action, this.#at] = [action, from];
   }
 
-  get next(): Word | undefined {
+  get next(): Token | undefined {
     return this.#action.words[this.#at];
   }
 
@@ -38,7 +38,7 @@ export class Words {
     return isNext;
   }
 
-  shift(): Word {
+  shift(): Token {
     const { next } = this;
     if (next === undefined) throw new TemplateError("a value is missing", this.line);
     this.#at += 1;

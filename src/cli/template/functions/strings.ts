@@ -1,30 +1,30 @@
-import { variadic, unary, aText, ternary, binary, aWhole, type Functions } from "../signature.ts";
-import { lower, runesOf, upper } from "../text.ts";
 import { formatTime } from "../formats/time.ts";
-import { textList, texts } from "../values.ts";
+import { lower, runesOf, upper } from "../go-strings.ts";
+import { anInteger, aString, binary, ternary, unary, variadic, type Functions } from "../signature.ts";
+import { stringList, texts } from "../values.ts";
 
 /** String functions. The string is the last argument, so that it can be piped. */
-export const TEXTS: Functions = {
-  toLower: unary(aText, lower),
-  toUpper: unary(aText, upper),
-  toTitle: unary(aText, titled),
-  trim: binary([aText, aText], (signs, value) => trimmed(value, signs)),
-  trimSpace: unary(aText, trimSpace),
-  trimPrefix: binary([aText, aText], withoutPrefix),
-  trimSuffix: binary([aText, aText], withoutSuffix),
-  replaceAll: ternary([aText, aText, aText], replaced),
-  indent: binary([aWhole, aText], (width, value) => value.replaceAll(/^(?!\n|$(?![^]))/gm, repeated(" ", width))),
-  split: binary([aText, aText], (mark, value) =>
-    textList(trimSpace(value) === "" ? [] : splitAt(trimSpace(value), mark)),
+export const STRINGS: Functions = {
+  toLower: unary(aString, lower),
+  toUpper: unary(aString, upper),
+  toTitle: unary(aString, titled),
+  trim: binary([aString, aString], (signs, value) => trimmed(value, signs)),
+  trimSpace: unary(aString, trimSpace),
+  trimPrefix: binary([aString, aString], withoutPrefix),
+  trimSuffix: binary([aString, aString], withoutSuffix),
+  replaceAll: ternary([aString, aString, aString], replaced),
+  indent: binary([anInteger, aString], (width, value) => value.replaceAll(/^(?!\n|$(?![^]))/gm, repeated(" ", width))),
+  split: binary([aString, aString], (mark, value) =>
+    stringList(trimSpace(value) === "" ? [] : splitAt(trimSpace(value), mark)),
   ),
-  splitToMap: ternary([aText, aText, aText], (mark, sign, value) =>
+  splitToMap: ternary([aString, aString, aString], (mark, sign, value) =>
     texts(
       splitAt(trimSpace(value), mark)
         .filter((part) => part.includes(sign))
         .map((part) => [part.slice(0, part.indexOf(sign)), part.slice(part.indexOf(sign) + sign.length)]),
     ),
   ),
-  timestamp: variadic(aText, { most: 1 }, ([layout]) => timestamp(layout)),
+  timestamp: variadic(aString, { most: 1 }, ([layout]) => timestamp(layout)),
 };
 
 export function repeated(value: string, times: number): string {

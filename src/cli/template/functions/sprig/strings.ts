@@ -1,77 +1,77 @@
 import { plain, printf } from "../../formats/printf.ts";
 import { quoted } from "../../formats/quote.ts";
+import { fromBytes, lengthOf, lower, toBytes, upper } from "../../go-strings.ts";
 import {
+  anInteger,
   anything,
-  variadic,
-  unary,
-  aText,
-  ternary,
+  aString,
   binary,
-  aWhole,
+  ternary,
+  unary,
+  variadic,
   type Functions,
   type TemplateFunction,
 } from "../../signature.ts";
-import { fromBytes, lengthOf, lower, toBytes, upper } from "../../text.ts";
-import { textList, texts } from "../../values.ts";
-import { repeated, replaced, splitAt, trimSpace, trimmed, withoutPrefix, withoutSuffix } from "../text.ts";
-import { textsIn } from "./lists.ts";
+import { stringList, texts } from "../../values.ts";
+import { repeated, replaced, splitAt, trimmed, trimSpace, withoutPrefix, withoutSuffix } from "../strings.ts";
+import { toStrings } from "./lists.ts";
 
-const trimAll = binary([aText, aText], (signs, value) => trimmed(value, signs));
+const trimAll = binary([aString, aString], (signs, value) => trimmed(value, signs));
 
-export const SPRIG_TEXTS: Functions = {
+export const SPRIG_STRINGS: Functions = {
   hello: variadic(anything, { most: 0 }, () => "Hello!"),
-  trim: unary(aText, trimSpace),
+  trim: unary(aString, trimSpace),
   trimAll,
   trimall: trimAll,
-  trimPrefix: binary([aText, aText], withoutPrefix),
-  trimSuffix: binary([aText, aText], withoutSuffix),
-  upper: unary(aText, upper),
-  lower: unary(aText, lower),
-  title: unary(aText, (value) => value.replaceAll(/(?<![\p{L}\p{N}_])\p{L}/gu, upper)),
-  untitle: unary(aText, (value) => value.replaceAll(/(?<!\S)\S/gu, lower)),
-  swapcase: unary(aText, (value) =>
+  trimPrefix: binary([aString, aString], withoutPrefix),
+  trimSuffix: binary([aString, aString], withoutSuffix),
+  upper: unary(aString, upper),
+  lower: unary(aString, lower),
+  title: unary(aString, (value) => value.replaceAll(/(?<![\p{L}\p{N}_])\p{L}/gu, upper)),
+  untitle: unary(aString, (value) => value.replaceAll(/(?<!\S)\S/gu, lower)),
+  swapcase: unary(aString, (value) =>
     value.replaceAll(/\p{L}/gu, (letter) => (letter === lower(letter) ? upper(letter) : lower(letter))),
   ),
-  snakecase: unary(aText, (value) => inSmallWords(value, "_")),
-  kebabcase: unary(aText, (value) => inSmallWords(value, "-")),
-  camelcase: unary(aText, inCapitalWords),
-  repeat: binary([aWhole, aText], (times, value) => repeated(value, times)),
-  substr: ternary([aWhole, aWhole, aText], (from, to, value) => {
+  snakecase: unary(aString, (value) => inSmallWords(value, "_")),
+  kebabcase: unary(aString, (value) => inSmallWords(value, "-")),
+  camelcase: unary(aString, inCapitalWords),
+  repeat: binary([anInteger, aString], (times, value) => repeated(value, times)),
+  substr: ternary([anInteger, anInteger, aString], (from, to, value) => {
     const end = to < 0 || to > lengthOf(value) ? undefined : to;
     return cut(value, Math.max(from, 0), from < 0 ? to : end);
   }),
-  trunc: binary([aWhole, aText], (width, value) =>
+  trunc: binary([anInteger, aString], (width, value) =>
     width < 0 ? cut(value, Math.max(0, lengthOf(value) + width)) : cut(value, 0, width),
   ),
-  abbrev: binary([aWhole, aText], (width, value) => (width < 4 ? value : abbreviated(value, 0, width))),
-  abbrevboth: ternary([aWhole, aWhole, aText], (from, width, value) =>
+  abbrev: binary([anInteger, aString], (width, value) => (width < 4 ? value : abbreviated(value, 0, width))),
+  abbrevboth: ternary([anInteger, anInteger, aString], (from, width, value) =>
     width < 4 || (from > 0 && width < 7) ? value : abbreviated(value, from, width),
   ),
-  nospace: unary(aText, (value) => value.replaceAll(/\s/gu, "")),
-  initials: unary(aText, (value) => (value.match(/(?<!\S)\S/gu) ?? []).join("")),
-  wrap: binary([aWhole, aText], (width, value) => wrapped(value, width, "\n", false)),
-  wrapWith: ternary([aWhole, aText, aText], (width, mark, value) =>
+  nospace: unary(aString, (value) => value.replaceAll(/\s/gu, "")),
+  initials: unary(aString, (value) => (value.match(/(?<!\S)\S/gu) ?? []).join("")),
+  wrap: binary([anInteger, aString], (width, value) => wrapped(value, width, "\n", false)),
+  wrapWith: ternary([anInteger, aString, aString], (width, mark, value) =>
     wrapped(value, width, mark === "" ? "\n" : mark, true),
   ),
-  contains: binary([aText, aText], (part, value) => value.includes(part)),
-  hasPrefix: binary([aText, aText], (part, value) => value.startsWith(part)),
-  hasSuffix: binary([aText, aText], (part, value) => value.endsWith(part)),
-  replace: ternary([aText, aText, aText], replaced),
+  contains: binary([aString, aString], (part, value) => value.includes(part)),
+  hasPrefix: binary([aString, aString], (part, value) => value.startsWith(part)),
+  hasSuffix: binary([aString, aString], (part, value) => value.endsWith(part)),
+  replace: ternary([aString, aString, aString], replaced),
   quote: ofAll((value) => quoted(plain(value)), " "),
   squote: ofAll((value) => `'${plain(value)}'`, " "),
   cat: ofAll((value) => printf("%v", [value]), " "),
-  indent: binary([aWhole, aText], indented),
-  nindent: binary([aWhole, aText], (width, value) => `\n${indented(width, value)}`),
-  plural: ternary([aText, aText, aWhole], (single, several, count) => (count === 1 ? single : several)),
+  indent: binary([anInteger, aString], indented),
+  nindent: binary([anInteger, aString], (width, value) => `\n${indented(width, value)}`),
+  plural: ternary([aString, aString, anInteger], (single, several, count) => (count === 1 ? single : several)),
   toString: unary(anything, plain),
-  join: binary([aText, anything], (mark, all) => textsIn(all).join(mark)),
-  split: binary([aText, aText], (mark, value) => numbered(splitAt(value, mark))),
-  splitn: ternary([aText, aWhole, aText], (mark, most, value) => {
+  join: binary([aString, anything], (mark, all) => toStrings(all).join(mark)),
+  split: binary([aString, aString], (mark, value) => numbered(splitAt(value, mark))),
+  splitn: ternary([aString, anInteger, aString], (mark, most, value) => {
     const parts = splitAt(value, mark);
     const isMore = most > 0 && parts.length > most;
     return numbered(isMore ? [...parts.slice(0, most - 1), parts.slice(most - 1).join(mark)] : most === 0 ? [] : parts);
   }),
-  splitList: binary([aText, aText], (mark, value) => textList(splitAt(value, mark))),
+  splitList: binary([aString, aString], (mark, value) => stringList(splitAt(value, mark))),
 };
 
 /** Skips nil arguments. */

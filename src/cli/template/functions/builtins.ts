@@ -1,22 +1,22 @@
-import { plain, printed, printf, shown } from "../formats/printf.ts";
-import { anything, variadic, unary, aText, type Functions } from "../signature.ts";
-import { compareTexts, fromBytes, lengthOf, toBytes } from "../text.ts";
-import { Count, Dict, Int, int, isTrue, textList, typeOf } from "../values.ts";
+import { formatValue, plain, printf, sprint } from "../formats/printf.ts";
+import { compareStrings, fromBytes, lengthOf, toBytes } from "../go-strings.ts";
+import { anything, aString, unary, variadic, type Functions } from "../signature.ts";
+import { Dict, Int, int, IntRange, isTrue, stringList, typeOf } from "../values.ts";
 
 /** The built-in functions of Go's templates. `and` and `or` are in the evaluator, because they short-circuit. */
-export const LANGUAGE: Functions = {
+export const BUILTINS: Functions = {
   not: unary(anything, (value) => !isTrue(value)),
   len: unary(anything, (value) => int(sizeOf(value))),
   index: variadic(anything, { least: 1 }, ([item, ...places]) => places.reduce(at, item)),
   slice: variadic(anything, { least: 1, most: 4 }, slice),
-  print: variadic(anything, {}, printed),
+  print: variadic(anything, {}, sprint),
   println: variadic(anything, {}, (given) => `${given.map(plain).join(" ")}\n`),
-  printf: variadic(anything, { least: 1 }, ([format, ...values]) => printf(aText(format), values)),
+  printf: variadic(anything, { least: 1 }, ([format, ...values]) => printf(aString(format), values)),
   html: variadic(anything, {}, (given) => joined(given).replaceAll(/[\0"'&<>]/g, (sign) => HTML[sign] ?? "")),
   js: variadic(anything, {}, (given) =>
     joined(given).replaceAll(/[\\'"<>&=\p{Cc}]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, inScript),
   ),
-  urlquery: variadic(anything, {}, (given) => inQuery(joined(given))),
+  urlquery: variadic(anything, {}, (given) => urlQueryEscape(joined(given))),
   call: variadic(anything, { least: 1 }, ([value]) => {
     throw new TypeError(`expected a function, got ${typeOf(value)}`);
   }),
@@ -32,7 +32,7 @@ function sizeOf(value: unknown): number {
   if (typeof value === "string") return lengthOf(value);
   if (Array.isArray(value)) return value.length;
   if (value instanceof Dict) return value.entries.size;
-  if (value instanceof Count) return 0;
+  if (value instanceof IntRange) return 0;
   throw new TypeError(`${typeOf(value)} has no length`);
 }
 
@@ -68,7 +68,7 @@ function slice([item, ...places]: readonly unknown[]): unknown {
 /** A slice of a string list is a string list. */
 export function sliced(list: readonly unknown[], from: number, to: number): readonly unknown[] {
   const part = list.slice(from, to);
-  return typeOf(list) === "[]string" ? textList(part.map(String)) : part;
+  return typeOf(list) === "[]string" ? stringList(part.map(String)) : part;
 }
 
 const HTML: Readonly<Record<string, string>> = {
@@ -83,7 +83,9 @@ const HTML: Readonly<Record<string, string>> = {
 /** The texts of all arguments. */
 function joined(given: readonly unknown[]): string {
   const [only] = given;
-  return given.length === 1 ? shown(only) : printed(given.map((value) => (value === undefined ? "<no value>" : value)));
+  return given.length === 1
+    ? formatValue(only)
+    : sprint(given.map((value) => (value === undefined ? "<no value>" : value)));
 }
 
 function inScript(sign: string): string {
@@ -91,7 +93,7 @@ function inScript(sign: string): string {
   return `\\u${(sign.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0")}`;
 }
 
-export function inQuery(value: string): string {
+export function urlQueryEscape(value: string): string {
   const bytes = [...toBytes(value)].map((byte) => {
     const sign = String.fromCharCode(byte);
     if (/[\w.~-]/.test(sign)) return sign;
@@ -114,7 +116,7 @@ function isEqual(a: unknown, b: unknown): boolean {
 
 function compared(a: unknown, b: unknown): number {
   if (a instanceof Int && b instanceof Int) return a.value < b.value ? -1 : a.value > b.value ? 1 : 0;
-  if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
+  if (typeof a === "string" && typeof b === "string") return compareStrings(a, b);
   if (typeof a === "number" && typeof b === "number") return a < b ? -1 : a > b ? 1 : a === b ? 0 : Number.NaN;
   throw new TypeError(`${typeOf(a)} and ${typeOf(b)} cannot be compared`);
 }
