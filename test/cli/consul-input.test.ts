@@ -57,7 +57,7 @@ test("files that are missing, empty or broken are named with the cause", async (
     ],
     [["kv", "get", "-token=é", "a"], "-token must be a token of visible ASCII characters"],
     [["kv", "put", "-base64", "a", "no base64"], "Cannot base64 decode data"],
-    [["snapshot", "save", "none/file"], "Cannot write none/file: there is no folder"],
+    [["snapshot", "save", "none/file"], "Cannot write none/file: the directory"],
     ...[
       ["kv", "put", "a", "@none"],
       ["kv", "import", "@none"],
@@ -145,7 +145,7 @@ test("a key that no path can name is refused, as its path would delete all keys"
     ["delete", "-recurse", "a/.."],
     ["put", "a/../kept", "2"],
   ])
-    expect(await consul("kv", ...words)).toEqual([1, "", expect.stringContaining('"." and ".." are folders')]);
+    expect(await consul("kv", ...words)).toEqual([1, "", expect.stringContaining('the segments "." and ".."')]);
   expect(await consul("kv", "get", "kept")).toEqual([0, "1\n", ""]);
 });
 
@@ -168,7 +168,7 @@ test("an agent that cannot be reached is explained in words, not in codes of the
   const refused = await consul("members", `-http-addr=${socket}`);
   expect(refused).toEqual([1, "", `Cannot reach the agent at ${socket}: connection refused\n`]);
   const [, , problems] = await consul("members", `-http-addr=${agent.replace("http", "https")}`);
-  expect(problems).toContain("it has no TLS on this port, or wants a client certificate");
+  expect(problems).toContain("it has no TLS on this port, or requires a client certificate");
 });
 
 test("members are sorted, filtered, and named with their data centre on request", async () => {

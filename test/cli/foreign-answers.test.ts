@@ -45,10 +45,10 @@ test("a backup stays as it was until the new one is checked", async () => {
 const NEEDED: Readonly<Record<string, readonly string[]>> = {};
 
 test("no command of Konsul takes the page for an answer", async () => {
-  for (const { path, positions, flags } of COMMANDS) {
+  for (const { path, positionals, flags } of COMMANDS) {
     if (!flags.some(({ name }) => name === "http-addr") || path[0] === "agent") continue;
     const name = path.join(" ");
-    const words = NEEDED[name] ?? positions.filter(({ isOptional }) => isOptional !== true).map(() => "x");
+    const words = NEEDED[name] ?? positionals.filter(({ isOptional }) => isOptional !== true).map(() => "x");
     const [code, out] = await captured(async () => run([...path, ...words, "--http-addr", proxy.url.origin]));
     expect([name, code === 0, out]).toEqual([name, false, ""]);
   }

@@ -192,7 +192,7 @@ test("a key in the way stops a move before its first write", async () => {
   const before = await state("way/");
   expect(await kv(["move", "way/from/", "way/to/"])).toMatchObject({
     code: 1,
-    problems: expect.stringContaining("way/to/9 exists already"),
+    problems: expect.stringContaining("way/to/9 already exists"),
   });
   expect(await state("way/")).toEqual(before);
 });

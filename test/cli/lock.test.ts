@@ -116,7 +116,7 @@ test("a job of once a day is done once, by the first machine where it succeeds",
 
 test.each([
   ["the future", new Date(Date.now() + 400 * 86_400_000).toISOString(), "in the future"],
-  ["no time", "yesterday", "no time"],
+  ["no time", "yesterday", "not a time"],
 ])("a last run in %s is reported, and the job runs", async (_, lastRun, said) => {
   const words = ["lock", "odd", "--once-per", "24h", "--conflict-exit-code", "0", "--", "echo", "ran"];
   await agent.call("PUT /kv/odd/last-run", lastRun);

@@ -34,7 +34,7 @@ test("snapshot save --quiet says nothing unless it fails", async () => {
   expect(await konsul(words, { url: agent.url })).toMatchObject({ code: 0, out: "", problems: "" });
   expect(await konsul(words, { url: agent.url })).toMatchObject({
     code: 1,
-    problems: expect.stringContaining("exists already"),
+    problems: expect.stringContaining("already exists"),
   });
   expect((await konsul(["snapshot", "inspect", `@${file}`])).code).toBe(0);
 });

@@ -238,7 +238,7 @@ test("kv watch says once that its agent is away, and misses no change", async ()
   await until("the write is printed", () => out.includes("put w/b 2"));
   watching.kill("SIGTERM");
   await reading;
-  expect((await problems).match(/connecting again/g)).toHaveLength(1);
+  expect((await problems).match(/reconnecting/g)).toHaveLength(1);
 });
 
 test("watch --template follows more sources than requests can wait at the same time", async () => {

@@ -44,7 +44,7 @@ describe("a backup", () => {
     expect(JSON.parse(saved.out)).toMatchObject({ keys: 50, services: 1 });
     expect((await konsul(["snapshot", "inspect", file], {})).out).toContain("keys");
     const over = await konsul(["snapshot", "save", file], { url: source.url });
-    expect([over.code, over.problems]).toEqual([1, expect.stringContaining("not overwritten")]);
+    expect([over.code, over.problems]).toEqual([1, expect.stringContaining("not be overwritten")]);
     const { nodes, leader, followers } = await startThreeNodes();
     await put(leader, "old", "gone soon");
     const watching = await fetch(`${leader.url}/watch?prefix=`);

@@ -96,7 +96,8 @@ test("of several backups that are saved to one file at the same time one is ther
   const file = join(folder, "backup");
   const saved = await Promise.all([1, 2, 3, 4].map(async () => konsul(["snapshot", "save", file], { url: node.url })));
   expect(saved.map(({ code }) => code).toSorted((a, b) => a - b)).toEqual([0, 1, 1, 1]);
-  for (const { code, problems } of saved) expect(code === 0 || /overwritten: choose another name/.test(problems)).toBe(true);
+  for (const { code, problems } of saved)
+    expect(code === 0 || /overwritten: choose another name/.test(problems)).toBe(true);
   expect(readdirSync(folder)).toEqual(["backup"]);
   const inspected = await konsul(["snapshot", "inspect", file, "--json"]);
   expect(JSON.parse(inspected.out)).toMatchObject({ keys: 64 });

@@ -68,7 +68,7 @@ describe("konsul lock", () => {
     const holder = await open(node);
     await call(node, "PUT", `/kv/k?acquire=${holder}`, "");
     const late = await konsul(["lock", "k", "--wait", "300ms", "--", "true"], { url });
-    expect([late.code, late.problems]).toEqual([1, expect.stringContaining("not free in time")]);
+    expect([late.code, late.problems]).toEqual([1, expect.stringContaining("not acquired in time")]);
   });
 
   test("leaves nothing at work that a script began, when the lock is lost and when it is told to stop", async () => {
@@ -119,7 +119,7 @@ describe("konsul lock", () => {
     const { body } = await call(node, "GET", "/kv/k");
     await call(node, "DELETE", `/sessions/${body.session}`);
     const { code, problems } = await running;
-    expect([code, problems]).toEqual([1, expect.stringContaining("is lost")]);
+    expect([code, problems]).toEqual([1, expect.stringContaining("was lost")]);
   });
 
   test("keeps its lock when it is told once that its address asks too often", async () => {

@@ -166,6 +166,6 @@ describe("members", () => {
     await leader.end("SIGKILL");
     await untilStatus(named(nodes, other), ({ state }) => state === "degraded");
     const degraded = await konsul(["cluster", "health"], { url: named(nodes, other).url });
-    expect([degraded.code, degraded.out]).toEqual([1, expect.stringContaining(`\n  ${leaderId} does not answer\n`)]);
+    expect([degraded.code, degraded.out]).toEqual([1, expect.stringContaining(`\n  ${leaderId} is unreachable\n`)]);
   });
 });

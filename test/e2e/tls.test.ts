@@ -146,7 +146,7 @@ describe("konsul tls", () => {
     await authority.issue("node-0");
     expect(statSync(authority.file("node-0-key.pem")).mode & 0o777).toBe(0o600);
     const again = await konsul(["tls", "ca", "create", "--out", authority.folder]);
-    expect([again.code, again.problems]).toEqual([1, expect.stringContaining("not overwritten")]);
+    expect([again.code, again.problems]).toEqual([1, expect.stringContaining("not be overwritten")]);
     expect((await konsul(["tls", "cert", "create"])).code).toBe(2);
     const noCa = await konsul(["tls", "cert", "create", "--node", "a", "--ca", "/nowhere"]);
     expect([noCa.code, noCa.problems]).toEqual([1, expect.stringContaining("/nowhere")]);

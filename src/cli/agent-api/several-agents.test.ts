@@ -90,7 +90,7 @@ test("changes are followed on the next agent where one has none to tell any more
 
 test("where no agent answers, all of them are named", async () => {
   const failed = await clientOf([NOBODY, "127.0.0.1:11"]).json("GET", "/kv/a").catch(String);
-  expect(failed).toContain("None of http://127.0.0.1:9, http://127.0.0.1:11 answers. Cannot reach the agent");
+  expect(failed).toContain("None of http://127.0.0.1:9, http://127.0.0.1:11 is reachable. Cannot reach the agent");
 });
 
 test("an address is taken as people write it", () => {

@@ -83,10 +83,10 @@ export async function recover(args: ParsedArgs): Promise<number> {
   const { identity, epoch, lastIndex, commitHint, newIndex, keys, historyProblem } = done.value;
   const json = { ...fieldsOf(done.value), to, new_epoch: epoch.counter, new_index: newIndex };
   const note = [
-    `A cluster of one, node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
-    `Entries up to ${commitHint} were surely committed. Entries up to ${lastIndex} count as committed now.`,
+    `Created a single-server cluster: node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
+    `Entries up to ${commitHint} were known to be committed. Entries up to ${lastIndex} count as committed now.`,
     "Writes that only the lost nodes had are lost.",
-    ...(historyProblem === undefined ? [] : [`Old values of keys are not taken over: ${historyProblem}`]),
+    ...(historyProblem === undefined ? [] : [`The history was not recovered: ${historyProblem}`]),
     `Start this node with its previous configuration and --data-dir ${to}. The other servers must join with EMPTY data directories.`,
     ...peers.map((peer) => `May join: ${peer}`),
   ];

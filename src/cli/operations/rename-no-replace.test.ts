@@ -22,7 +22,7 @@ function refusing(code: string): () => never {
   };
 }
 
-describe("giveName()", () => {
+describe("renameNoReplace()", () => {
   test("gives the file its name", () => {
     renameNoReplace(part, file);
     expect(readFileSync(file, "utf8")).toBe("new");
@@ -33,17 +33,17 @@ describe("giveName()", () => {
       renameNoReplace(part, file, refusing(code));
       expect([readFileSync(file, "utf8"), existsSync(part)]).toEqual(["new", false]);
       writeFileSync(part, "newer");
-      expect(() => renameNoReplace(part, file, refusing(code))).toThrow("not overwritten");
+      expect(() => renameNoReplace(part, file, refusing(code))).toThrow("not be overwritten");
       expect(readFileSync(file, "utf8")).toBe("new");
     });
   }
 
   test("overwrites neither a file nor a link that leads nowhere", () => {
     symlinkSync(join(folder, "nothing"), file);
-    expect(() => renameNoReplace(part, file)).toThrow("not overwritten");
+    expect(() => renameNoReplace(part, file)).toThrow("not be overwritten");
     rmSync(file);
     writeFileSync(file, "old");
-    expect(() => renameNoReplace(part, file)).toThrow("not overwritten");
+    expect(() => renameNoReplace(part, file)).toThrow("not be overwritten");
     expect([readFileSync(file, "utf8"), readFileSync(part, "utf8")]).toEqual(["old", "new"]);
   });
 

@@ -12,7 +12,7 @@ function render(template: string): string {
 test("a mistake in a template is named with its line", () => {
   for (const [template, wanted] of [
     ["\n{{ if true }}", "line 2: {{ if }} has no {{ end }}"],
-    ["{{ end }}", "line 1: {{ end }} ends nothing"],
+    ["{{ end }}", "line 1: unexpected {{ end }}"],
     ['{{ keys "a" }}', "line 1: function keys is not defined"],
     ["{{ $x }}", "undefined variable $x"],
     ['{{ key "a }}', 'syntax error at: "a }}'],

@@ -42,7 +42,7 @@ async function clusterIds(cluster: FaultyCluster): Promise<readonly string[]> {
 async function recovered(cluster: FaultyCluster, at: number, flags: readonly string[]): Promise<void> {
   const to = `${cluster.folderOf(at)}.recovered`;
   const run = await konsul(["recover", "--from", cluster.folderOf(at), "--to", to, ...flags]);
-  expect([run.code, run.problems]).toEqual([0, expect.stringContaining("A cluster of one")]);
+  expect([run.code, run.problems]).toEqual([0, expect.stringContaining("single-server cluster")]);
   const port = freePorts(1)[0];
   const node = await startAgent([
     `--data-dir=${to}`,

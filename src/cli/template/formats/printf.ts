@@ -102,7 +102,8 @@ function sized(verb: Verb, width: number | string | undefined, precision: number
 function formatWith(value: unknown, spec: Verb): string {
   const { verb, flags } = spec;
   if (verb === "T") return padded(typeOf(value), spec);
-  if (verb === "v" && flags.includes("#") && typeof value === "object" && !(value instanceof Int)) throw unsupported(spec);
+  if (verb === "v" && flags.includes("#") && typeof value === "object" && !(value instanceof Int))
+    throw unsupported(spec);
   if (value === undefined) return verb === "v" ? padded("<nil>", spec) : `%!${verb}(<nil>)`;
   if (value instanceof Int) return formatInt(value, spec);
   if (typeof value === "number") return formatFloat(value, spec);
