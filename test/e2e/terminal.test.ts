@@ -126,7 +126,7 @@ describe("konsul cluster status --watch", () => {
 /** Number of parallel processes. */
 const BATCH = 8;
 
-/** Values for positions, so that the command gets as far as its first request. */
+/** Values for positionals, so that the command gets as far as its first request. */
 const GIVEN: Readonly<Record<string, readonly string[]>> = {
   "NAME=VALUE": ["min_quorum=3"],
   "-- COMMAND": ["--", "true"],
@@ -142,8 +142,8 @@ test("every command that needs an agent fails without one, and names the address
   expect(asking.length).toBeGreaterThan(35);
   for (let from = 0; from < asking.length; from += BATCH) {
     await Promise.all(
-      asking.slice(from, from + BATCH).map(async ({ path, positions }) => {
-        const given = positions.flatMap(({ name, isOptional }) => (isOptional === true ? [] : (GIVEN[name] ?? ["x"])));
+      asking.slice(from, from + BATCH).map(async ({ path, positionals }) => {
+        const given = positionals.flatMap(({ name, isOptional }) => (isOptional === true ? [] : (GIVEN[name] ?? ["x"])));
         const { code, out, problems } = await konsul([...path, "--http-addr=http://127.0.0.1:9", ...given]);
         expect([path, out, problems]).toEqual([path, "", expect.stringMatching(/^konsul: [^\n]+\n$/)]);
         // The remaining commands need a flag as well.
