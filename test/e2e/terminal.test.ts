@@ -133,7 +133,7 @@ const GIVEN: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** These commands check their input first and may end before any request. */
-const EARLIER = new Set(["snapshot save", "snapshot restore", "kv import"]);
+const EARLIER = new Set(["snapshot save", "snapshot restore", "kv import", "kv txn"]);
 
 test("every command that needs an agent fails without one, and names the address in one line", async () => {
   const asking = COMMANDS.filter(
