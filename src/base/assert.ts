@@ -4,11 +4,16 @@ export class InvariantViolation extends Error {
 }
 
 /**
- * Stays on in production. One condition per call. On the path of every entry, a message with numbers in it is a
- * function: to build the text would cost more than the check. @throws InvariantViolation
+ * Stays on in production. One condition per call. A message with numbers in it is a function, as building the text would
+ * cost more than the check. @throws InvariantViolation
  */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new InvariantViolation(typeof message === "string" ? message : message());
+}
+
+/** For checks on the path of every entry, where even the closure of a message costs too much. @throws InvariantViolation */
+export function violated(message: string): never {
+  throw new InvariantViolation(message);
 }
 
 /** Ends a `switch` over a union. */

@@ -57,8 +57,12 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** A little-endian unsigned number of 4 bytes; `at + 4` must be inside. */
 export function readU32(bytes: Uint8Array, at: number): number {
-  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16);
-  return (low | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
+  return readI32(bytes, at) >>> 0;
+}
+
+/** The same bits as a signed number, which the engine keeps in an integer register. */
+export function readI32(bytes: Uint8Array, at: number): number {
+  return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
 }
 
 /** The way back; `at + 4` must be inside. */
@@ -126,13 +130,16 @@ export class ByteWriter {
   #reserve(extra: number): number {
     const at = this.#length;
     const wanted = at + extra;
-    if (wanted > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(wanted, this.#bytes.length * 2));
-      grown.set(this.#bytes.subarray(0, at));
-      this.#bytes = grown;
-    }
+    if (wanted > this.#bytes.length) this.#grow(wanted);
     this.#length = wanted;
     return at;
+  }
+
+  /** Apart from `#reserve`, which must stay small enough to be inlined. */
+  #grow(wanted: number): void {
+    const grown = new Uint8Array(Math.max(wanted, this.#bytes.length * 2));
+    grown.set(this.#bytes.subarray(0, this.#length));
+    this.#bytes = grown;
   }
 
   u8(value: number): this {
@@ -156,6 +163,8 @@ export class ByteWriter {
 
   /** A safe integer ≥ 0 in 8 bytes. */
   u53(value: number): this {
+    // Most numbers are small, and need no floating-point arithmetic.
+    if ((value | 0) === value && value >= 0) return this.u32(value).u32(0);
     if (!Number.isSafeInteger(value) || value < 0) {
       throw new MalformedBytes(`Cannot write ${value} as it must be a whole number from 0 to 2^53-1`);
     }
@@ -312,7 +321,10 @@ export class ByteReader {
   /** @throws MalformedBytes above 2^53-1 */
   u53(): number {
     const at = this.skip(8);
-    const value = readU32(this.#bytes, at + 4) * 0x100000000 + readU32(this.#bytes, at);
+    const high = readU32(this.#bytes, at + 4);
+    const low = readU32(this.#bytes, at);
+    if (high === 0) return low;
+    const value = high * 0x100000000 + low;
     if (!Number.isSafeInteger(value)) throw new MalformedBytes(`Cannot read a number above 2^53-1: ${value}`);
     return value;
   }

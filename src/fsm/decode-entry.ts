@@ -1,4 +1,4 @@
-import { assert, type LogIndex } from "../base/index.ts";
+import { assert, violated, type LogIndex } from "../base/index.ts";
 import { decodeCommand, UndecodableCommand, type Command } from "./commands.ts";
 import type { FsmResult } from "./fsm-result.ts";
 import type { FsmEntry } from "./state-machine.ts";
@@ -24,10 +24,7 @@ function isResult(value: unknown): value is FsmResult {
 }
 
 /** Each entry is applied once, in the order of the log, and time never goes back. */
-export function assertFollows(entry: FsmEntry, applied: { readonly index: LogIndex; readonly time: number }): void {
-  assert(
-    entry.index === applied.index + 1,
-    () => `The next entry to apply must be ${applied.index + 1}: it is ${entry.index}`,
-  );
-  assert(entry.time >= applied.time, () => `The time of entry ${entry.index} must not be before ${applied.time}`);
+export function assertFollows({ index, time }: FsmEntry, appliedIndex: LogIndex, appliedTime: number): void {
+  if (index !== appliedIndex + 1) violated(`The next entry to apply must be ${appliedIndex + 1}: it is ${index}`);
+  if (!(time >= appliedTime)) violated(`The time of entry ${index} must not be before ${appliedTime}`);
 }

@@ -109,9 +109,8 @@ export class ChangeFeed implements Changes {
   /** Ends the entry: listeners hear of its changes, old ones are dropped. */
   commit(): void {
     if (this.#sub === 0) return;
-    const fresh = this.#fresh;
-    this.#fresh = [];
-    for (const change of fresh) this.#emit(change);
+    for (const change of this.#fresh) this.#emit(change);
+    this.#fresh.length = 0;
     this.#trim();
   }
 
@@ -189,7 +188,8 @@ export class ChangeFeed implements Changes {
   }
 
   #placeOf(at: number): ChangePlace {
-    const [index, sub] = [this.#indexes.at(at), this.#subs.at(at)];
+    const index = this.#indexes.at(at);
+    const sub = this.#subs.at(at);
     assert(index !== undefined && sub !== undefined, "A kept change must have its place");
     return { index, sub };
   }

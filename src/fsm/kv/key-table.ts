@@ -20,10 +20,11 @@ export class KeyTable extends StateTable<KvRow> {
     this.#terms = terms;
   }
 
+  /** The row need not be frozen: most are copied anyway, with their version. */
   override set(key: Uint8Array, row: KvRow): void {
     this.#before = this.#terms.wantsBefore() ? this.get(key) : undefined;
     const counted = this.#terms.isCounted() ? this.getPart(key, readVersion) : undefined;
-    if (counted === undefined) return super.set(key, row);
+    if (counted === undefined) return super.set(key, Object.isFrozen(row) ? row : kvRow(row));
     const { value, flags, createIndex, modifyIndex, lock, lease } = row;
     const version = counted + 1;
     if (lock === undefined && lease === undefined) {

@@ -3,7 +3,7 @@ import type { StateTable } from "../state/state-table.ts";
 import { prefixEnd } from "../table/byte-keys.ts";
 import type { KvCommand } from "./kv-command.ts";
 import type { KvResult } from "./kv-result.ts";
-import { kvRow, readKvHead, type KvRow } from "./kv-row.ts";
+import { readKvHead, type KvRow } from "./kv-row.ts";
 import { applyKvTxn } from "./kv-txn.ts";
 
 export type KvTable = StateTable<KvRow>;
@@ -31,7 +31,7 @@ function applySet(table: KvTable, index: LogIndex, command: KvCommand<"kv-set">)
   const createIndex = old?.createIndex ?? index;
   const row = { value: command.value, flags: command.flags, createIndex, modifyIndex: index };
   // A write by another client does not take the lock from its holder.
-  table.set(command.key, kvRow(old?.lock === undefined ? row : { ...row, lock: old.lock }));
+  table.set(command.key, old?.lock === undefined ? row : { ...row, lock: old.lock });
   return { kind: "kv-set", modifyIndex: index, createIndex };
 }
 

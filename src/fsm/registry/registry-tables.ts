@@ -194,10 +194,7 @@ export class RegistryTables {
    */
   finish(index: LogIndex): RegistryChange | undefined {
     if (this.#changes.isEmpty && !this.marks.isTouched) return undefined;
-    return this.#changes.take(
-      index,
-      this.marks.finish(index, (name) => this.#isThere(name)),
-    );
+    return this.#changes.take(index, this.marks.finish(index, this.#isThere.bind(this)));
   }
 
   /** Takes over rows of another server's state, with the marks of its scopes. `isWhole`: there are no others. */

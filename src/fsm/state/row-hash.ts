@@ -1,4 +1,4 @@
-import { readU32, utf8, type format } from "../../base/index.ts";
+import { readI32, utf8, type format } from "../../base/index.ts";
 
 /** Version of the hash below. If the hash or the hashed fields of a table change, this gets a new number. */
 export const HASH_VERSION = 1;
@@ -8,15 +8,16 @@ export const HASH_VERSION = 1;
  * encoding of a snapshot, which may change. It detects faults, but it is no protection against deliberate collisions.
  */
 export class RowHasher implements format.FieldWriter {
+  /** Both are signed, so that they stay in integer registers. */
   #low = 0;
   #high = 0;
 
   get low(): number {
-    return this.#low;
+    return this.#low >>> 0;
   }
 
   get high(): number {
-    return this.#high;
+    return this.#high >>> 0;
   }
 
   /** Starts a row of the table with this number. */
@@ -28,14 +29,8 @@ export class RowHasher implements format.FieldWriter {
 
   /** An unsigned 32-bit number. */
   word(word: number): this {
-    let a = Math.imul(word, 0xcc9e2d51);
-    a = Math.imul((a << 15) | (a >>> 17), 0x1b873593);
-    a ^= this.#low;
-    this.#low = (Math.imul((a << 13) | (a >>> 19), 5) + 0xe6546b64) | 0;
-    let b = Math.imul(word, 0x85ebca77);
-    b = Math.imul((b << 17) | (b >>> 15), 0xc2b2ae3d);
-    b ^= this.#high;
-    this.#high = (Math.imul((b << 11) | (b >>> 21), 9) + 0x38495ab5) | 0;
+    this.#low = stepLow(this.#low, word);
+    this.#high = stepHigh(this.#high, word);
     return this;
   }
 
@@ -82,7 +77,15 @@ export class RowHasher implements format.FieldWriter {
     this.word(to - from);
     const whole = from + ((to - from) & ~3);
     // No DataView here, because it would give every stored value its own ArrayBuffer.
-    for (let at = from; at < whole; at += 4) this.word(readU32(value, at));
+    let low = this.#low;
+    let high = this.#high;
+    for (let at = from; at < whole; at += 4) {
+      const word = readI32(value, at);
+      low = stepLow(low, word);
+      high = stepHigh(high, word);
+    }
+    this.#low = low;
+    this.#high = high;
     if (whole === to) return this;
     // Bytes behind the end count as 0 (the length tells them from real ones).
     const second = whole + 1 < to ? (value[whole + 1] ?? 0) << 8 : 0;
@@ -99,12 +102,24 @@ export class RowHasher implements format.FieldWriter {
   }
 }
 
+function stepLow(lane: number, word: number): number {
+  let a = Math.imul(word, 0xcc9e2d51 | 0);
+  a = Math.imul((a << 15) | (a >>> 17), 0x1b873593) ^ lane;
+  return (Math.imul((a << 13) | (a >>> 19), 5) + (0xe6546b64 | 0)) | 0;
+}
+
+function stepHigh(lane: number, word: number): number {
+  let b = Math.imul(word, 0x85ebca77 | 0);
+  b = Math.imul((b << 17) | (b >>> 15), 0xc2b2ae3d | 0) ^ lane;
+  return (Math.imul((b << 11) | (b >>> 21), 9) + 0x38495ab5) | 0;
+}
+
 function mix(lane: number): number {
   let x = lane ^ (lane >>> 16);
   x = Math.imul(x, 0x85ebca6b);
   x ^= x >>> 13;
   x = Math.imul(x, 0xc2b2ae35);
-  return (x ^ (x >>> 16)) >>> 0;
+  return x ^ (x >>> 16);
 }
 
 /** A sum of row hashes: the order in which rows came does not matter, and a row can be taken out again. */

@@ -2,6 +2,7 @@ import {
   assert,
   ByteWriter,
   isSameBytes,
+  violated,
   type ByteReader,
   type FrozenTable,
   type KeyRange,
@@ -171,7 +172,7 @@ export class StateTable<Row> implements Section {
     this.follower?.row(this.number, key, old.fork(), undefined);
     this.#subtract(key, old);
     const wasThere = this.#rows.delete(key);
-    assert(wasThere, () => `A row of ${this.name} that was read must be there to delete`);
+    if (!wasThere) violated(`A row of ${this.name} that was read must be there to delete`);
     this.#checkInvariants();
     this.#changed(key, undefined);
     return true;
@@ -246,16 +247,14 @@ export class StateTable<Row> implements Section {
     const rowBytes = scanWhole(this.#format, row, hasher);
     this.hashSum.remove(hasher.finish());
     this.#sizeBytes -= key.length + rowBytes + ROW_OVERHEAD_BYTES;
-    assert(this.#sizeBytes >= 0, () => `The size of ${this.name} must not be negative`);
+    if (this.#sizeBytes < 0) violated(`The size of ${this.name} must not be negative`);
   }
 
   /** At the end of each change: an entry need not look at the tables that it did not touch. */
   #checkInvariants(): void {
     const { size } = this.#rows;
-    assert(
-      (size === 0) === (this.#sizeBytes === 0),
-      () => `${size} rows of ${this.name} must not have ${this.#sizeBytes} bytes`,
-    );
-    assert(size > 0 || this.hashSum.isZero, () => `The hash of ${this.name} must be zero without rows`);
+    if ((size === 0) !== (this.#sizeBytes === 0))
+      violated(`${size} rows of ${this.name} must not have ${this.#sizeBytes} bytes`);
+    if (size === 0 && !this.hashSum.isZero) violated(`The hash of ${this.name} must be zero without rows`);
   }
 }

@@ -1,4 +1,4 @@
-import { ByteReader, copyBytes, copyInto, readU32, writeU32, type TableCell } from "../../base/index.ts";
+import { ByteReader, copyBytes, copyInto, readI32, readU32, writeU32, type TableCell } from "../../base/index.ts";
 
 /** Size of a page. A page is larger only if one or two cells are so large that splitting would not help. */
 export const PAGE_BYTES = 4096;
@@ -190,7 +190,7 @@ export class Page {
 
   /** Where the cell begins. For the place behind the last cell: where the last cell ends. */
   #start(place: number): number {
-    return place === 0 ? 0 : readU32(this.#bytes, this.#bytes.length - END_BYTES * place);
+    return place === 0 ? 0 : readI32(this.#bytes, this.#bytes.length - END_BYTES * place);
   }
 
   #setEnd(place: number, end: number): void {
