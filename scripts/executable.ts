@@ -10,6 +10,13 @@ export interface ExecutableOptions {
   readonly target?: { readonly name: string; readonly bun: string };
 }
 
+/** Recorded by `record-order.ts`, most important first. */
+export const ORDER_FILES = [
+  "scripts/order/command.txt",
+  "scripts/order/client.txt",
+  "scripts/order/server.txt",
+] as const;
+
 /** The build command; `docs/architecture.md` says why each part is there. */
 export function executable(options: ExecutableOptions): string[] {
   const { root, outfile, version, commit, target } = options;
@@ -20,7 +27,9 @@ export function executable(options: ExecutableOptions): string[] {
     "--compile",
     "--minify-syntax",
     "--minify-whitespace",
+    "--splitting",
     "--bytecode",
+    ...ORDER_FILES.map((file) => `--bytecode-order=${join(import.meta.dir, "..", file)}`),
     "--format=esm",
     "--define",
     'process.env.NODE_ENV="production"',

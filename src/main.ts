@@ -1,12 +1,11 @@
 import { basename } from "node:path";
-import { endOutput, exitOnOutputError } from "./cli/terminal/standard-output.ts";
+import { stdout } from "./cli/terminal/standard-output.ts";
 
-exitOnOutputError();
 const words = process.argv.slice(2);
 // Scripts and units that start Consul go on when this executable has its name. Only the called command line is loaded.
 process.exitCode = /^consul(?:\.exe)?$/i.test(basename(process.argv0))
   ? await (await import("./cli/consul/run.ts")).runConsul(words)
   : await (await import("./cli/run.ts")).run(words);
-await endOutput();
+await stdout.end();
 // A stopped agent has finished its work. Pending timers and sockets must not keep the process alive.
 process.exit();

@@ -43,7 +43,7 @@ export const MODULES = {
 };
 
 /**
- * `main` imports single files to load no more than it needs, and `ui` and `client` because `node:zlib` is no web
+ * `main` imports single files to load no more than it needs, and `ui` and `client` because parts of `base` are no web
  * standard. The parts of `agent` share the files at its top.
  */
 function importsByFile(from, to) {
@@ -51,7 +51,7 @@ function importsByFile(from, to) {
 }
 
 /** What these modules may import from outside the project; other modules are free in it, and so are unit tests. */
-const PACKAGES = { base: ["node:zlib"], raft: [], fsm: [], client: [] };
+const PACKAGES = { base: [], raft: [], fsm: [], client: [] };
 
 /** Unit tests wait and declare their requirements as all other tests do. */
 const IS_TEST = /\.test\.ts$|[\\/]testing[\\/]/;

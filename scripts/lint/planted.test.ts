@@ -199,7 +199,7 @@ const PLANTS: readonly Plant[] = [
 
 const CLEAN: ReadonlyMap<string, string> = new Map([
   ["src/base/index.ts", 'export * from "./inside.ts";\n'],
-  ["src/base/inside.ts", 'import { crc32 } from "node:zlib";\n\nexport const one: number = crc32("one");\n'],
+  ["src/base/inside.ts", "export const one = 1;\n"],
   ["src/base/inner/index.ts", "export const one = 1;\n"],
   ["src/raft/index.ts", 'export * from "./clean.ts";\n'],
   [

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util";
-import { parse } from "yaml";
 import { readDefinition, registrationProblem } from "../api/consul/index.ts";
 import { readRegistration } from "../api/native/index.ts";
 import { ApiError, type ServiceDefaults } from "../app/index.ts";
@@ -22,6 +21,9 @@ import {
   type RegistryRegister,
   type ServiceRegister,
 } from "../fsm/index.ts";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "yaml"): typeof import("yaml");
 
 /** Services and checks of Consul's files. */
 export interface ConsulServices {
@@ -118,7 +120,7 @@ function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared
 /** @throws SettingsError */
 function parsedYaml(file: string, text: string): unknown {
   try {
-    return parse(text, { logLevel: "error" });
+    return require("yaml").parse(text, { logLevel: "error" });
   } catch (cause) {
     const [first = ""] = messageOf(cause).split("\n");
     throw new SettingsError(`Error parsing ${file}: ${first}`);

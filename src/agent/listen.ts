@@ -1,10 +1,12 @@
-import { startEtcdServer } from "../api/etcd/index.ts";
 import { startHttpServer, STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
 import { certificateTokens } from "./certificate-tokens.ts";
 import { httpTls, type CertificateFiles } from "./certificates.ts";
 import { composeStarting } from "./compose-http.ts";
 import type { StartOptions } from "./start-options.ts";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "../api/etcd/index.ts"): typeof import("../api/etcd/index.ts");
 
 /** Serves the HTTP API on every address of `host`. The error is a sentence for the operator. */
 export function listen(options: StartOptions, files: CertificateFiles): Result<HttpServer, string> {
@@ -13,7 +15,8 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
   const isPlain = tls.isEnabled && tls.plainPort !== 0;
   const plainHosts = !isPlain ? [] : tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
   const etcdOptions = { ...options, certificateToken: certificateTokens(options) };
-  const startEtcd: typeof startHttpServer = (app, listening) => startEtcdServer(app, listening, etcdOptions);
+  const startEtcd: typeof startHttpServer = (app, listening) =>
+    require("../api/etcd/index.ts").startEtcdServer(app, listening, etcdOptions);
   const addresses = [
     ...hosts.flatMap((host) => [
       { host, port, secure: httpTls(options, files.http), start: startHttpServer },

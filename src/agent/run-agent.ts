@@ -34,6 +34,8 @@ function endNow(): never {
 
 /** Runs a node until it is stopped. Returns the exit code of the process. */
 export async function runAgent(config: Config, options: AgentOptions): Promise<number> {
+  // An agent keeps running without its log.
+  process.stderr.on("error", () => undefined);
   const clock: Clock = createSystemClock();
   const recent = new RecentLines();
   const tell = (line: string): void => {

@@ -1,5 +1,7 @@
 import type { Api } from "../api/http/index.ts";
-import { pageAnswer } from "../ui/index.ts";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "../ui/index.ts"): typeof import("../ui/index.ts");
 
 /** The web UI. Its files reveal nothing about the cluster, and a browser that loads it has no token to send. */
 export const UI_API: Api = {
@@ -11,7 +13,7 @@ export const UI_API: Api = {
       isUnlimited: true,
       handle: (_, { request, url, requestId, caller }) => {
         caller.open();
-        const response = pageAnswer(request, url.pathname);
+        const response = require("../ui/index.ts").pageAnswer(request, url.pathname);
         response.headers.set("X-Request-Id", requestId);
         return response;
       },

@@ -15,3 +15,4 @@ export { stopTimes } from "./lock/stop-times.ts";
 export { writeNewFiles } from "./new-files.ts";
 export { fileTimestamp, writeBundle } from "./operations/support-bundle.ts";
 export { isStandardOutput, replaceFile, writeVerified } from "./verified-file.ts";
+export { stderr, stdout } from "./terminal/standard-output.ts";

@@ -1,9 +1,11 @@
-import { parseDocument, visit } from "yaml";
 import { err, isObject, ok, type Result } from "../base/index.ts";
 import { splitValue, type RawValue } from "./raw-value.ts";
 import type { ConfigError, Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
 import { suggestion } from "./suggestion.ts";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "yaml"): typeof import("yaml");
 
 export interface FileValues {
   /** The raw values by key. */
@@ -45,6 +47,7 @@ export function parseConfigFile(file: {
 function parse(text: string): Result<unknown, string> {
   try {
     // Silence the parser's warnings, because the checks below report the same problems.
+    const { parseDocument, visit } = require("yaml");
     const document = parseDocument(text, { logLevel: "error" });
     const [problem] = document.errors;
     if (problem !== undefined) throw problem;

@@ -1,6 +1,6 @@
 import { messageOf } from "../../base/index.ts";
 import type { ConsulClient } from "../index.ts";
-import { CommandFailed, UsageError } from "../index.ts";
+import { CommandFailed, stdout, UsageError } from "../index.ts";
 import { ignored, string, boolean, type Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
 import { localAgent } from "./local-agent.ts";
@@ -115,7 +115,7 @@ async function monitor(client: ConsulClient, args: Args): Promise<number> {
   const { body } = await client.download("agent/monitor", { query });
   const lines: AsyncIterable<Uint8Array> = body ?? new ReadableStream();
   try {
-    for await (const part of lines) process.stdout.write(part);
+    for await (const part of lines) stdout.write(part);
   } catch {
     // Reported below.
   }

@@ -1,3 +1,5 @@
+import { stderr, stdout } from "../index.ts";
+
 /** Columns that are as wide as their longest cell, two spaces apart. */
 export function columns(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
   const cells = [head, ...rows.map((row) => row.map(String))];
@@ -14,9 +16,9 @@ export function columns(head: readonly string[], rows: readonly (readonly unknow
 
 /** Prints text or bytes with a trailing newline, as Consul does. */
 export function out(text: string | Uint8Array): void {
-  process.stdout.write(typeof text === "string" ? `${text}\n` : Buffer.concat([text, Buffer.from("\n")]));
+  stdout.write(typeof text === "string" ? `${text}\n` : Buffer.concat([text, Buffer.from("\n")]));
 }
 
 export function printError(text: string): void {
-  process.stderr.write(`${text}\n`);
+  stderr.write(`${text}\n`);
 }

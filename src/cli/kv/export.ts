@@ -1,7 +1,7 @@
 import { Client } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { write } from "../terminal/standard-output.ts";
+import { stdout, write } from "../terminal/standard-output.ts";
 import { warnSkipped } from "./bulk-change.ts";
 import { consulTextOf, lineOf } from "./entry.ts";
 import { portableKeys } from "./portable-keys.ts";
@@ -27,6 +27,6 @@ export async function exportKeys(args: ParsedArgs): Promise<number> {
     if (isConsul) await write("\n]\n");
   };
   // On a terminal the keys themselves show the progress.
-  await (process.stdout.isTTY ? print() : withProgress(() => `Exporting: ${count} keys`, print));
+  await (stdout.isTerminal ? print() : withProgress(() => `Exporting: ${count} keys`, print));
   return 0;
 }

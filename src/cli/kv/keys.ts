@@ -5,7 +5,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { readBytes } from "../input.ts";
 import { print, printResult } from "../terminal/output.ts";
-import { write } from "../terminal/standard-output.ts";
+import { stdout, write } from "../terminal/standard-output.ts";
 import type { Scope } from "./command-text.ts";
 import { KeyPages } from "./key-pages.ts";
 import { timeFlag } from "./time-flag.ts";
@@ -43,7 +43,7 @@ export async function get(args: ParsedArgs): Promise<number> {
   if (raw === undefined) return printResult(args, found.bytes, {});
   await write(found.bytes);
   // On a terminal, a value without a newline would run into the prompt.
-  if (process.stdout.isTTY) print("");
+  if (stdout.isTerminal) print("");
   return 0;
 }
 

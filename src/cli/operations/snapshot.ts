@@ -9,7 +9,7 @@ import { inputFileName, spoolToTempFile, streamInput } from "../input.ts";
 import { say } from "../terminal/messages.ts";
 import { fieldTable, plural, printResult } from "../terminal/output.ts";
 import { sizeText, withProgress } from "../terminal/progress.ts";
-import { write } from "../terminal/standard-output.ts";
+import { stdout, write } from "../terminal/standard-output.ts";
 import { writeVerified } from "../verified-file.ts";
 import { renameNoReplace } from "./rename-no-replace.ts";
 
@@ -34,7 +34,7 @@ export async function save(args: ParsedArgs): Promise<number> {
 
 /** Writes a backup to standard output, and checks it on its way. */
 async function stream(chunks: AsyncIterable<Uint8Array>): Promise<BackupSummary> {
-  if (process.stdout.isTTY)
+  if (stdout.isTerminal)
     throw new CommandFailed("Standard output is a terminal: redirect the backup to a file or pipe");
   const passed = (async function* passOn(): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {

@@ -1,3 +1,5 @@
+import { stdout } from "./standard-output.ts";
+
 type Colour = "bold" | "green" | "yellow" | "red" | "dim";
 
 const CODES: Readonly<Record<Colour, number>> = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33 };
@@ -24,7 +26,7 @@ export function isColoured(): boolean {
   const end = process.argv.indexOf("--");
   const words = end === -1 ? process.argv : process.argv.slice(0, end);
   const isRefused = (process.env["NO_COLOR"] ?? "") !== "" || process.env["TERM"] === "dumb";
-  return process.stdout.isTTY && !isRefused && !words.includes("--no-color");
+  return stdout.isTerminal && !isRefused && !words.includes("--no-color");
 }
 
 export function paint(colour: Colour, text: string): string {

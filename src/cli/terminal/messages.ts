@@ -1,5 +1,6 @@
 import { createConsola } from "consola/core";
 import { hideProgress } from "./progress.ts";
+import { stderr } from "./standard-output.ts";
 
 /** Messages for the user. They go to standard error, as standard output is for data. */
 export const say = createConsola({
@@ -8,7 +9,7 @@ export const say = createConsola({
     {
       log: ({ type, args }) => {
         hideProgress();
-        process.stderr.write(`${type === "error" ? "konsul: " : ""}${args.join(" ")}\n`);
+        stderr.write(`${type === "error" ? "konsul: " : ""}${args.join(" ")}\n`);
       },
     },
   ],

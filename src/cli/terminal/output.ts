@@ -2,6 +2,7 @@ import { printable } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { paint, paintState } from "./colours.ts";
 import { say } from "./messages.ts";
+import { stdout } from "./standard-output.ts";
 
 /** The human-readable form of a result. */
 export interface TextOutput {
@@ -33,7 +34,7 @@ export function printConfirmation(args: ParsedArgs, body: Readonly<Record<string
 
 /** Data goes to standard output, with one line end. */
 export function print(line: string): void {
-  process.stdout.write(`${line}\n`);
+  stdout.write(`${line}\n`);
 }
 
 /** A plain table. With colours, the header is bold and states are coloured. */

@@ -1,22 +1,71 @@
-import { say } from "./messages.ts";
+import { fstatSync, statSync, writeSync } from "node:fs";
 
-/** Exits when standard output fails, because its reader has exited or the disk is full. */
-export function exitOnOutputError(): void {
-  process.stdout.on("error", (cause: Error) => {
-    // A reader such as `head` closes the pipe when it has enough. That needs no message.
-    if (!("code" in cause) || cause.code !== "EPIPE") say.error(`Cannot write to standard output: ${cause.message}`);
-    process.exit(1);
-  });
-  // Without a listener, a closed standard error would make every command fail. An agent keeps running without its log.
-  process.stderr.on("error", () => undefined);
+/** A pipe takes this much in one piece. */
+const DIRECT_BYTES_MAX = 4096;
+
+/**
+ * Standard output or standard error. `process.stdout` loads Node's streams, which takes a short command a third of its
+ * time. So the first write goes to the descriptor directly, if it is short, and only later ones use the stream.
+ */
+class OutputChannel {
+  readonly #descriptor: 1 | 2;
+  readonly #onError: (cause: unknown) => void;
+  #stream: NodeJS.WriteStream | undefined;
+  #hasWritten = false;
+
+  constructor(descriptor: 1 | 2, onError: (cause: unknown) => void) {
+    this.#descriptor = descriptor;
+    this.#onError = onError;
+  }
+
+  get isTerminal(): boolean {
+    // Only the stream knows for sure, but files, pipes and the null device can be ruled out without it.
+    const target = fstatSync(this.#descriptor);
+    return target.isCharacterDevice() && target.rdev !== statSync("/dev/null").rdev && this.#open().isTTY;
+  }
+
+  /** `done` is called when the output is taken. */
+  write(output: string | Uint8Array, done?: () => void): void {
+    const rest = this.#hasWritten ? output : this.#writeDirectly(output);
+    this.#hasWritten = true;
+    if (rest.length === 0) return done?.();
+    this.#open().write(rest, () => done?.());
+  }
+
+  /** Resolves when all output is taken. The end of the process drops the rest. */
+  async end(): Promise<void> {
+    const stream = this.#stream;
+    if (stream !== undefined) await new Promise<void>((resolve) => void stream.end(resolve));
+  }
+
+  #open(): NodeJS.WriteStream {
+    return (this.#stream ??= (this.#descriptor === 1 ? process.stdout : process.stderr).on("error", this.#onError));
+  }
+
+  /** Returns what is left for the stream, which also reports any error. */
+  #writeDirectly(output: string | Uint8Array): Uint8Array {
+    const bytes = typeof output === "string" ? Buffer.from(output) : output;
+    if (bytes.length > DIRECT_BYTES_MAX) return bytes;
+    try {
+      return bytes.subarray(writeSync(this.#descriptor, bytes));
+    } catch {
+      return bytes;
+    }
+  }
 }
 
-/** Resolves when the write is flushed. This backpressure keeps a long output from being buffered whole. */
+/** A closed standard error must not make a command fail. */
+export const stderr = new OutputChannel(2, () => undefined);
+
+/** The process ends when standard output takes no more: its reader has ended, or the disk is full. */
+export const stdout = new OutputChannel(1, (cause) => {
+  // A reader such as `head` closes the pipe when it has enough. That is no failure.
+  if (cause instanceof Error && !("code" in cause && cause.code === "EPIPE"))
+    stderr.write(`konsul: Cannot write to standard output: ${cause.message}\n`);
+  process.exit(1);
+});
+
+/** Resolves when the output is taken, so that a long output is never held as a whole. */
 export async function write(output: string | Uint8Array): Promise<void> {
-  await new Promise<void>((resolve) => void process.stdout.write(output, () => resolve()));
-}
-
-/** Resolves when all output is flushed. Exiting earlier would drop the rest. */
-export async function endOutput(): Promise<void> {
-  await new Promise<void>((resolve) => void process.stdout.end(resolve));
+  await new Promise<void>((resolve) => stdout.write(output, resolve));
 }

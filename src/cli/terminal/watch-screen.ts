@@ -1,5 +1,6 @@
 import { CommandFailed } from "../errors.ts";
 import { say } from "./messages.ts";
+import { stdout } from "./standard-output.ts";
 
 const HOME = "\u001B[H";
 const CLEAR = "\u001B[2J";
@@ -13,13 +14,13 @@ const SHOW_CURSOR = "\u001B[?25h";
  * printed, because the agent may come back.
  */
 export async function watchScreen(intervalMs: number, draw: () => Promise<string>): Promise<number> {
-  const show = process.stdout.isTTY ? showInPlace : showBelow;
+  const show = stdout.isTerminal ? showInPlace : showBelow;
   let shown = await draw();
   const interrupted = new Promise<boolean>((resolve) => {
     const end = (): void => resolve(true);
     process.once("SIGINT", end).once("SIGTERM", end);
   });
-  if (process.stdout.isTTY) process.stdout.write(HIDE_CURSOR + CLEAR);
+  if (stdout.isTerminal) stdout.write(HIDE_CURSOR + CLEAR);
   try {
     for (;;) {
       if (shown !== "") show(shown);
@@ -27,17 +28,17 @@ export async function watchScreen(intervalMs: number, draw: () => Promise<string
       shown = await drawOrReport(draw);
     }
   } finally {
-    if (process.stdout.isTTY) process.stdout.write(SHOW_CURSOR);
+    if (stdout.isTerminal) stdout.write(SHOW_CURSOR);
   }
 }
 
 /** Overwrites the old text line by line, as a cleared screen would flicker. */
 function showInPlace(shown: string): void {
-  process.stdout.write(`${HOME}${shown.replaceAll("\n", `${TO_LINE_END}\n`)}${TO_LINE_END}\n${TO_END}`);
+  stdout.write(`${HOME}${shown.replaceAll("\n", `${TO_LINE_END}\n`)}${TO_LINE_END}\n${TO_END}`);
 }
 
 function showBelow(shown: string): void {
-  process.stdout.write(`${shown}\n`);
+  stdout.write(`${shown}\n`);
 }
 
 /** If the output may be piped, an error goes to standard error instead. */
@@ -46,7 +47,7 @@ async function drawOrReport(draw: () => Promise<string>): Promise<string> {
     return await draw();
   } catch (cause) {
     if (!(cause instanceof CommandFailed)) throw cause;
-    if (process.stdout.isTTY) return `konsul: ${cause.message}`;
+    if (stdout.isTerminal) return `konsul: ${cause.message}`;
     say.error(cause.message);
     return "";
   }

@@ -1,5 +1,8 @@
 import { messageOf } from "../../../base/index.ts";
-import { RE2JS } from "re2js";
+import type { RE2JS } from "re2js";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "re2js"): typeof import("re2js");
 
 /** An RE2 regular expression. Matching takes linear time, so a client cannot stall the server with one. */
 export class Pattern {
@@ -8,7 +11,7 @@ export class Pattern {
   /** @throws SyntaxError */
   constructor(text: string) {
     try {
-      this.#expression = RE2JS.compile(text);
+      this.#expression = require("re2js").RE2JS.compile(text);
     } catch (cause) {
       throw new SyntaxError(messageOf(cause), { cause });
     }

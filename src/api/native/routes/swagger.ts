@@ -2,9 +2,11 @@ import bundlePath from "swagger-ui-dist/swagger-ui-bundle.js" with { type: "file
 import stylePath from "swagger-ui-dist/swagger-ui.css" with { type: "file" };
 import { noRoute } from "../../../app/index.ts";
 import type { Routes } from "../../http/index.ts";
-import { describeApi } from "../describe-api.ts";
 import type { Handle, RouteOptions } from "../route.ts";
 import type { Router } from "../router.ts";
+
+/** Loaded at first use, to save memory and start time. */
+declare function require(name: "../describe-api.ts"): typeof import("../describe-api.ts");
 
 const PAGE = `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Konsul API</title>
@@ -24,7 +26,14 @@ export function swaggerRoutes(router: Router, routes: Routes): void {
     ["ui.js", () => file(Bun.file(bundlePath), "text/javascript; charset=utf-8")],
     ["ui.css", () => file(Bun.file(stylePath), "text/css; charset=utf-8")],
     ["start.js", () => file(START, "text/javascript; charset=utf-8")],
-    ["json", (version) => file((document ??= JSON.stringify(describeApi(routes, version))), "application/json")],
+    [
+      "json",
+      (version) =>
+        file(
+          (document ??= JSON.stringify(require("../describe-api.ts").describeApi(routes, version))),
+          "application/json",
+        ),
+    ],
   ]);
   const serve: Handle = ({ version }, { url, rawName }) => {
     const found = files.get(rawName);
