@@ -52,7 +52,7 @@ test("a token for the agent is taken where the agent needs none, and refused whe
     ["default", "anonymous token"],
     ["dns", "anonymous token"],
     ["agent_recovery", "recovery token"],
-    ["config_file_service_registration", "settings"],
+    ["config_file_service_registration", "configuration"],
   ] as const) {
     expect([kind, await taken(kind)]).toEqual([kind, expect.objectContaining({ status: 400 })]);
     expect((await taken(kind)).text).toContain(why);
@@ -242,7 +242,7 @@ describe("rules", () => {
     const latin = await put("acl/policy", new Uint8Array(Buffer.from(policy, "latin1")));
     expect([latin.status, latin.text]).toEqual([400, "Request decode failed: the body is not UTF-8"]);
     const escaped = await put("acl/policy", policy.replace("ü", String.raw`\udcfc`));
-    expect([escaped.status, escaped.text]).toEqual([400, expect.stringContaining("Rules has half a character")]);
+    expect([escaped.status, escaped.text]).toEqual([400, expect.stringContaining("Rules contains a lone surrogate")]);
     expect((await ask("acl/policy/name/latin")).status).toBe(404);
     expect((await put("acl/policy", `\ufeff${policy}`)).body.Rules).toContain("geheim-für/");
   });
