@@ -6,3 +6,11 @@ export const ALLOCATOR: Readonly<Record<string, string>> = { MIMALLOC_PURGE_DELA
  * environment with which this process began, without later changes.
  */
 export const SERVER_ENVIRONMENT: Readonly<Record<string, string | undefined>> = { ...process.env, ...ALLOCATOR };
+
+/** Without a collector and a concurrent compiler, counts of objects and instructions repeat. */
+export const STEADY = {
+  BUN_JSC_useGC: "0",
+  BUN_JSC_useFTLJIT: "0",
+  BUN_JSC_useConcurrentJIT: "0",
+  BUN_GC_TIMER_DISABLE: "1",
+};

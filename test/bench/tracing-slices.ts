@@ -1,15 +1,8 @@
 import { median, say } from "./bench.ts";
-import type * as startModule from "../../src/agent/server/start-node.ts";
-import type * as clockModule from "../../src/agent/system-clock.ts";
-import { loadConfig } from "../../src/config/index.ts";
-import type * as telemetry from "../../src/telemetry/index.ts";
+import { openApp, type App } from "./in-memory-app.ts";
 
 const WARM_UP = 300;
 const WRITES_AT_ONCE = 32;
-
-interface App {
-  readonly fetch: (request: Request) => Response | Promise<Response>;
-}
 
 /** Requests that pass the tracing hooks. Without tracing, requests by path alone would pass none. */
 const LOADS: Readonly<Record<string, (app: App) => Promise<unknown>>> = {
@@ -43,36 +36,3 @@ for (const [name, load] of Object.entries(LOADS)) {
   say(JSON.stringify({ load: name, medians: times.map(median) }));
 }
 process.exit(0);
-
-/** A single node in memory from this source, ready, without a port. */
-async function openApp(root: string): Promise<App> {
-  const start: typeof startModule = await import(`${root}/src/agent/server/start-node.ts`);
-  const time: typeof clockModule = await import(`${root}/src/agent/system-clock.ts`);
-  const { createLogger, Metrics }: typeof telemetry = await import(`${root}/src/telemetry/index.ts`);
-  const config = loadConfig({ flags: new Map(), environment: {} });
-  if (!config.ok) throw new Error("the defaults are no mistake");
-  const clock = time.createSystemClock();
-  let app: App | undefined;
-  const started = await start.startNode({
-    config: config.value,
-    clock,
-    logger: createLogger({ level: "error", format: "text", now: () => clock.wall(), write: say }),
-    isDev: true,
-    recentLines: () => [],
-    reloadSettings: async () => undefined,
-    server: {
-      port: 0,
-      serve: (given) => {
-        app = given;
-      },
-      renewCertificates: () => undefined,
-      stop: async () => Promise.resolve(),
-    },
-    files: { metrics: new Metrics(), http: undefined, peer: undefined },
-    distrust: undefined,
-    onWaiting: () => undefined,
-  });
-  if (!started.ok || app === undefined) throw new Error(started.ok ? "nothing serves" : started.error);
-  while ((await app.fetch(put())).status !== 200) await Bun.sleep(5);
-  return app;
-}

@@ -1,0 +1,18 @@
+// A feature must not slow the frequent operations unnoticed. Raise a budget only on purpose, or for a new release of Bun.
+import { join } from "node:path";
+import { expect, test } from "bun:test";
+import { STEADY } from "../bench/environment.ts";
+
+/** Objects per operation, about 3 % above the count. `test/bench/allocations.ts` says what each operation includes. */
+const BUDGETS = { "log-write": 33, "log-etcd-put": 65, write: 106, read: 29, "consistent-read": 102, "etcd-put": 228 };
+
+test("a write, a read and an etcd put stay within their budgets of allocations", async () => {
+  const script = join(import.meta.dir, "../bench/allocations.ts");
+  const counts = await Bun.$`${process.execPath} ${script}`.env({ ...process.env, ...STEADY }).json();
+  expect(Object.keys(counts)).toEqual(Object.keys(BUDGETS));
+  // Far below a budget, either the count has failed or the budget should fall.
+  const outside = Object.entries(BUDGETS).filter(
+    ([name, budget]) => counts[name] > budget || counts[name] < budget * 0.8,
+  );
+  expect(outside.map(([name, budget]) => `${name}: ${counts[name]} objects, budget ${budget}`)).toEqual([]);
+});
