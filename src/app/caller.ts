@@ -361,7 +361,7 @@ function alone(code: "no_leader" | "stale", why: string): ApiError {
 export function hashSecret(secret: string): string;
 export function hashSecret(secret: string | undefined): string | undefined;
 export function hashSecret(secret: string | undefined): string | undefined {
-  return secret === undefined ? undefined : new Bun.CryptoHasher("sha256").update(secret).digest("hex");
+  return secret === undefined ? undefined : Bun.CryptoHasher.hash("sha256", secret, "hex");
 }
 
 function denied(

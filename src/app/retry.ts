@@ -11,7 +11,7 @@ const ASK_AGAIN_MS = 50;
  */
 export async function retryWithoutLeader<T>(
   clock: Clock,
-  attempt: () => Promise<T>,
+  attempt: () => Promise<T> | T,
   isTooEarly: (cause: unknown) => boolean = isWithoutLeader,
 ): Promise<T> {
   for (const end = clock.now() + PATIENCE_MS; ;) {

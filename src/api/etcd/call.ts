@@ -39,7 +39,8 @@ export class Call {
   readonly request: ApiRequest;
   readonly requestId: string;
   readonly #terms: ApiTerms;
-  readonly #demanded = new Set<string>();
+  #hasDemanded = false;
+  #demanded: Set<string> | undefined;
   #isCleaningUp = false;
 
   constructor(context: ServerContext, incoming: RequestContext, terms: ApiTerms) {
@@ -54,13 +55,9 @@ export class Call {
 
   /** The header of a response. `revision` defaults to the current one. */
   header(revision: LogIndex = this.context.replica.fsm.keysChangedAt): GivenOf<typeof Header> {
-    const { core, self } = this.context.replica.status();
-    return {
-      cluster_id: toEtcdId(this.context.clusterId),
-      member_id: toEtcdId(self),
-      revision,
-      raft_term: core.term,
-    };
+    const { replica } = this.context;
+    const { cluster_id, member_id } = idsOf(this.context);
+    return { cluster_id, member_id, revision, raft_term: replica.leadingTerm() ?? replica.status().core.term };
   }
 
   /** The client URLs of the server with this HTTP address. Empty: `etcd.port` is not set. */
@@ -78,6 +75,11 @@ export class Call {
   /** @throws Failure (or rejects with one) */
   async demand(...needs: readonly AclNeed[]): Promise<void> {
     if (this.caller.isOff) return this.caller.open();
+    if (!this.#hasDemanded) {
+      this.#hasDemanded = true;
+      return this.caller.demand(needs);
+    }
+    this.#demanded ??= new Set();
     // A stream needs the same permissions repeatedly, and the caller would store each demand.
     const asked = JSON.stringify(needs);
     if (this.#demanded.has(asked)) return this.caller.confirm();
@@ -85,9 +87,14 @@ export class Call {
     this.#demanded.add(asked);
   }
 
+  /** The same for the most frequent calls: without ACLs, the needs are not even computed. */
+  demandFor<T>(neededFor: (subject: T) => readonly AclNeed[], subject: T): Promise<void> | void {
+    return this.caller.isOff ? this.caller.open() : this.demand(...neededFor(subject));
+  }
+
   /** Waits until this server's state may be read. @throws Failure */
   async readable(isConsistent: boolean): Promise<void> {
-    await this.retryWithoutLeader(async () => untilReadable(this.context.replica, { isConsistent }));
+    await this.retryWithoutLeader(() => untilReadable(this.context.replica, { isConsistent }));
     this.caller.confirm();
   }
 
@@ -97,18 +104,16 @@ export class Call {
   }
 
   /** Changes keys. @throws Failure if the write did not happen, or may not have happened */
-  async write(txn: EtcdBranches): Promise<Extract<EtcdResult, { kind: "etcd-done" }>> {
-    return doneOrThrow(await this.command({ kind: "etcd-txn", ...txn }));
+  async write({ comparisons, success, failure }: EtcdBranches): Promise<Extract<EtcdResult, { kind: "etcd-done" }>> {
+    return doneOrThrow(await this.command({ kind: "etcd-txn", comparisons, success, failure }));
   }
 
   /** Writes any command. @throws Failure if the write did not happen, or may not have happened */
-  async command<C extends Command>(command: C): Promise<ResultOf<C>> {
-    const { context } = this;
-    const terms = {
-      ...withoutIdempotency(context, this.#isCleaningUp ? { ...this.incoming, isUncancellable: true } : this.incoming),
-      forwards: true,
-    };
-    return this.retryWithoutLeader(async () => resultOf(await context.replica.write(command, terms)));
+  command<C extends Command>(command: C): Promise<ResultOf<C>> {
+    const { context, incoming } = this;
+    const writer = this.#isCleaningUp ? { ...incoming, isUncancellable: true as const } : incoming;
+    const options = { ...withoutIdempotency(context, writer), forwards: true };
+    return this.retryWithoutLeader(async () => resultOf(await context.replica.write(command, options)));
   }
 
   /** Until when the call may wait for a leader. */
@@ -127,7 +132,7 @@ export class Call {
   }
 
   /** As etcd does, a call waits for a new leader. See `requiresLeader`. */
-  async retryWithoutLeader<T>(attempt: () => Promise<T>): Promise<T> {
+  retryWithoutLeader<T>(attempt: () => Promise<T> | T): Promise<T> {
     const { clock } = this.context;
     const end = this.leaderDeadline();
     return retryWithoutLeader(clock, attempt, (cause) => isWithoutLeader(cause) && clock.now() < end);
@@ -150,6 +155,19 @@ export function tooManyKeys(): EtcdError {
   return invalid(
     "the ranges hold more than one transaction may touch (100,000 keys or 64 MiB): nothing was done, use smaller ones",
   );
+}
+
+type Ids = Required<Pick<GivenOf<typeof Header>, "cluster_id" | "member_id">>;
+
+/** Every response has them, and they cost two hashes. */
+const IDS = new WeakMap<ServerContext, Ids>();
+
+function idsOf(context: ServerContext): Ids {
+  const known = IDS.get(context);
+  if (known !== undefined) return known;
+  const ids = { cluster_id: toEtcdId(context.clusterId), member_id: toEtcdId(context.replica.status().self) };
+  IDS.set(context, ids);
+  return ids;
 }
 
 /** etcd's cluster and member IDs are 63-bit integers; ours are strings. */

@@ -1,12 +1,4 @@
-import type { LogIndex } from "../../base/index.ts";
-import {
-  findKeys,
-  type EtcdFound,
-  type EtcdOperation,
-  type FoundKeys,
-  type KeyRead,
-  type OutputGate,
-} from "../../fsm/index.ts";
+import { findKeys, type FoundKeys, type KeyRead, type OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import type { GivenOf } from "./message.ts";
 import type * as M from "./messages.ts";
@@ -17,14 +9,25 @@ import { toKeyValue, toRange } from "./responses.ts";
 
 export async function range(call: Call, request: RangeRequest): Promise<GivenOf<typeof M.RangeResponse>> {
   const read = toRead(request);
-  await call.demand(...neededToRead(read));
+  await call.demandFor(neededToRead, read);
   await call.readable(!request.serializable);
   const { replica, kvCounters } = call.context;
   kvCounters[request.range_end.length === 0 ? "get" : "list"].increase();
   const now = replica.fsm.keysChangedAt;
+  // One key needs no frozen view of the table, after which later writes would copy its pages.
+  if (request.range_end.length === 0 && request.revision <= 0 && hasNoOptions(read)) {
+    const row = replica.fsm.kv.get(read.from);
+    const kvs = row === undefined ? [] : [toKeyValue({ key: read.from, row }, call.caller.gate)];
+    return { header: call.header(now), kvs, count: kvs.length };
+  }
   const source = await keysAt(call.context, request.revision, read);
   const answer = await replica.lists.run(rangeInSteps(source, read, call.caller.gate));
   return { header: call.header(now), ...answer };
+}
+
+/** Order and limit change nothing for one key. */
+function hasNoOptions({ isCount, isNames, modified, created }: KeyRead): boolean {
+  return !isCount && !isNames && modified.min + modified.max + created.min + created.max === 0;
 }
 
 function* rangeInSteps(
@@ -38,16 +41,10 @@ function* rangeInSteps(
 
 export async function put(call: Call, request: PutRequest): Promise<GivenOf<typeof M.PutResponse>> {
   call.context.kvCounters.put.increase();
-  const [revision, found] = await writeOne(call, toPut(request, call.context));
-  const before = found?.kind === "put" ? found.before : undefined;
-  return {
-    header: call.header(revision),
-    ...(before === undefined ? {} : { prev_kv: toKeyValue(before, call.caller.gate) }),
-  };
-}
-
-async function writeOne(call: Call, operation: EtcdOperation): Promise<readonly [LogIndex, EtcdFound | undefined]> {
-  await call.demand(...neededForOperation(operation));
+  const operation = toPut(request, call.context);
+  await call.demandFor(neededForOperation, operation);
   const { revision, found } = await call.write({ comparisons: [], success: [operation], failure: [] });
-  return [revision, found[0]];
+  const header = call.header(revision);
+  const before = found[0]?.kind === "put" ? found[0].before : undefined;
+  return before === undefined ? { header } : { header, prev_kv: toKeyValue(before, call.caller.gate) };
 }

@@ -2,6 +2,8 @@ import { compareBytes } from "../../base/index.ts";
 import { prefixEnd, type AclNeed, type EtcdBranches, type EtcdOperation } from "../../fsm/index.ts";
 import { isOneKey, type Bounds } from "./requests.ts";
 
+const WHOLE_TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
+
 /** The key or the prefix that covers the bounds: permissions are granted for these two. */
 export function scopeOf(bounds: Bounds): AclNeed["scope"] {
   const { from, to } = bounds;
@@ -16,6 +18,7 @@ export function scopeOf(bounds: Bounds): AclNeed["scope"] {
 
 /** Half a character at the end is left out: so the scope grows, and never shrinks. */
 function textOf(bytes: Uint8Array): string {
+  if ((bytes.at(-1) ?? 0) < 0x80) return WHOLE_TEXT.decode(bytes);
   return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes, { stream: true });
 }
 

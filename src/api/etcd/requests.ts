@@ -14,7 +14,6 @@ const OPERATIONS_MAX = 128;
 const DEFAULT_VALUE_BYTES_MAX = 512 * 1024;
 /** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
 const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;
-const EVERYTHING = Uint8Array.of(0);
 
 type Limited = Pick<ServerContext, "limits" | "replica">;
 
@@ -22,12 +21,18 @@ export type Bounds = Pick<KeyRead, "from" | "to">;
 
 /** One key; or all from `key` up to `end`, which a single zero byte leaves open. */
 export function boundsOf(key: Uint8Array, end: Uint8Array): Bounds {
-  if (end.length === 0) return { from: key, to: Buffer.concat([key, EVERYTHING]) };
+  if (end.length === 0) return { from: key, to: keyAfter(key) };
   return isOpen(end) ? { from: key } : { from: key, to: end };
 }
 
+function keyAfter(key: Uint8Array): Uint8Array {
+  const after = new Uint8Array(key.length + 1);
+  after.set(key);
+  return after;
+}
+
 export function isOneKey({ from, to }: Bounds): boolean {
-  return to?.length === from.length + 1 && to.at(-1) === 0 && compareBytes(to.subarray(0, -1), from) === 0;
+  return to?.length === from.length + 1 && to.at(-1) === 0 && from.every((byte, at) => byte === to[at]);
 }
 
 /** The longest prefix that all keys within the bounds share. */
@@ -51,8 +56,8 @@ export function toRead(request: RangeRequest): KeyRead {
   checkPresent(request.key);
   const [order, by] = [ORDERS[request.sort_order], TARGETS[request.sort_target]];
   if (order === undefined || by === undefined) throw invalid("invalid sort option");
-  return {
-    ...boundsOf(request.key, request.range_end),
+  // Faster than a spread.
+  return Object.assign(boundsOf(request.key, request.range_end), {
     limit: Math.max(0, request.limit),
     order,
     by,
@@ -60,7 +65,7 @@ export function toRead(request: RangeRequest): KeyRead {
     isNames: request.keys_only,
     modified: { min: bound(request.min_mod_revision), max: bound(request.max_mod_revision) },
     created: { min: bound(request.min_create_revision), max: bound(request.max_create_revision) },
-  };
+  });
 }
 
 function bound(revision: number): number {
@@ -77,12 +82,14 @@ export function toPut(request: PutRequest, context: Limited): EtcdOperation {
   checkWrittenKey(checkKey(key), limits.keyBytesMax);
   if (value.length > limits.valueBytesMax && value.length > valueBytesMaxOf(context))
     throw invalid("request is too large");
+  const leaseId = lease === 0n ? "" : String(lease);
+  if (!ignore_value && !ignore_lease) return { kind: "put", put: { key, value, lease: leaseId, wantsBefore: prev_kv } };
   return {
     kind: "put",
     put: {
       key,
       ...(ignore_value ? {} : { value }),
-      ...(ignore_lease ? {} : { lease: lease === 0n ? "" : String(lease) }),
+      ...(ignore_lease ? {} : { lease: leaseId }),
       wantsBefore: prev_kv,
     },
   };
