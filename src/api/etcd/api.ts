@@ -9,7 +9,7 @@ import {
   type Handler,
 } from "../http/index.ts";
 import { BODY_BYTES_MAX, isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
-import { Call, type ApiTerms } from "./call.ts";
+import { Call, type ApiOptions } from "./call.ts";
 import { VERSION } from "./cluster.ts";
 import { CODE, toEtcdError } from "./errors.ts";
 import { health } from "./health.ts";
@@ -20,16 +20,16 @@ import { STREAMS } from "./streams.ts";
 const PREFIX = "/v3/";
 
 /** etcd's API, version 3. gRPC's calls arrive here, too: `grpc.ts` makes a request of each. */
-export function etcdApi(terms: ApiTerms): Api {
+export function etcdApi(options: ApiOptions): Api {
   return {
     name: "etcd's API",
     prefix: PREFIX,
     addRoutes: (routes) => {
-      for (const { path, answer, effect, waits } of STREAMS)
-        routes.add("POST", PREFIX + path, { handle: answer.bind(undefined, terms), effect, waits, isStream: true });
+      for (const { path, handle, effect, waits } of STREAMS)
+        routes.add("POST", PREFIX + path, { handle: handle.bind(undefined, options), effect, waits, isStream: true });
       for (const method of METHODS) {
         const { effect, waits } = method;
-        const handle = answerCall.bind(undefined, { method, terms });
+        const handle = handleCall.bind(undefined, { method, options });
         for (const path of method.paths) routes.add("POST", PREFIX + path, { handle, effect, waits });
       }
       routes.add("GET", `${PREFIX}version`, { handle: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
@@ -51,16 +51,16 @@ function open(json: object): Handler<ServerContext> {
   };
 }
 
-interface Answering {
+interface BoundMethod {
   readonly method: Method;
-  readonly terms: ApiTerms;
+  readonly options: ApiOptions;
 }
 
 const GRPC_HEADERS = statusHeaders(CODE.ok, "");
 const JSON_HEADERS = { "Content-Type": "application/json" };
 
-async function answerCall(
-  { method, terms }: Answering,
+async function handleCall(
+  { method, options }: BoundMethod,
   context: ServerContext,
   incoming: RequestContext,
 ): Promise<ApiResponse> {
@@ -69,9 +69,9 @@ async function answerCall(
   const isLight = request instanceof LightRequest;
   const bytes = isLight ? request.bodyBytes : await readBytes(request, BODY_BYTES_MAX);
   const given = readMessage(request, method.request, bytes);
-  const call = new Call(context, incoming, terms);
+  const call = new Call(context, incoming, options);
   call.checkLeader();
-  const body = writeMessage(request, method.response, await method.answer(call, given));
+  const body = writeMessage(request, method.response, await method.handle(call, given));
   const response = new LightResponse(body, isGrpc(request) ? GRPC_HEADERS : JSON_HEADERS, requestId);
   return isLight ? response : response.toResponse();
 }

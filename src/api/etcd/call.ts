@@ -22,7 +22,7 @@ import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { GivenOf } from "./message.ts";
 import type { Header } from "./messages.ts";
 
-export interface ApiTerms {
+export interface ApiOptions {
   /** The port of this API, on every server. */
   readonly port: number;
   readonly isSecure: boolean;
@@ -38,15 +38,15 @@ export class Call {
   readonly caller: Caller;
   readonly request: ApiRequest;
   readonly requestId: string;
-  readonly #terms: ApiTerms;
+  readonly #options: ApiOptions;
   #hasDemanded = false;
   #demanded: Set<string> | undefined;
   #isCleaningUp = false;
 
-  constructor(context: ServerContext, incoming: RequestContext, terms: ApiTerms) {
+  constructor(context: ServerContext, incoming: RequestContext, options: ApiOptions) {
     const { request, requestId, caller } = incoming;
     this.incoming = incoming;
-    this.#terms = terms;
+    this.#options = options;
     this.context = context;
     this.request = request;
     this.requestId = requestId;
@@ -62,7 +62,7 @@ export class Call {
 
   /** The client URLs of the server with this HTTP address. Empty: `etcd.port` is not set. */
   urlsOf(httpAddress: string): readonly string[] {
-    const { port, isSecure } = this.#terms;
+    const { port, isSecure } = this.#options;
     const host = httpAddress.replace(/^https?:\/\//, "").replace(/:\d+$/, "");
     return port === 0 ? [] : [`${isSecure ? "https" : "http"}://${host}:${port}`];
   }

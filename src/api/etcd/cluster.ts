@@ -10,7 +10,7 @@ import { compactedAt } from "./compaction.ts";
 /** The etcd version that is reported. Clients enable features by it. */
 export const VERSION = "3.6.0";
 
-/** The servers. Clients connect to the addresses that they find here. */
+/** Clients take their endpoints from this list. */
 export async function listMembers(
   call: Call,
   { linearizable }: ValueOf<typeof M.MemberListRequest>,
@@ -58,8 +58,8 @@ export async function alarms(call: Call): Promise<GivenOf<typeof M.AlarmResponse
   return { header: call.header(), alarms: replica.isDiskFull() ? [own] : [] };
 }
 
-/** For calls that have nothing to do here. */
-export async function nothing(call: Call): Promise<GivenOf<typeof M.OnlyHeader>> {
+/** For calls that are not needed here, such as Defragment. */
+export async function noOperation(call: Call): Promise<GivenOf<typeof M.OnlyHeader>> {
   call.caller.open();
   return { header: call.header() };
 }

@@ -6,7 +6,7 @@ import { CODE, EtcdError } from "./errors.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 
-/** etcd's own bounds, in seconds: shorter TTLs are raised. */
+/** etcd's bounds, in seconds. A shorter TTL is raised. */
 const TTL = { min: 2, max: 9_000_000_000 };
 
 const ANY = { exact: "" };

@@ -2,7 +2,7 @@ import type { Effect } from "../../app/index.ts";
 import type { Call } from "./call.ts";
 import type { GivenOf, Message, ValueOf } from "./message.ts";
 
-/** A call with one request and one answer. */
+/** A unary call. */
 export interface Method {
   /** Its name in gRPC, such as `KV/Range`. */
   readonly name: string;
@@ -10,7 +10,7 @@ export interface Method {
   readonly paths: readonly string[];
   readonly request: Message<unknown, unknown>;
   readonly response: Message<unknown, unknown>;
-  readonly answer: (call: Call, request: unknown) => Promise<unknown>;
+  readonly handle: (call: Call, request: unknown) => Promise<unknown>;
   /** Every call is a POST, so each must state it. */
   readonly effect: Effect;
   /** It blocks until a lock is free. */
@@ -23,12 +23,12 @@ export function method<Q, QG, R, RG>(
   {
     request,
     response,
-    answer,
-    ...terms
+    handle,
+    ...options
   }: Pick<Method, "effect" | "waits"> & {
     readonly request: Message<Q, QG>;
     readonly response: Message<R, RG>;
-    readonly answer: (call: Call, request: ValueOf<Message<Q, QG>>) => Promise<GivenOf<Message<R, RG>>>;
+    readonly handle: (call: Call, request: ValueOf<Message<Q, QG>>) => Promise<GivenOf<Message<R, RG>>>;
   },
 ): Method {
   return {
@@ -36,8 +36,8 @@ export function method<Q, QG, R, RG>(
     paths,
     request,
     response,
-    ...terms,
+    ...options,
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the request is decoded by the declaration beside it
-    answer: (call, given) => answer(call, given as ValueOf<Message<Q, QG>>),
+    handle: (call, given) => handle(call, given as ValueOf<Message<Q, QG>>),
   };
 }

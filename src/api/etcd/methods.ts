@@ -1,5 +1,5 @@
 import { authenticate, authStatus } from "./authentication.ts";
-import { alarms, hashOfKeys, listMembers, nothing, status } from "./cluster.ts";
+import { alarms, hashOfKeys, listMembers, noOperation, status } from "./cluster.ts";
 import { checkHealth } from "./health.ts";
 import { compact } from "./compaction.ts";
 import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.ts";
@@ -12,14 +12,14 @@ import { method, type Method } from "./method.ts";
 import { txn } from "./txn.ts";
 
 /** Calls that are not implemented. `how` names the replacement. */
-function refused(how: string, calls: Readonly<Record<string, string>>): readonly Method[] {
+function unimplemented(how: string, calls: Readonly<Record<string, string>>): readonly Method[] {
   return Object.entries(calls).map(([name, path]) =>
     method(name, [path], {
       request: M.Empty,
       response: M.OnlyHeader,
       // It changes nothing.
       effect: "read",
-      answer: async (call) => {
+      handle: async (call) => {
         call.caller.open();
         throw new EtcdError(CODE.unimplemented, how);
       },
@@ -32,141 +32,141 @@ export const METHODS: readonly Method[] = [
   method("KV/Range", ["kv/range"], {
     request: M.RangeRequest,
     response: M.RangeResponse,
-    answer: range,
+    handle: range,
     effect: "read",
   }),
-  method("KV/Put", ["kv/put"], { request: M.PutRequest, response: M.PutResponse, answer: put, effect: "write" }),
+  method("KV/Put", ["kv/put"], { request: M.PutRequest, response: M.PutResponse, handle: put, effect: "write" }),
   method("KV/DeleteRange", ["kv/deleterange"], {
     request: M.DeleteRangeRequest,
     response: M.DeleteRangeResponse,
-    answer: deleteRange,
+    handle: deleteRange,
     effect: "write",
   }),
-  method("KV/Txn", ["kv/txn"], { request: M.TxnRequest, response: M.TxnResponse, answer: txn, effect: "write" }),
+  method("KV/Txn", ["kv/txn"], { request: M.TxnRequest, response: M.TxnResponse, handle: txn, effect: "write" }),
   method("KV/Compact", ["kv/compaction"], {
     request: M.CompactionRequest,
     response: M.OnlyHeader,
-    answer: compact,
+    handle: compact,
     effect: "write",
   }),
   method("Lease/LeaseGrant", ["lease/grant"], {
     request: M.LeaseGrantRequest,
     response: M.LeaseGrantResponse,
-    answer: grant,
+    handle: grant,
     effect: "write",
   }),
   method("Lease/LeaseRevoke", ["lease/revoke", "kv/lease/revoke"], {
     request: M.LeaseId,
     response: M.OnlyHeader,
-    answer: revoke,
+    handle: revoke,
     effect: "write",
   }),
   method("Lease/LeaseTimeToLive", ["lease/timetolive", "kv/lease/timetolive"], {
     request: M.LeaseTimeToLiveRequest,
     response: M.LeaseTimeToLiveResponse,
-    answer: timeToLive,
+    handle: timeToLive,
     effect: "read",
   }),
   method("Lease/LeaseLeases", ["lease/leases", "kv/lease/leases"], {
     request: M.Empty,
     response: M.LeaseLeasesResponse,
-    answer: listLeases,
+    handle: listLeases,
     effect: "read",
   }),
   method("Lock/Lock", ["lock/lock"], {
     request: M.LockRequest,
     response: M.LockResponse,
-    answer: lock,
+    handle: lock,
     effect: "write",
     waits: true,
   }),
   method("Lock/Unlock", ["lock/unlock"], {
     request: M.UnlockRequest,
     response: M.OnlyHeader,
-    answer: unlock,
+    handle: unlock,
     effect: "write",
   }),
   method("Election/Campaign", ["election/campaign"], {
     request: M.CampaignRequest,
     response: M.CampaignResponse,
-    answer: campaign,
+    handle: campaign,
     effect: "write",
     waits: true,
   }),
   method("Election/Proclaim", ["election/proclaim"], {
     request: M.ProclaimRequest,
     response: M.OnlyHeader,
-    answer: proclaim,
+    handle: proclaim,
     effect: "write",
   }),
   method("Election/Leader", ["election/leader"], {
     request: M.LeaderRequest,
     response: M.LeaderResponse,
-    answer: leaderOf,
+    handle: leaderOf,
     effect: "read",
   }),
   method("Election/Resign", ["election/resign"], {
     request: M.ResignRequest,
     response: M.OnlyHeader,
-    answer: resign,
+    handle: resign,
     effect: "write",
   }),
   method("Cluster/MemberList", ["cluster/member/list"], {
     request: M.MemberListRequest,
     response: M.MemberListResponse,
-    answer: listMembers,
+    handle: listMembers,
     effect: "read",
   }),
   method("Maintenance/Status", ["maintenance/status"], {
     request: M.Empty,
     response: M.StatusResponse,
-    answer: status,
+    handle: status,
     effect: "read",
   }),
   method("Maintenance/Alarm", ["maintenance/alarm"], {
     request: M.Empty,
     response: M.AlarmResponse,
-    answer: alarms,
+    handle: alarms,
     effect: "read",
   }),
   method("Maintenance/Defragment", ["maintenance/defragment"], {
     request: M.Empty,
     response: M.OnlyHeader,
-    answer: nothing,
+    handle: noOperation,
     effect: "read",
   }),
   // Its messages are subsets of HashKV's, which 0.3.0 serves at this path.
   method("Maintenance/Hash", ["maintenance/hash"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
-    answer: hashOfKeys,
+    handle: hashOfKeys,
     effect: "read",
   }),
   method("Maintenance/HashKV", ["maintenance/hashkv"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
-    answer: hashOfKeys,
+    handle: hashOfKeys,
     effect: "read",
   }),
   method("Health/Check", ["health/check"], {
     request: M.HealthCheckRequest,
     response: M.HealthCheckResponse,
-    answer: checkHealth,
+    handle: checkHealth,
     effect: "read",
   }),
   method("Auth/Authenticate", ["auth/authenticate"], {
     request: M.AuthenticateRequest,
     response: M.AuthenticateResponse,
-    answer: authenticate,
+    handle: authenticate,
     effect: "read",
   }),
   method("Auth/AuthStatus", ["auth/status"], {
     request: M.Empty,
     response: M.AuthStatusResponse,
-    answer: authStatus,
+    handle: authStatus,
     effect: "read",
   }),
-  ...refused("Konsul has ACL tokens instead of users and roles, and a token is the password: use konsul acl", {
+  ...unimplemented("Konsul has ACL tokens instead of users and roles, and a token is the password: use konsul acl", {
     "Auth/AuthEnable": "auth/enable",
     "Auth/AuthDisable": "auth/disable",
     "Auth/UserAdd": "auth/user/add",
@@ -183,7 +183,7 @@ export const METHODS: readonly Method[] = [
     "Auth/RoleGrantPermission": "auth/role/grant",
     "Auth/RoleRevokePermission": "auth/role/revoke",
   }),
-  ...refused("Konsul's servers join and leave by themselves: use konsul cluster", {
+  ...unimplemented("Konsul manages its membership itself: use konsul cluster", {
     "Cluster/MemberAdd": "cluster/member/add",
     "Cluster/MemberRemove": "cluster/member/remove",
     "Cluster/MemberUpdate": "cluster/member/update",
@@ -191,7 +191,7 @@ export const METHODS: readonly Method[] = [
     "Maintenance/MoveLeader": "maintenance/transfer-leadership",
     "Maintenance/Downgrade": "maintenance/downgrade",
   }),
-  ...refused("Konsul has backups of its own: use konsul snapshot save", {
+  ...unimplemented("Konsul has backups of its own: use konsul snapshot save", {
     "Maintenance/Snapshot": "maintenance/snapshot",
   }),
 ];

@@ -7,7 +7,7 @@ import {
 } from "../../app/index.ts";
 import { readBytes } from "../http/index.ts";
 import { decodeRequest, isGrpc, MESSAGE_BYTES_MAX, statusHeaders, takeMessages } from "./body.ts";
-import { Call, type ApiTerms } from "./call.ts";
+import { Call, type ApiOptions } from "./call.ts";
 import { observe } from "./elections.ts";
 import { CODE } from "./errors.ts";
 import { fromJson } from "./json.ts";
@@ -38,7 +38,11 @@ export interface StreamMethod {
   readonly effect: Effect;
   /** It waits for changes. */
   readonly waits?: true;
-  readonly answer: (terms: ApiTerms, context: ServerContext, incoming: RequestContext) => Response | Promise<Response>;
+  readonly handle: (
+    options: ApiOptions,
+    context: ServerContext,
+    incoming: RequestContext,
+  ) => Response | Promise<Response>;
 }
 
 function stream<Q, QG, R, RG>(
@@ -58,9 +62,9 @@ function stream<Q, QG, R, RG>(
     readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
   },
 ): StreamMethod {
-  const answer: StreamMethod["answer"] = (terms, context, incoming) => {
+  const handle: StreamMethod["handle"] = (options, context, incoming) => {
     refuseIfUntrusted(context.replica);
-    const call = new Call(context, incoming, terms);
+    const call = new Call(context, incoming, options);
     // Each request is authorised on its own.
     call.caller.open();
     call.checkLeader();
@@ -95,7 +99,7 @@ function stream<Q, QG, R, RG>(
       return new Response(out.body).bytes().then((body) => new Response(body, init));
     return new Response(out.body, init);
   };
-  return { name, path, request, answer, ...traits };
+  return { name, path, request, handle, ...traits };
 }
 
 /** @throws Failure */

@@ -12,21 +12,21 @@ const turn = async () => Bun.sleep(0);
 /** A stream of watches, whose client reads when the test lets it. */
 function world() {
   const fsm = createKonsulFsm();
-  const answers = [];
-  const state = { hasRoom: true, rights: Promise.resolve() };
+  const responses = [];
+  const state = { hasRoom: true, permissions: Promise.resolve() };
   const call = {
     context: {
       clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
       replica: { fsm, watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined } },
     },
     caller: { denial: () => undefined, gate: OutputGate.OPEN },
-    demand: async () => state.rights,
+    demand: async () => state.permissions,
     readable: async () => undefined,
     header: (revision = fsm.keysChangedAt) => ({ revision }),
   };
   const session = new WatchStream(call, {
-    send: (answer) => answers.push(answer),
-    sendParts: (parts) => answers.push(decode(WatchResponse, Buffer.concat(parts))),
+    send: (response) => responses.push(response),
+    sendParts: (parts) => responses.push(decode(WatchResponse, Buffer.concat(parts))),
     fail: (failure) => expect.unreachable(String(failure)),
     hasRoom: () => state.hasRoom,
     untilRoom: async () => {
@@ -36,28 +36,28 @@ function world() {
   const take = async (request) => session.take(decode(WatchRequest, encode(WatchRequest, request)));
   const write = (command) =>
     fsm.apply({ index: fsm.appliedIndex + 1, kind: "command", time: 0, data: encodeCommand(command) });
-  return { fsm, answers, state, session, take, write };
+  return { fsm, responses, state, session, take, write };
 }
 
-test("a watch does not begin if its client goes away while its rights are looked up", async () => {
-  const { fsm, answers, state, session, take } = world();
-  const rights = Promise.withResolvers<void>();
-  state.rights = rights.promise;
+test("a watch does not begin if its client goes away while its permissions are looked up", async () => {
+  const { fsm, responses, state, session, take } = world();
+  const permissions = Promise.withResolvers<void>();
+  state.permissions = permissions.promise;
   const taken = take({ create_request: { key: utf8("a"), prev_kv: true } });
   session.stop();
-  rights.resolve();
+  permissions.resolve();
   await taken;
   // Each write would read the row that it replaces, for nobody.
-  expect([answers, fsm.changes.wantsBefore]).toEqual([[], false]);
+  expect([responses, fsm.changes.wantsBefore]).toEqual([[], false]);
 });
 
 test("no progress is reported while a watch starts in the future", async () => {
-  const { answers, session, take, write } = world();
+  const { responses, session, take, write } = world();
   const put = () => write({ kind: "kv-set", key: utf8("other"), value: utf8("v"), flags: 0n });
   const notify = async () => {
     await take({ progress_request: {} });
     for (let tick = 0; tick < 5; tick += 1) session.tick();
-    return answers.splice(0).flatMap(({ created, header }) => (created ? [] : [header.revision]));
+    return responses.splice(0).flatMap(({ created, header }) => (created ? [] : [header.revision]));
   };
   put();
   await take({ create_request: { key: utf8("a"), start_revision: 2, progress_notify: true } });
@@ -68,9 +68,9 @@ test("no progress is reported while a watch starts in the future", async () => {
 
 describe("whatever a client reads when,", () => {
   test("a watch sends no page before there is room for it", async () => {
-    const { answers, state, take, write } = world();
+    const { responses, state, take, write } = world();
     for (let at = 0; at < 3 * PAGE; at += 1) write({ kind: "kv-set", key: utf8("k"), value: utf8("v"), flags: 0n });
-    const sent = () => answers.reduce((sum, { events = [] }) => sum + events.length, 0);
+    const sent = () => responses.reduce((sum, { events = [] }) => sum + events.length, 0);
     state.hasRoom = false;
     await take({ create_request: { key: utf8("k"), start_revision: 1 } });
     for (let turns = 0; turns < 100; turns += 1) await turn();
@@ -83,7 +83,7 @@ describe("whatever a client reads when,", () => {
 
   test.each([1, 2, 3, 4])("each watch gets every event once, and in order (seed %p)", async (seed) => {
     const prng = createPrng(seed);
-    const { fsm, answers, state, session, take, write } = world();
+    const { fsm, responses, state, session, take, write } = world();
     const happened = [];
     fsm.changes.onChange(({ index, key }) => happened.push(`${index} ${fromUtf8(key)}`));
     const from = [];
@@ -108,14 +108,14 @@ describe("whatever a client reads when,", () => {
     for (let more = 0; more < 3; more += 1) put();
     await take({ progress_request: {} });
     const last = fsm.keysChangedAt;
-    const isDone = () => answers.some(({ watch_id, header }) => watch_id === -1 && header.revision === last);
+    const isDone = () => responses.some(({ watch_id, header }) => watch_id === -1 && header.revision === last);
     while (!isDone()) await turn();
     session.stop();
     const got = from.map(() => []);
     // A progress notice tells each watch that there is that everything before it was sent.
     const promised = from.map(() => 0);
     const overtaken = [];
-    for (const { watch_id, header, created, events = [] } of answers) {
+    for (const { watch_id, header, created, events = [] } of responses) {
       if (created === true) promised[watch_id] = 0;
       else if (watch_id === -1) promised.fill(header.revision);
       for (const event of events) {

@@ -2,7 +2,7 @@ import { ApiError } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
 import type { OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
-import { watchableFrom } from "./compaction.ts";
+import { compactedAt, watchableFrom } from "./compaction.ts";
 import { COMPACTED } from "./errors.ts";
 import { liveEventsOf } from "./live-events.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
@@ -257,7 +257,11 @@ export class WatchStream {
   }
 
   #sendPage(watcher: Watcher, page: EventPage, until: LogIndex): void {
-    const events = page.events.filter((event) => watcher.wants(event));
+    const compacted = compactedAt(this.#call.context.replica.fsm);
+    // The values that the compacted revision replaced are compacted too.
+    const events = page.events
+      .filter((event) => watcher.wants(event))
+      .map((event) => (event.index <= compacted ? { ...event, before: undefined } : event));
     // The watch may not be as far as the server.
     const past = this.#beginTurn(events.at(-1)?.index);
     if (past === undefined) return;

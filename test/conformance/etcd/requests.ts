@@ -268,6 +268,8 @@ export const CASES: Readonly<Record<string, readonly Request[]>> = {
     watch("a", 0, { start_revision: "@1" }),
     watch("b", 0, { range_end: "a" }),
     watch("b", 1, { start_revision: "@2" }),
+    compact("@3"),
+    watch("b", 1, { start_revision: "@3", prev_kv: true }),
   ],
   "users, while there is no access control": [["auth/authenticate", { name: "a", password: "b" }]],
   "other spellings of fields": [

@@ -16,14 +16,17 @@ const REST_MS = 60_000;
 const IN = "/api/v1/namespaces/default";
 
 const configMap = (name: string) => ({ metadata: { name }, data: { text: "x".repeat(1000) } });
-const inParallel = async (count: number, work: (at: number) => Promise<unknown>) => Promise.all(Array.from({ length: count }, async (_, at) => work(at)));
+const inParallel = async (count: number, work: (at: number) => Promise<unknown>) =>
+  Promise.all(Array.from({ length: count }, async (_, at) => work(at)));
 
 async function runWorkload({ call, send, watch }: ControlPlane): Promise<void> {
   const added = await watch(`${IN}/configmaps`);
   await inParallel(16, async (client) => {
     for (let at = 0; at < 250; at += 1) await call("POST", `${IN}/configmaps`, configMap(`object-${client}-${at}`));
   });
-  await until("the watch has all objects", () => [...added].filter((name) => name.startsWith("object-")).length, { equals: 4000 });
+  await until("the watch has all objects", () => [...added].filter((name) => name.startsWith("object-")).length, {
+    equals: 4000,
+  });
 
   const data = { key: Buffer.alloc(1024 * 1024, 7).toBase64() };
   await call("POST", `${IN}/secrets`, { metadata: { name: "large" }, data });
@@ -32,7 +35,10 @@ async function runWorkload({ call, send, watch }: ControlPlane): Promise<void> {
   // Events have leases, and no watch cache: each list reaches the store.
   const [events, annotations] = ["/api/v1/namespaces/kube-public/events", { padding: "x".repeat(100_000) }];
   for (let at = 0; at < 120; at += 1)
-    await call("POST", events, { metadata: { name: `event-${at}`, annotations }, involvedObject: { namespace: "kube-public" } });
+    await call("POST", events, {
+      metadata: { name: `event-${at}`, annotations },
+      involvedObject: { namespace: "kube-public" },
+    });
   const { resourceVersion } = (await call("GET", `${events}?limit=1`)).metadata;
   await inParallel(8, async (client) => {
     if (client < 6) for (let at = 0; at < 2; at += 1) expect((await call("GET", events)).items).toHaveLength(120);
@@ -43,10 +49,16 @@ async function runWorkload({ call, send, watch }: ControlPlane): Promise<void> {
   const template = { metadata: { labels }, spec: { containers: [{ name: "web", image: "web" }] } };
   const spec = { replicas: 30, selector: { matchLabels: labels }, template };
   await call("POST", "/apis/apps/v1/namespaces/default/deployments", { metadata: { name: "web" }, spec });
-  await until("the controllers have created the pods", async () => (await call("GET", `${IN}/pods`)).items.length, { equals: 30, everyMs: 1000 });
+  await until("the controllers have created the pods", async () => (await call("GET", `${IN}/pods`)).items.length, {
+    equals: 30,
+    everyMs: 1000,
+  });
 
   const old = `${events}?limit=1&resourceVersion=${resourceVersion}&resourceVersionMatch=Exact`;
-  await until("the old revision is compacted", async () => (await send("GET", old)).status, { equals: 410, everyMs: 1000 });
+  await until("the old revision is compacted", async () => (await send("GET", old)).status, {
+    equals: 410,
+    everyMs: 1000,
+  });
 }
 
 async function measure(name: string, store: Store): Promise<ControlPlane> {
@@ -56,7 +68,9 @@ async function measure(name: string, store: Store): Promise<ControlPlane> {
   await runWorkload(plane);
   const worked = cpu();
   await Bun.sleep(REST_MS);
-  console.log(`${name}, CPU time of three servers: ${(worked - before).toFixed(1)} s for the work, ${(cpu() - worked).toFixed(2)} s in a minute at rest`);
+  console.log(
+    `${name}, CPU time of three servers: ${(worked - before).toFixed(1)} s for the work, ${(cpu() - worked).toFixed(2)} s in a minute at rest`,
+  );
   return plane;
 }
 
@@ -70,7 +84,6 @@ async function writeDuring({ send }: ControlPlane, prefix: string, disrupt: () =
       const text = await response.text();
       if (response.ok) written.push(name);
       else failures.push(text);
-      await Bun.sleep(10);
     }
   });
   await until("writes succeed", () => written.length > 20);
@@ -83,20 +96,28 @@ async function writeDuring({ send }: ControlPlane, prefix: string, disrupt: () =
   return { written, failures };
 }
 
-test.if(requires(...NEEDS))("Kubernetes works on Konsul, through a rolling restart and the loss of the leader", async () => {
-  const store = await startKonsul();
-  const plane = await measure("Konsul", store);
-  const added = await plane.watch(`${IN}/configmaps`);
-  const rolling = await writeDuring(plane, "rolling-restart", async () => {
-    const leader = await store.leaderAt();
-    for (const at of [leader + 1, leader + 2, leader]) await restart(store, at % 3);
-  });
-  expect(rolling.failures).toEqual([]);
-  const killed = await writeDuring(plane, "leader-killed", async () => store.kill(await store.leaderAt()));
-  const missed = () => [...rolling.written, ...killed.written].filter((name) => !added.has(name)).length;
-  await until("one watch has seen every acknowledged write", missed, { equals: 0 });
-}, TIMEOUT_MS);
+test.if(requires(...NEEDS))(
+  "Kubernetes works on Konsul, through a rolling restart and the loss of the leader",
+  async () => {
+    const store = await startKonsul();
+    const plane = await measure("Konsul", store);
+    const added = await plane.watch(`${IN}/configmaps`);
+    const rolling = await writeDuring(plane, "rolling-restart", async () => {
+      const leader = await store.leaderAt();
+      for (const at of [leader + 1, leader + 2, leader]) await restart(store, at % 3);
+    });
+    expect(rolling.failures).toEqual([]);
+    const killed = await writeDuring(plane, "leader-killed", async () => store.kill(await store.leaderAt()));
+    const missed = () => [...rolling.written, ...killed.written].filter((name) => !added.has(name)).length;
+    await until("one watch has seen every acknowledged write", missed, { equals: 0 });
+  },
+  TIMEOUT_MS,
+);
 
-test.if(requires(...NEEDS, ["ETCD", ETCD !== undefined]))("the same workload runs on etcd", async () => {
-  await measure("etcd", await startEtcd(ETCD));
-}, TIMEOUT_MS);
+test.if(requires(...NEEDS, ["ETCD", ETCD !== undefined]))(
+  "the same workload runs on etcd",
+  async () => {
+    await measure("etcd", await startEtcd(ETCD));
+  },
+  TIMEOUT_MS,
+);

@@ -1,4 +1,5 @@
 // A kube-apiserver and a controller manager from the PATH, and a client for them.
+import { generateKeyPairSync } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tracked } from "../../e2e/agent-process.ts";
@@ -17,12 +18,21 @@ export async function startControlPlane(store: Store) {
   const start = (program: string, flags: string) => {
     const log = join(folder, `${program}.log`);
     const forget = reportLog(program, () => readFileSync(log, "utf8"));
-    const child = Bun.spawn([program, ...flags.trim().split(/\s+/)], { cwd: folder, stdio: ["ignore", "ignore", Bun.file(log)] });
+    const child = Bun.spawn([program, ...flags.trim().split(/\s+/)], {
+      cwd: folder,
+      stdio: ["ignore", "ignore", Bun.file(log)],
+    });
     void child.exited.then(() => child.signalCode === "SIGKILL" && forget());
     tracked(child);
   };
-  const options = { tls: { ca: authorityOf(store) }, headers: { authorization: `Bearer ${TOKEN}`, "content-type": "application/json" } };
-  const send = async (method: string, path: string, body?: object) => fetch(url + path, { ...options, method, body: JSON.stringify(body) });
+  const options = {
+    tls: { ca: authorityOf(store) },
+    headers: { authorization: `Bearer ${TOKEN}`, "content-type": "application/json" },
+  };
+  const send = async (method: string, path: string, body?: object) =>
+    fetch(url + path, { ...options, method, body: JSON.stringify(body) });
+  const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  writeFileSync(join(folder, "accounts.pem"), privateKey.export({ type: "pkcs1", format: "pem" }));
   writeFileSync(join(folder, "tokens.csv"), `${TOKEN},admin,admin,system:masters\n`);
   start(
     "kube-apiserver",
@@ -30,7 +40,7 @@ export async function startControlPlane(store: Store) {
      --etcd-compaction-interval=10s --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=${port}
      --endpoint-reconciler-type=none --tls-cert-file=server.pem --tls-private-key-file=server-key.pem
      --token-auth-file=tokens.csv --service-cluster-ip-range=10.0.0.0/24 --service-account-issuer=${url}
-     --service-account-key-file=server-key.pem --service-account-signing-key-file=server-key.pem`,
+     --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem`,
   );
   await until("kube-apiserver is ready", async () => (await send("GET", "/readyz").catch(() => undefined))?.ok);
   const config = {
@@ -57,7 +67,8 @@ export async function startControlPlane(store: Store) {
       for await (const text of body.pipeThrough(new TextDecoderStream())) {
         const lines = (rest + text).split("\n");
         rest = lines.pop();
-        for (const { type, object } of lines.map((line) => JSON.parse(line))) if (type === "ADDED") added.add(object.metadata.name);
+        for (const { type, object } of lines.map((line) => JSON.parse(line)))
+          if (type === "ADDED") added.add(object.metadata.name);
       }
     };
     read().catch(() => undefined);

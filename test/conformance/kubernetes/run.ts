@@ -23,7 +23,6 @@ const PACKAGE = "k8s.io/apiserver/pkg/storage/etcd3";
 const KNOWN = new Map([
   ["TestCompactConflict", "counts revisions, which have gaps"],
   ["TestTooLargeResourceVersionErrorForWatchList", "counts revisions, which have gaps"],
-  ["TestWatch/WatchFromZero", "expects that an old value is forgotten, which the history still has"],
 ]);
 
 function go(...words: readonly string[]): string {

@@ -32,7 +32,12 @@ async function prepare() {
 }
 
 async function send(method: string, url: string, body?: object, headers = {}) {
-  const response = await fetch(url, { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(10_000) });
+  const response = await fetch(url, {
+    method,
+    headers,
+    body: JSON.stringify(body),
+    signal: AbortSignal.timeout(10_000),
+  });
   if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
   return response.json();
 }
@@ -46,9 +51,22 @@ export async function startKonsul(): Promise<Store> {
       data_dir: `n${at}`,
       "dns.port": 0,
       "limits.disk_reserve_bytes": 0,
-      raft: { node_id: `node-${at}`, bind_addr: `127.0.0.1:${peer[at]}`, bootstrap_expect: 3, join_tokens: ["secret"], join_addresses: peer.map((port) => `127.0.0.1:${port}`) },
+      raft: {
+        node_id: `node-${at}`,
+        bind_addr: `127.0.0.1:${peer[at]}`,
+        bootstrap_expect: 3,
+        join_tokens: ["secret"],
+        join_addresses: peer.map((port) => `127.0.0.1:${port}`),
+      },
       acl: { enabled: true, initial_management_token_file: "management.token" },
-      tls: { enabled: true, client_auth: "require", ca_file: "konsul-ca.pem", cert_file: "server.pem", key_file: "server-key.pem", plain_port: plain[at] },
+      tls: {
+        enabled: true,
+        client_auth: "require",
+        ca_file: "konsul-ca.pem",
+        cert_file: "server.pem",
+        key_file: "server-key.pem",
+        plain_port: plain[at],
+      },
       etcd: { port: client[at], certificate_tokens: [`${CLIENT}=kubernetes.token`] },
     };
     writeFileSync(join(folder, `n${at}.json`), JSON.stringify(settings), { mode: 0o600 });
@@ -56,7 +74,9 @@ export async function startKonsul(): Promise<Store> {
   });
   const leaderAt = async (): Promise<number | undefined> => {
     const all = await Promise.all(urls.map(async (url) => send("GET", `${url}/cluster/status`, undefined, ROOT)));
-    const isStable = all.every(({ failure_tolerance, leader }) => failure_tolerance === 1 && leader?.id === all[0].leader?.id);
+    const isStable = all.every(
+      ({ failure_tolerance, leader }) => failure_tolerance === 1 && leader?.id === all[0].leader?.id,
+    );
     return isStable ? Number(all[0].leader.id.slice("node-".length)) : undefined;
   };
   const running = await runNodes({ folder, commands, urls, readyPath: "/health/ready", leaderAt, term: async () => 0 });
