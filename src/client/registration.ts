@@ -97,7 +97,7 @@ async function keepRegistered(context: Context, instance: Instance, signal: Abor
   }
   const path = withQuery(`/deregister/${encodeURIComponent(instance.name)}`, { id: instance.id });
   await transport.json({ method: "DELETE", path, retry: "with-key" }).catch((error: unknown) => {
-    if (!hasCode(error, "not_found")) onError(toError(error));
+    if (!hasCode(error, "not_found") && !hasCode(error, "closed")) onError(toError(error));
   });
 }
 

@@ -31,6 +31,13 @@ function collect<Item>(items: AsyncIterable<Item>) {
   return { seen, ended };
 }
 
+/** For a client whose timeout is so short that its first contact can fail on a busy machine. */
+async function connected(konsul: Konsul): Promise<Konsul> {
+  const read = async () => konsul.kv.watch({ key: "none" }).next();
+  await until("the client has reached the agent", async () => read().catch(() => undefined));
+  return konsul;
+}
+
 const errorOf = async (call: Promise<unknown>): Promise<any> => call.then(() => "no error").catch((error) => error);
 const aborted = async (signal: AbortSignal) => until("the signal aborts", () => signal.aborted);
 const valuesOf = (entries?: Map<string, { value: string }>) =>
@@ -141,7 +148,7 @@ test("a long list, a watch of it and a revert span their pages, and each shows o
       return fetch(url, init);
     },
   });
-  const { seen } = collect(watcher.kv.watch({ prefix: "many/" }));
+  const { seen } = collect((await connected(watcher)).kv.watch({ prefix: "many/" }));
   const ends = () => seen.map((entries) => [0, 1199].map((at) => entries.get(keyOf(at))?.value).join(""));
   await until("the watch is idle", () => idle >= 2 && ends().at(-1) === "44");
   await setEnds("5");
@@ -277,6 +284,27 @@ test("a holder learns of every way to lose its lock, and its call fails even if 
   }
 });
 
+test("a holder that is cut off has given up before the next one begins, even if its session is ended early", async () => {
+  let isCut = false;
+  const cutOff = connect({
+    fetch: async (url, init) => {
+      const response = await fetch(url, init);
+      if (isCut) throw new Error("cut");
+      return response;
+    },
+  });
+  const other = connect();
+  let hadGivenUp = false;
+  await errorOf(
+    cutOff.withLock("early", { ttl: "2s" }, async ({ signal }) => {
+      isCut = true;
+      await agent.call(`DELETE /sessions/${(await other.kv.get("early"))?.session}`);
+      hadGivenUp = await other.withLock("early", {}, () => signal.aborted);
+    }),
+  );
+  expect(hadGivenUp).toBe(true);
+});
+
 test("the signal is aborted in the first statement after a freeze, and after a suspend of the host", async () => {
   const konsul = connect();
   const pauses = [() => Bun.sleepSync(950), () => setSystemTime(Date.now() + 950)];
@@ -327,7 +355,7 @@ test("without a quorum, watches and discovery start from the agent's local state
   await leader.call("PUT /register", { name: "db", address: "a", port: 1 });
   await leader.call("PUT /kv/k", "last");
   for (const follower of followers) await follower.stop();
-  const { kv, services } = connect({ addresses: [leader.url], timeout: "500ms" });
+  const { kv, services } = await connected(connect({ addresses: [leader.url], timeout: "500ms" }));
   expect((await kv.watch({ key: "k" }).next()).value?.value).toBe("last");
   expect((await services.discover("db")).pick()?.port).toBe(1);
 });

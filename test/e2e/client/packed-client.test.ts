@@ -130,8 +130,9 @@ describe.each(Object.entries(RUNTIMES))("%s", (name, runtime) => {
     const frozen = await untilLeader(0);
     frozen.child.kill("SIGSTOP");
     await until("another one leads", () => highestToken() > last(frozen, "fencingToken"));
+    const term = last(frozen, "fencingToken");
     frozen.child.kill("SIGCONT");
-    await until("it has stepped down", () => last(frozen, "steppedDown") === last(frozen, "fencingToken"));
+    await until("it has stepped down", () => last(frozen, "steppedDown") >= term);
 
     // The backup has no session, no instance and the first values.
     const beforeRestore = highestToken();
