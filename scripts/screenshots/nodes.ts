@@ -20,11 +20,15 @@ export async function startNodes(count: number, token = ""): Promise<Nodes> {
   const directory = mkdtempSync(join(tmpdir(), "konsul-screenshots-"));
   const peers = freePorts(count).map((port) => `127.0.0.1:${port}`);
   const children: Bun.Subprocess[] = [];
+  // Also if a scene fails before it is complete.
+  process.on("exit", () => {
+    for (const child of children) child.kill("SIGKILL");
+  });
   const start: (flags: readonly string[]) => ReturnType<Nodes["startClient"]> = async (flags) => {
     const child = Bun.spawn(
       [KONSUL, "agent", "--port", "0", "--join-token", "secret", "--datacenter", "eu-central", ...flags],
       {
-        env: { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0", KONSUL_DNS_PORT: "0", KONSUL_AGENTS_TTL: "5s" },
+        env: { KONSUL_LIMITS_DISK_RESERVE_BYTES: "0", KONSUL_DNS_PORT: "0" },
         stdout: "ignore",
         stderr: "pipe",
       },
@@ -45,7 +49,7 @@ export async function startNodes(count: number, token = ""): Promise<Nodes> {
         address,
         ...(token === "" ? [] : ["--acl-enabled", "--acl-initial-management-token", token]),
       ];
-      return (await start([...own, ...joining])).url;
+      return (await start([...own, "--agents-ttl", "5s", ...joining])).url;
     }),
   );
   const [url = ""] = urls;
