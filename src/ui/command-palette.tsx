@@ -134,7 +134,7 @@ export function CommandPalette(): JSX.Element {
         <div class="palette-header">
           <input
             aria-label="Search"
-            placeholder="Service, machine, address, key, value or action"
+            placeholder="Name, address, value or action"
             role="combobox"
             aria-expanded="true"
             aria-controls="hits"
@@ -171,7 +171,7 @@ interface HitsOptions {
 }
 
 function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): JSX.Element {
-  let place = -1;
+  let position = -1;
   return (
     <div id="hits" class="hits" role="listbox" aria-label="Results">
       {groups.length === 0 && searchText !== "" && (
@@ -181,13 +181,13 @@ function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): 
         <div key={title} role="group" aria-label={title}>
           <h2 role="presentation">{title}</h2>
           {hits.map((hit) => {
-            place += 1;
+            position += 1;
             return (
               <div
-                key={place}
-                id={`hit-${place}`}
+                key={position}
+                id={`hit-${position}`}
                 role="option"
-                aria-selected={place === chosen}
+                aria-selected={position === chosen}
                 class="hit with-icon"
                 onClick={() => onOpen(hit)}
               >
@@ -247,12 +247,16 @@ interface AllHits extends Pick<HitsOptions, "groups" | "isComplete"> {
 function useHits(searchText: string): AllHits {
   const words = searchText.toLowerCase().split(/\s+/).filter(Boolean);
   const hasQuery = words.length > 0;
-  const services = useLive({ name: "services ", kind: "services", load: async (left) => readServices([], left) }).data;
+  const services = useLive({
+    name: "services ",
+    kind: "services",
+    load: async (abort) => readServices([], abort),
+  }).data;
   const machines = useLive({ name: "machines", kind: "cluster", load: readMachines }).data;
   const instances = useLive({
     name: `find ${searchText}`,
     kind: "services",
-    load: async (left) => (hasQuery ? findInstances(searchText, left) : undefined),
+    load: async (abort) => (hasQuery ? findInstances(searchText, abort) : undefined),
   }).data;
   // If the key search fails, the other results stay.
   const keys = useFullSearch("", searchText).found;

@@ -29,7 +29,7 @@ interface TabOptions {
   readonly name: string;
   readonly label: string;
   readonly views: readonly string[];
-  /** On a phone it is in the "More…" menu. */
+  /** In a narrow window it is in the "More…" menu. */
   readonly isOverflow?: boolean;
 }
 
@@ -47,7 +47,7 @@ function Tab({ tab, isOverflow = false }: { readonly tab: TabOptions; readonly i
   return (
     <a
       href={to(tab.name)}
-      class={`tab fixed-width ${isOverflow ? "late" : ""}`}
+      class={`tab fixed-width ${isOverflow ? "overflow" : ""}`}
       data-label={`${tab.label} ${unhealthy.count || ""}`}
       {...(isCurrent(tab) ? { "aria-current": "page" } : {})}
     >
@@ -73,7 +73,7 @@ const failing = computed(() => {
 function Tabs(): JSX.Element {
   const tabs = TABS.filter(isShown);
   const overflow = tabs.filter(({ isOverflow }) => isOverflow === true);
-  const hidden = overflow.find(isCurrent);
+
   return (
     <nav class="tabs" aria-label="Pages">
       {tabs.map((tab) => (
@@ -81,7 +81,7 @@ function Tabs(): JSX.Element {
       ))}
       {overflow.length > 0 && (
         <details class="more" key={page.value}>
-          <summary class={`tab ${hidden === undefined ? "" : "open"}`}>{hidden?.label ?? "More…"}</summary>
+          <summary class={`tab ${overflow.some(isCurrent) ? "open" : ""}`}>More…</summary>
           <div>
             {overflow.map((tab) => (
               <Tab key={tab.name} tab={tab} />

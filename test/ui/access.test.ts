@@ -3,7 +3,7 @@ import { startAgent, stopAgents, type TestAgent } from "../api/agent.ts";
 import { requires } from "../requires.ts";
 import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
-describe.if(requires(BROWSER))("access control in the browser", () => {
+describe.if(requires(BROWSER))("ACLs in the browser", () => {
   let node: TestAgent;
   let root = "";
   beforeAll(async () => {
@@ -16,7 +16,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await stopAgents();
   });
 
-  test("the page asks for a token, keeps it in its tab, and leads on to the page that was asked for", async () => {
+  test("the UI asks for a token, keeps it in its tab, and then opens the requested page", async () => {
     await node.call("PUT /kv/a", "1", { "x-konsul-token": root });
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=a`);
@@ -83,7 +83,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await sees(page, "No policy of this token allows it.");
   });
 
-  test("a policy is made and edited, a wrong rule is named, and its tokens follow it", async () => {
+  test("a policy is created and edited, an invalid rule is named, and its tokens follow it", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/access`);
     await page.getByLabel("Token").fill(root);
@@ -107,7 +107,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     expect(body.rules).toEqual([{ resource: "kv", prefix: "night/", capabilities: ["read", "write"] }]);
   });
 
-  test("the right to write ends during an edit: the page says so, and keeps the text", async () => {
+  test("write permission is revoked during an edit: the UI says so, and keeps the text", async () => {
     const admin = { "x-konsul-token": root };
     await node.call("PUT /kv/b", "1", admin);
     const allow = async (...capabilities) => {
@@ -169,7 +169,7 @@ describe.if(requires(BROWSER))("access control in the browser", () => {
     await page.getByRole("button", { name: "View as build" }).waitFor();
   });
 
-  test("a list follows the rights of its token", async () => {
+  test("a list follows the permissions of its token", async () => {
     const admin = { "x-konsul-token": root };
     for (const key of ["grow/a", "more/b"]) await node.call(`PUT /kv/${key}`, "1", admin);
     const allow = async (...prefixes) => {

@@ -24,7 +24,7 @@ const PAGES = [
   ["backups", "Download backup"],
 ] as const;
 
-describe.if(requires(BROWSER))("the page for people who cannot see it, or not well", () => {
+describe.if(requires(BROWSER))("accessibility", () => {
   let node: TestAgent;
   let secret = "";
   beforeAll(async () => {

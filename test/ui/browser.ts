@@ -1,7 +1,7 @@
 // The page in a real browser, on real nodes.
 import { chromium, type Browser, type Page } from "playwright-core";
 
-/** The first one draws no window around each tab, and so takes a third of the processor time. */
+/** The first one draws no window around each tab, and so takes a third of the CPU time. */
 const BROWSERS = ["chromium-headless-shell", "chromium", "google-chrome"];
 export const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) => Bun.which(name)).find(Boolean) ?? "";
 
@@ -15,7 +15,7 @@ export interface Look {
   readonly width?: number;
   readonly height?: number;
   readonly isDark?: boolean;
-  /** Time zone of the reader's clock, such as `Asia/Kolkata`. */
+  /** Time zone of the browser's clock, such as `Asia/Kolkata`. */
   readonly zone?: string;
 }
 

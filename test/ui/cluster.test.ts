@@ -32,7 +32,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await sees(page, "No sessions");
   });
 
-  test("a time is in UTC, and after a click on the clock by the reader's own", async () => {
+  test("a time is in UTC, and after a click on the clock by the browser's own", async () => {
     const node = await startAgent();
     const page = await openTab({ zone: "Asia/Kolkata" });
     await (await fetch(`${node.url}/snapshot`)).arrayBuffer();
@@ -48,7 +48,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     expect(await time.getAttribute("title")).toContain(`${by("Asia/Kolkata")}:`);
   });
 
-  test("times are the cluster's, whatever the reader's clock says", async () => {
+  test("times are the cluster's, whatever the browser's clock says", async () => {
     const node = await startAgent();
     // From then on the cluster knows the time of day.
     await untilRegistered(node);
@@ -57,7 +57,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     const clock = (): string => new Date().toISOString().slice(11, 16);
     const early = clock();
     await node.call("PUT /kv/a", "1");
-    // The first question for the time gets no answer. Nothing may be told by the reader's clock meanwhile.
+    // The first question for the time gets no answer. Nothing may be told by the browser's clock meanwhile.
     await page.route("**/cluster/attention*", (route) => route.abort(), { times: 1 });
     await page.goto(`${node.url}/ui/key?name=a`);
     await sees(page, "Modified at");
@@ -70,7 +70,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     expect(times.filter((time) => time !== early && time !== late)).toEqual([]);
   });
 
-  test("the leader dies: the page says how many more may fail, and a follower goes on with its data", async () => {
+  test("the leader dies: the UI shows the failure tolerance, and a follower keeps serving", async () => {
     const { leader, followers } = await startCluster();
     await followers[0].call("PUT /kv/a", "1");
     const page = await openTab();
@@ -91,7 +91,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     await sees(page, /^Saved at/);
   });
 
-  test("the server of the page is cut off from the others: it says so, and reads go on", async () => {
+  test("the UI's server is partitioned: it says so, and reads continue", async () => {
     const { leader, followers } = await startCluster();
     await leader.call("PUT /kv/a", "still here");
     const page = await openTab();
@@ -108,7 +108,7 @@ describe.if(requires(BROWSER))("the state of the cluster in the browser", () => 
     expect((await followers[0].call("GET /kv/a?raw")).text).toBe("still here");
   });
 
-  test("the server of the page dies: everything stays readable, and goes on when it is back", async () => {
+  test("the UI's server dies: the data stays visible, and updates resume when it is back", async () => {
     const [port = 0] = freePorts(1);
     const node = await startAgent({ port });
     await node.call("PUT /kv/a", "first");

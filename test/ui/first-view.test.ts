@@ -11,7 +11,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     await stopAgents();
   });
 
-  test("a view asks for its data before the state of the cluster is known, and asks once", async () => {
+  test("a view requests its data once, before the cluster status is known", async () => {
     const node = await startAgent();
     // Its own machine is a change of the services, too.
     await untilRegistered(node);
@@ -33,7 +33,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     expect(await isShown.promise).toBe(false);
     answer.resolve();
     await sees(page, "All 1");
-    // Two pulses, neither of which tells of a change.
+    // Two polls, neither of which tells of a change.
     await until("the page has polled again", () => asked.filter((path) => path === "/cluster/attention").length, {
       is: (latest) => latest >= 3,
     });
@@ -43,7 +43,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     await sees(page, "All 2");
   });
 
-  test("the head of the page is there before its script, which takes it over", async () => {
+  test("the header is painted before the script loads, which reuses it", async () => {
     const node = await startAgent();
     const page = await openTab();
     const isSeen = Promise.withResolvers<void>();
@@ -60,7 +60,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     expect(await head.evaluate((element, old) => element === old, early)).toBe(true);
   });
 
-  test("a change that came after the data, and before the first pulse, is seen", async () => {
+  test("a change that came after the data, and before the first poll, is seen", async () => {
     const node = await startAgent();
     const page = await openTab();
     const answer = Promise.withResolvers<void>();
@@ -80,7 +80,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     ["key?name=a", "**/kv?key=a"],
     ["service?name=web", "**/services/web?*"],
   ] as const) {
-    test(`the rights that buttons need are asked for together with the data of ${path}`, async () => {
+    test(`the permissions for buttons are requested together with the data of ${path}`, async () => {
       const node = await startAgent();
       await node.call("PUT /kv/a", "the value");
       await node.call("PUT /register", { name: "web", address: "127.10.0.1", port: 80 });
@@ -128,7 +128,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     await node.call("PUT /kv/a", "after");
     await sees(page, "after");
     expect([ages.length > 2, ...new Set(ages)]).toEqual([true, 5000]);
-    // No pulse tells of the tab's own change before its answer is there.
+    // No poll tells of the tab's own change before its answer is there.
     const answered = page.waitForResponse("**/kv/txn");
     await page.route("**/cluster/attention", async (route) => {
       await answered;
@@ -145,7 +145,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     expect(Math.min(...ages)).toBeLessThan(5000);
   });
 
-  test("a tab that nobody sees reads no lists, and catches up when it is looked at", async () => {
+  test("a hidden tab loads no lists, and catches up when it is shown", async () => {
     const node = await startAgent();
     await node.call("PUT /kv/a", "before");
     const page = await openTab();
@@ -169,7 +169,7 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     await sees(page, "after");
   });
 
-  test("what takes the server long, such as a comparison with the past, is not read after each change", async () => {
+  test("an expensive query, such as a history comparison, is not repeated after each change", async () => {
     const node = await startAgent();
     await node.call("PUT /kv/a", "1");
     const page = await openTab();
@@ -182,9 +182,9 @@ describe.if(requires(BROWSER))("the first view in the browser", () => {
     const before = count();
     for (const value of ["2", "3"]) {
       await node.call("PUT /kv/a", value);
-      const pulses = asked.filter((path) => path === "/cluster/attention").length;
+      const polls = asked.filter((path) => path === "/cluster/attention").length;
       await until("the page has polled again", () => asked.filter((path) => path === "/cluster/attention").length, {
-        is: (latest) => latest >= pulses + 2,
+        is: (latest) => latest >= polls + 2,
       });
     }
     expect([before > 0, count()]).toEqual([true, before]);

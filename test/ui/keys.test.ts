@@ -153,7 +153,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect([await isSeen, (box?.y ?? -1) > 0, (box?.y ?? 800) < 700]).toEqual([true, true, true]);
   });
 
-  test("a change of the same line, made the moment before saving, is a question and not lost", async () => {
+  test("a change of the same line, made the moment before saving, is a conflict and not lost", async () => {
     await put("race/a", "1");
     const page = await openTab();
     await page.goto(`${node.url}/ui/key?name=race/a`);
@@ -215,7 +215,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect(await valueOf("new/free")).toBe("text");
   });
 
-  test("an old version is put back, and that is undone", async () => {
+  test("an old version is reverted to, and that is undone", async () => {
     await put("versions/a", "a: 1\nb: 2\nc: 3");
     await put("versions/a", "a: 1\nb: 3\nc: 3");
     const page = await openTab();
@@ -230,7 +230,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect(await valueOf("versions/a")).toBe("a: 1\nb: 3\nc: 3");
   });
 
-  test("a key that changes while an old version is read is not overwritten: the rest can be put back", async () => {
+  test("a key that changes while an old version is read is not overwritten: the rest can be reverted", async () => {
     await put("versions/b", "1\n2\n3\n4\n5");
     await put("versions/b", "one\n2\n3\n4\n5");
     const page = await openTab();
@@ -362,7 +362,7 @@ describe.if(requires(BROWSER))("keys in the browser", () => {
     expect([await valueOf("copy/a"), await valueOf("copy/c")]).toEqual(["mine", "mine"]);
   });
 
-  test("filters show locked keys with their holder, and keys that end, which can be kept", async () => {
+  test("filters show locked keys with their holder, and expiring keys, whose TTL can be removed", async () => {
     await until("the cluster is upgraded", async () => (await node.call("GET /cluster/upgrade")).body.cluster_version, {
       is: (seen) => seen >= 3,
     });

@@ -86,7 +86,7 @@ describe.if(requires(BROWSER))("long lists in the browser", () => {
     await node.call("POST /kv/txn", { operations: names.map((key) => ({ op: "delete", key })) });
   });
 
-  test("a question about selected keys stands at the end of the window, and the list stays where it is", async () => {
+  test("the dialog for selected keys is at the bottom of the window, and the list stays where it is", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/kv`);
     await page.getByLabel(`Select ${named("key", 2)}`).check();
@@ -99,7 +99,7 @@ describe.if(requires(BROWSER))("long lists in the browser", () => {
     expect(await page.evaluate(() => [scrollY, document.activeElement?.textContent])).toEqual([0, "Delete…"]);
   });
 
-  test("a question about one of many sessions is never asked about another", async () => {
+  test("the dialog of one of many sessions never moves to another", async () => {
     const open = async (_: unknown, place: number) =>
       node.call("POST /sessions", { name: named("job", place), ttl: "1h" });
     await Promise.all(Array.from({ length: 300 }, open));

@@ -83,7 +83,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     expect(await page.locator("main [data-row]").allTextContents()).toEqual(["order-b", "order-a"]);
   });
 
-  test("a question takes the focus at once, and gives it back to the button that asked", async () => {
+  test("a dialog takes the focus at once, and returns it to its button", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/service?name=web`);
     const button = page.getByRole("button", { name: "Maintenance of web" });
@@ -101,7 +101,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     expect(await button.evaluate((element) => element === document.activeElement)).toBe(true);
   });
 
-  test("an instance is taken out with a reason, and back in", async () => {
+  test("an instance's maintenance starts with a reason, and ends", async () => {
     const page = await openTab();
     await page.goto(`${node.url}/ui/service?name=web`);
     await page.getByRole("button", { name: "Maintenance of web" }).click();
@@ -114,7 +114,7 @@ describe.if(requires(BROWSER))("services in the browser", () => {
     await sees(page, "Healthy. 1 instance: 1 passing.");
   });
 
-  test("a whole service is taken out, and back in", async () => {
+  test("the maintenance of a whole service starts and ends", async () => {
     for (const id of ["search-1", "search-2"])
       await node.call("PUT /register", { name: "search", id, address: "127.10.0.3", port: 80 });
     const page = await openTab();

@@ -1,6 +1,8 @@
 import {
   isMaintenance,
   overallStatus,
+  SERF_HEALTH,
+  type CheckRow,
   type KonsulFsm,
   type PlacedInstance,
   type ServiceEntry,
@@ -39,13 +41,17 @@ export function healthOf({ checks, status }: Pick<PlacedInstance, "checks" | "st
   const out = checks.find(isMaintenance);
   if (out !== undefined) return { condition: "maintenance", line: firstLine(out.notes) };
   if (status === "passing") return { condition: status, line: "" };
-  const failing = checks.filter((check) => check.status === status);
-  // A check of the instance is more specific than one of its node.
-  const { service, name, output } = failing.find((check) => check.service !== "") ?? failing[0] ?? NOTHING;
+  const [check] = checks.filter((one) => one.status === status).toSorted(oldestCheckFirst);
+  if (check === undefined) return { condition: status, line: "" };
+  const { id, node, service, name, output } = check;
+  if (id === SERF_HEALTH) return { condition: status, line: `Node ${node} is unreachable` };
   return { condition: status, line: firstLine(service === "" && name !== "" ? `${name}: ${output}` : output) };
 }
 
-const NOTHING = { service: "", name: "", output: "" };
+/** Of an instance's failing checks, the oldest is the cause. If they failed together, it is that of the node. */
+export function oldestCheckFirst(a: CheckRow, b: CheckRow): number {
+  return a.statusAt - b.statusAt || Number(a.service !== "") - Number(b.service !== "");
+}
 
 /** The same for a row of a list. Most rows pass, and need no lookup. */
 export function healthOfEntry({ registry }: Pick<KonsulFsm, "registry">, { name, id, row }: ServiceEntry): Health {

@@ -118,6 +118,7 @@ function isLock(row: PastRow): boolean {
 
 /** Whether a key contains a name as a word: `web` is in `config/web/port`, but not in `config/webhook`. */
 function containsWord(key: string, name: string): boolean {
+  if (!key.includes(name)) return false;
   const parts = key.split(name);
   return parts.some((before, place) => {
     const after = parts[place + 1];

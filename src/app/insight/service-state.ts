@@ -1,6 +1,6 @@
-import { SERVERS, type CheckRow, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
+import { SERVERS, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
 import type { Failure } from "./common-cause.ts";
-import { conditionOf, type Condition } from "./condition.ts";
+import { conditionOf, oldestCheckFirst, type Condition } from "./condition.ts";
 
 /** `down`: an instance is critical, and none is usable. `hurt` (degraded): some are usable. The worst first. */
 const LEVELS = ["down", "hurt", "warning", "maintenance"] as const;
@@ -70,11 +70,6 @@ function failureOf({ instance, node, checks }: PlacedInstance, condition: Condit
       from: statusAt,
       to: Infinity,
     }));
-}
-
-/** Of checks that failed together, that of the node comes first. */
-function oldestCheckFirst(a: CheckRow, b: CheckRow): number {
-  return a.statusAt - b.statusAt || Number(a.service !== "") - Number(b.service !== "");
 }
 
 export function worstFirst(a: ServiceState, b: ServiceState): number {

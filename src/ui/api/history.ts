@@ -24,6 +24,11 @@ export async function readDifferences(
 const OTHERS = object({ differences: list(object({ of: text, name: text, was: text, now: text })) });
 export type OtherDifference = ReturnType<typeof OTHERS>["differences"][number];
 
+/** A side of a difference, with the API's `here` and `gone` in the catalog's terms. */
+export function presenceText(side: string): string {
+  return side === "here" ? "registered" : side === "gone" ? "deregistered" : side;
+}
+
 /** Services and machines that differ. */
 export async function readOtherDifferences(
   { since, until }: TimeRange,

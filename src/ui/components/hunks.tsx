@@ -13,8 +13,8 @@ export function Hunks({
   readonly whose: "mine" | "theirs";
 }): JSX.Element {
   const lines = hunks.flatMap(({ at, to, was, now }) => [
-    ...was.map((text, place) => ({ sign: "−", line: at + place + 1, text: changedPart(text, now[place]) })),
-    ...now.map((text, place) => ({ sign: "+", line: to + place + 1, text: changedPart(text, was[place]) })),
+    ...was.map((text, position) => ({ sign: "−", line: at + position + 1, text: changedPart(text, now[position]) })),
+    ...now.map((text, position) => ({ sign: "+", line: to + position + 1, text: changedPart(text, was[position]) })),
   ]);
   const shown = lines.slice(0, LINES_MAX);
   const indent = indentOf(shown.map(({ text }) => text));

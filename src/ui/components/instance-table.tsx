@@ -116,7 +116,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
   const { service, id, address, port, machine, status, day, checks } = instance;
   const since = instance.since === null ? undefined : Date.parse(instance.since);
   const isInMaintenance = status === "maintenance";
-  const place = port === 0 ? address : `${address}:${port}`;
+  const endpoint = port === 0 ? address : `${address}:${port}`;
   const isDialogOpen = dialogFor === nameOf(instance);
   const failing = isOneLine ? [] : checks.filter((check) => check.status !== "passing" && check.output !== "");
   return (
@@ -127,10 +127,10 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
           {isOnMachine ? <ServiceLink instance={instance} /> : id}
           <span class="narrow-detail">
             {status}
-            {since !== undefined && ` since ${when(since)}`} <span class="code block">{place}</span>
+            {since !== undefined && ` since ${when(since)}`} <span class="code block">{endpoint}</span>
           </span>
         </th>
-        <td class="code medium">{place}</td>
+        <td class="code medium">{endpoint}</td>
         {hasMachineColumn && <td class="wide">{<a href={to("machine", { name: machine })}>{machine}</a>}</td>}
         <Timeline
           intervals={day}

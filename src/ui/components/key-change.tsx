@@ -105,9 +105,9 @@ export function useRevert(
 export function Path({ of: name }: { readonly of: string }): JSX.Element {
   return (
     <>
-      {name.split(/(?<=\/)/).map((part, place) => (
-        <Fragment key={place}>
-          {place > 0 && <wbr />}
+      {name.split(/(?<=\/)/).map((part, position) => (
+        <Fragment key={position}>
+          {position > 0 && <wbr />}
           {part}
         </Fragment>
       ))}

@@ -70,12 +70,12 @@ interface LinesOptions {
 function Lines({ list, rows, prefix, searchText }: LinesOptions): JSX.Element {
   const keys = useRowKeys(
     list,
-    rows.map((row, place) => row?.key ?? `\0${place}`),
+    rows.map((row, position) => row?.key ?? `\0${position}`),
   );
   return (
     <>
-      {rows.map((row, place) => (
-        <KeyLine key={keys[place]} row={row} prefix={prefix} searchText={searchText} />
+      {rows.map((row, position) => (
+        <KeyLine key={keys[position]} row={row} prefix={prefix} searchText={searchText} />
       ))}
     </>
   );
@@ -97,10 +97,10 @@ export function AllKeys({ prefix, total }: { readonly prefix: string; readonly t
   const list = useRef<HTMLUListElement>(null);
   const { first, end, height } = useVisibleRange(list, total, rowHeight());
   const [from, until] = [Math.floor(first / CHUNK), Math.ceil(end / CHUNK)];
-  const chunks = Array.from({ length: Math.max(0, until - from) }, (_, place) => from + place);
+  const chunks = Array.from({ length: Math.max(0, until - from) }, (_, position) => from + position);
   const rows = chunks.flatMap((chunk) => {
     const read = cached(rowsOf(prefix, chunk))?.rows ?? [];
-    return Array.from({ length: CHUNK }, (_, place) => read[place]);
+    return Array.from({ length: CHUNK }, (_, position) => read[position]);
   });
   useScrollAnchor(
     list,
@@ -129,7 +129,7 @@ function rowsOf(prefix: string, chunk: number): LiveSource<KeyRows> {
   return {
     name: `rows ${chunk} ${prefix}`,
     kind: "kv",
-    load: async (left) => readRows({ prefix, offset: chunk * CHUNK, limit: CHUNK }, left),
+    load: async (abort) => readRows({ prefix, offset: chunk * CHUNK, limit: CHUNK }, abort),
   };
 }
 

@@ -14,13 +14,18 @@ export function outageKey({ cause, from, down, hurt }: Outage): string {
 export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element {
   const { cause, output, from, to, down, hurt, unavailable, all, before = [], during = [] } = outage;
   const recovered = all - down.length - hurt.length - unavailable.length;
+  const isOwnCheck = cause.kind === "text" && all === 1;
   const isTruncated = outage.changes_truncated;
   return (
     <li class="with-icon">
       <StatusIcon of={down.length > 0 ? "critical" : hurt.length > 0 ? "warning" : "maintenance"} />
-      <b>{causeText(cause, to !== null)}</b>
+      <b>
+        {isOwnCheck
+          ? `A check of ${down[0] ?? hurt[0] ?? ""} ${to === null ? "fails" : "failed"}`
+          : causeText(cause, to !== null)}
+      </b>
       <Period from={from} to={to} />
-      {cause.kind === "address" && <p>{output}</p>}
+      {(cause.kind === "address" || isOwnCheck) && output !== "" && <p>{output}</p>}
       {cause.kind.endsWith("maintenance") && output !== "" && <p>Reason: {output}</p>}
       <ServiceNames state="down" names={down} />
       <ServiceNames state="unavailable" names={unavailable} />

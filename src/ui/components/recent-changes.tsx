@@ -7,6 +7,7 @@ import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
 
 /** The server looks this far back from the start of an outage. */
 const BEFORE_MS = 30 * 60_000;
+const CREATED_MAX = 3;
 
 interface RecentChangesOptions {
   readonly title: string;
@@ -17,32 +18,42 @@ interface RecentChangesOptions {
   readonly isTruncated?: boolean;
 }
 
-/** Changes of keys with their diffs. If some keys name an affected service, the other changes are collapsed. */
+/**
+ * Changes of keys with their diffs. Those whose key names no affected service are collapsed, so that they do not look
+ * like the cause. So are the creation of a key that was changed again, and an import of many keys.
+ */
 export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
   const related = changes.filter(({ service }) => service !== "");
-  const shown = related.length > 0 ? related : changes.slice(0, 3);
+  const created = related.filter(({ was, is_latest: isLatest }) => was === null && isLatest);
+  const shown = related.filter((change) => change.was !== null || (created.length <= CREATED_MAX && change.is_latest));
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);
+  const more = isTruncated === true && since !== null && (
+    <p>
+      There are more.{" "}
+      <a href={to("history", { every: "1", since: new Date(Date.parse(since) - BEFORE_MS).toISOString() })}>
+        Show all changes
+      </a>
+    </p>
+  );
   return (
     <div class="changes">
-      <h3>{title}</h3>
+      {shown.length > 0 && <h3>{title}</h3>}
       {rows(shown)}
       {others.length > 0 && (
         <details>
-          <summary>{plural(others.length, "other change")}</summary>
+          <summary>
+            {shown.length > 0
+              ? plural(others.length, "other change")
+              : `${title}: ${others.length}${others.every(({ service }) => service === "") ? ", all to other keys" : ""}`}
+          </summary>
           {rows(others)}
+          {more}
         </details>
       )}
-      {isTruncated === true && since !== null && (
-        <p>
-          There are more.{" "}
-          <a href={to("history", { every: "1", since: new Date(Date.parse(since) - BEFORE_MS).toISOString() })}>
-            Show all changes
-          </a>
-        </p>
-      )}
+      {others.length === 0 && more}
     </div>
   );
 }
@@ -72,8 +83,8 @@ function ChangeRow({ change, since }: { readonly change: RecentChange; readonly 
 function Diff({ change, lines }: { readonly change: RecentChange; readonly lines: readonly string[] }): JSX.Element {
   return (
     <div class="hunks theirs unnumbered">
-      {lines.map((line, place) => (
-        <div key={place} class={line.startsWith("+") ? "now" : "was"}>
+      {lines.map((line, position) => (
+        <div key={position} class={line.startsWith("+") ? "now" : "was"}>
           <span>{line.startsWith("+") ? "+" : "−"}</span>
           {line.slice(1)}
         </div>

@@ -1,4 +1,4 @@
-import type { JSX } from "preact";
+import { Fragment, type JSX } from "preact";
 import { to } from "../router.ts";
 import { plural } from "../text/numbers.tsx";
 
@@ -29,13 +29,16 @@ export function ServiceNames({ state, names, expandedMax = 8 }: ServiceNamesOpti
 export function ServiceLinks({ names }: { readonly names: readonly string[] }): JSX.Element {
   return (
     <>
-      {names.map((name, place) => (
-        <span key={name}>
-          {place > 0 && ", "}
-          <a class="link" href={to("service", { name })}>
-            {name}
-          </a>
-        </span>
+      {names.map((name, position) => (
+        <Fragment key={name}>
+          {position > 0 && " "}
+          <span class="name-item">
+            <a class="link" href={to("service", { name })}>
+              {name}
+            </a>
+            {position < names.length - 1 && ","}
+          </span>
+        </Fragment>
       ))}
     </>
   );

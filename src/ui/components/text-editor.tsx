@@ -78,9 +78,9 @@ function LineNumbers({
   // One text node for all numbers between two marks: 50,000 elements would slow down each keystroke.
   return (
     <div class="lines" aria-hidden="true">
-      {marked.map((line, place) => (
+      {marked.map((line, position) => (
         <Fragment key={line}>
-          {numbers((marked[place - 1] ?? 0) + 1, line)}
+          {numbers((marked[position - 1] ?? 0) + 1, line)}
           {line === errorLine ? <i>{line}</i> : <b>{line}</b>}
           {"\n"}
         </Fragment>

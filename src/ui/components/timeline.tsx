@@ -31,15 +31,15 @@ interface TimelineOptions {
 export function Timeline({ intervals, summary, class: more = "" }: TimelineOptions): JSX.Element {
   if (intervals.length === 0) return <td class={more} />;
   const today = serverTime();
-  const place = (ms: number): number => Math.min(SPAN, Math.max(0, Math.round(SPAN - (today - ms) / MINUTE_MS)));
+  const xOf = (ms: number): number => Math.min(SPAN, Math.max(0, Math.round(SPAN - (today - ms) / MINUTE_MS)));
   return (
     <td class={`timeline ${more}`}>
       <svg viewBox={`0 0 ${SPAN} 20`} preserveAspectRatio="none" role="img" aria-label={`Last 24 hours: ${summary}`}>
         <path class="grid" d={[...hours(today).map(({ at }) => at), SPAN].map((x) => `M${x} -8V999`).join("")} />
         {intervals.map(([kind, from, until], index) => {
-          const end = place(until ?? today);
+          const end = xOf(until ?? today);
           return end === 0 ? null : (
-            <path key={index} class={kind} d={`M${Math.max(0, Math.min(place(from), end - MINUTES_MIN))} 10H${end}`} />
+            <path key={index} class={kind} d={`M${Math.max(0, Math.min(xOf(from), end - MINUTES_MIN))} 10H${end}`} />
           );
         })}
       </svg>

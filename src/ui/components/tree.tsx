@@ -76,9 +76,9 @@ export function Breadcrumbs({ name }: { readonly name: string }): JSX.Element {
   const last = isPrefix ? parts.length - 2 : parts.length - 1;
   return (
     <>
-      {parts.slice(0, last).map((part, place) => (
-        <span key={place}>
-          <a href={to("kv", { prefix: `${parts.slice(0, place + 1).join("/")}/` })}>{part}</a>
+      {parts.slice(0, last).map((part, position) => (
+        <span key={position}>
+          <a href={to("kv", { prefix: `${parts.slice(0, position + 1).join("/")}/` })}>{part}</a>
           <i>/</i>
           <wbr />
         </span>

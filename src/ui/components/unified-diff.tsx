@@ -35,11 +35,11 @@ export function UnifiedDiff({ was, now }: { readonly was: string; readonly now: 
   fold(lines.length, true);
   return (
     <div class="diff">
-      {rows.map((row, place) =>
+      {rows.map((row, position) =>
         typeof row === "number" ? (
-          <p key={place}>{plural(row, "unchanged line")}</p>
+          <p key={position}>{plural(row, "unchanged line")}</p>
         ) : (
-          <div key={place} class={row.sign === "+" ? "now" : row.sign === "−" ? "was" : ""}>
+          <div key={position} class={row.sign === "+" ? "now" : row.sign === "−" ? "was" : ""}>
             <span>{row.line || ""}</span>
             <span>{row.sign}</span>
             {row.text}

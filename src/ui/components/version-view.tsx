@@ -29,7 +29,7 @@ export function VersionView({ name, version, index, latest, mayWrite, onDone }: 
   const { data: old, error } = useLive({
     name: `key ${index} ${name}`,
     kind: "past",
-    load: async (left) => readKey(name, left, index),
+    load: async (abort) => readKey(name, abort, index),
   });
   /** The key as it was when the user opened this version. */
   const [seen] = useState(latest);

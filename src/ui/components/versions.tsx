@@ -7,7 +7,7 @@ import { ChangeSummary } from "./key-change.tsx";
 import { width } from "./virtual-list.ts";
 
 export function useVersions(name: string): Live<Versions> {
-  return useLive({ name: `versions ${name}`, kind: "kv", load: async (left) => readVersions(name, left) });
+  return useLive({ name: `versions ${name}`, kind: "kv", load: async (abort) => readVersions(name, abort) });
 }
 
 export interface VersionListOptions extends Versions {
@@ -38,17 +38,17 @@ export function VersionList({
         </span>
       </summary>
       <ol>
-        {versions.map((version, place) => {
+        {versions.map((version, position) => {
           const { modify_index: index, by_name: by } = version;
-          const isShown = shown === undefined ? place === 0 : shown === index;
+          const isShown = shown === undefined ? position === 0 : shown === index;
           const at = changeTime(version);
           return (
             <li key={index}>
               <a
-                href={to("key", { name, at: place === 0 ? undefined : String(index) })}
+                href={to("key", { name, at: position === 0 ? undefined : String(index) })}
                 {...(isShown ? { "aria-current": "true" } : {})}
               >
-                <span>{place === 0 && version.now !== null ? `Current, since ${at}` : at}</span>
+                <span>{position === 0 && version.now !== null ? `Current, since ${at}` : at}</span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
                   {/* What preceded a version from before the history is not known: it was not "new". */}

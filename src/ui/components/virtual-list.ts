@@ -81,7 +81,7 @@ export function useRowKeys(list: RefObject<HTMLElement | null>, names: readonly 
   const drawn = new Set(names);
   const free = isFocused ? [] : [...known.current].filter(([name]) => !drawn.has(name)).map(([, key]) => key);
   const keys = names.map((name) => known.current.get(name) ?? free.shift() ?? (made.current += 1));
-  known.current = new Map(names.map((name, place) => [name, keys[place] ?? 0]));
+  known.current = new Map(names.map((name, position) => [name, keys[position] ?? 0]));
   return keys;
 }
 
@@ -94,12 +94,15 @@ export function useScrollAnchor(
   names: readonly (string | undefined)[],
   { first, height }: Pick<VisibleRange, "first" | "height">,
 ): void {
-  const top = useRef<{ readonly place: number; readonly name: string | undefined }>({ place: 0, name: undefined });
+  const top = useRef<{ readonly position: number; readonly name: string | undefined }>({
+    position: 0,
+    name: undefined,
+  });
   useLayoutEffect(() => {
-    const { place, name } = top.current;
+    const { position, name } = top.current;
     const found = name === undefined ? -1 : names.indexOf(name);
-    if (found !== -1 && first + found !== place && scrollY > 0) scrollBy(0, (first + found - place) * height);
+    if (found !== -1 && first + found !== position && scrollY > 0) scrollBy(0, (first + found - position) * height);
     const seen = Math.max(first, Math.ceil(-(list.current?.getBoundingClientRect().top ?? 0) / height));
-    top.current = { place: seen, name: names[seen - first] };
+    top.current = { position: seen, name: names[seen - first] };
   });
 }

@@ -9,7 +9,7 @@ export interface RowsOptions<T> {
   readonly of: readonly T[];
   readonly nameOf: (item: T) => string;
   /** Renders a row. Rows are reused for other items, so any state in a row must name its item. */
-  readonly children: (item: T, place: { readonly row: number; readonly isOneLine: boolean }) => JSX.Element;
+  readonly children: (item: T, position: { readonly row: number; readonly isOneLine: boolean }) => JSX.Element;
 }
 
 /** The body of a table with one header row. */
@@ -23,8 +23,8 @@ export function VirtualRows<T>({ of: items, nameOf, children: draw }: RowsOption
   return (
     <tbody ref={body}>
       {isLong && first > 0 && <Spacer height={first * height} />}
-      {shown.map((item, place) => (
-        <Fragment key={keys[place]}>{draw(item, { row: from + place + 2, isOneLine: isLong })}</Fragment>
+      {shown.map((item, position) => (
+        <Fragment key={keys[position]}>{draw(item, { row: from + position + 2, isOneLine: isLong })}</Fragment>
       ))}
       {isLong && end < items.length && <Spacer height={(items.length - end) * height} />}
     </tbody>

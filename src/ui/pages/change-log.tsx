@@ -15,7 +15,7 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
   const { data, error } = useLive({
     name,
     kind: query.until === undefined ? "kv" : "past",
-    load: async (left) => readChangeLog(query, left),
+    load: async (abort) => readChangeLog(query, abort),
   });
   const [older, setOlder] = useState<
     { readonly rows: readonly LoggedChange[]; readonly next: number | null } | undefined
@@ -47,8 +47,8 @@ export function ChangeLog(query: ChangeLogQuery): JSX.Element {
           </tr>
         </thead>
         <tbody>
-          {rows.map((change, place) => (
-            <ChangeRow key={`${change.modify_index} ${place}`} change={change} />
+          {rows.map((change, position) => (
+            <ChangeRow key={`${change.modify_index} ${position}`} change={change} />
           ))}
         </tbody>
       </table>

@@ -102,11 +102,11 @@ export function CreateToken({ reload }: { readonly reload: () => void }): JSX.El
           <Select label="Expires" value={expiry} options={TTLS} onChange={setExpiry} />
         </span>
       </div>
-      {grants.map((grant, place) => (
-        <div class="inline-form token-rule" key={place}>
-          <GrantFields grant={grant} onChange={(next) => setGrants(grants.with(place, next))} />
+      {grants.map((grant, position) => (
+        <div class="inline-form token-rule" key={position}>
+          <GrantFields grant={grant} onChange={(next) => setGrants(grants.with(position, next))} />
           {grants.length > 1 && (
-            <button type="button" class="text-button" onClick={() => setGrants(grants.toSpliced(place, 1))}>
+            <button type="button" class="text-button" onClick={() => setGrants(grants.toSpliced(position, 1))}>
               Remove rule
             </button>
           )}
@@ -157,7 +157,7 @@ function GrantFields({ grant, onChange }: GrantFieldsOptions): JSX.Element {
 /** The rules in words, and the existing keys and services that they do and do not cover. */
 function Preview({ rules }: { readonly rules: readonly PrefixRule[] }): JSX.Element {
   const json = useDebounced(JSON.stringify(rules));
-  const { data } = useLive({ name: `preview ${json}`, kind: "kv", load: async (left) => previewRules(json, left) });
+  const { data } = useLive({ name: `preview ${json}`, kind: "kv", load: async (abort) => previewRules(json, abort) });
   const listed = data?.keys.folders.reduce((sum, { keys }) => sum + keys, 0) ?? 0;
   return (
     <div role="status">

@@ -10,7 +10,7 @@ export function ExpiringKeys({ prefix, searchText }: KeyFilterOptions): JSX.Elem
   const { data, error } = useLive({
     name: `ending ${prefix}`,
     kind: "kv",
-    load: async (left) => readExpiring(prefix, left),
+    load: async (abort) => readExpiring(prefix, abort),
   });
   if (data === undefined) return <Placeholder error={error} />;
   const rows = data.rows.filter(({ key }) => key.toLowerCase().includes(searchText.toLowerCase()));

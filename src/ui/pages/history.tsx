@@ -1,7 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { KeyChange } from "../api/cluster.ts";
-import { readDifferences, readOtherDifferences, type OtherDifference, type TimeRange } from "../api/history.ts";
+import {
+  readDifferences,
+  readOtherDifferences,
+  type OtherDifference,
+  type TimeRange,
+  presenceText,
+} from "../api/history.ts";
 import { readOutages } from "../api/outages.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
@@ -68,7 +74,7 @@ function Outages(span: TimeRange): JSX.Element | null {
   const { data } = useLive({
     name: `outages ${span.since} ${span.until ?? ""}`,
     kind: span.until === undefined ? "services kv" : "past",
-    load: async (left) => readOutages({ ...span, withChanges: true }, left),
+    load: async (abort) => readOutages({ ...span, withChanges: true }, abort),
   });
   if (data === undefined || data.incidents.length === 0) return null;
   return (
@@ -106,22 +112,22 @@ function useDifferences({ since, until, prefix }: TimeRange & { readonly prefix:
   const [read, setRead] = useState<Read | undefined>(undefined);
   const changed = until === undefined ? throttledIndexOf("slow kv") : 0;
   useEffect(() => {
-    const left = new AbortController();
+    const abort = new AbortController();
     const go = async (): Promise<void> => {
       const rows: KeyChange[] = [];
       for (let from: string | undefined; from !== "" && rows.length < ROWS_MAX;) {
-        const page = await readDifferences({ since, until, prefix, from }, left.signal);
+        const page = await readDifferences({ since, until, prefix, from }, abort.signal);
         rows.push(...page.differences);
         from = page.next;
         setRead({ rows: [...rows], since: page.since, until: page.until, isComplete: from === "" });
       }
     };
     go().catch((cause: unknown) => {
-      if (left.signal.aborted) return;
+      if (abort.signal.aborted) return;
       const error = cause instanceof Error ? cause : new Error(String(cause));
       setRead((old) => ({ rows: [], since: 0, until: 0, isComplete: false, ...old, error }));
     });
-    return () => left.abort();
+    return () => abort.abort();
   }, [since, until, prefix, changed]);
   return read;
 }
@@ -132,7 +138,7 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
   const { data: others } = useLive({
     name: `others ${since} ${until ?? ""}`,
     kind: until === undefined ? "slow services" : "past",
-    load: async (left) => readOtherDifferences({ since, until }, left),
+    load: async (abort) => readOtherDifferences({ since, until }, abort),
   });
   if (read === undefined) return <Placeholder error={undefined} />;
   const { rows, error, isComplete } = read;
@@ -149,7 +155,14 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
         <KeyDifferences read={read} from={from} />
       )}
       <RevertPrefix key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
-      {shown.length > 0 && <OtherTable rows={shown} />}
+      {shown.length > 0 && (
+        <section>
+          <header>
+            <h2>Catalog differences</h2>
+          </header>
+          <OtherTable rows={shown} />
+        </section>
+      )}
     </>
   );
 }
@@ -200,7 +213,7 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
     <table>
       <thead>
         <tr>
-          <th>Service or machine</th>
+          <th>Service or node</th>
           <th class="w-18">Before</th>
           <th class="w-18">After</th>
         </tr>
@@ -211,8 +224,8 @@ function OtherTable({ rows }: { readonly rows: readonly OtherDifference[] }): JS
             <th>
               <a href={to(of === "services" ? "service" : "machine", { name })}>{name}</a>
             </th>
-            <td class="muted">{was}</td>
-            <td>{now}</td>
+            <td class="muted">{presenceText(was)}</td>
+            <td>{presenceText(now)}</td>
           </tr>
         ))}
       </tbody>

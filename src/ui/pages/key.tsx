@@ -46,7 +46,7 @@ function KeyView({ name }: { readonly name: string }): JSX.Element {
   const { data, error, reload } = useLive({
     name: `key ${name}`,
     kind: "kv",
-    load: async (left) => readKey(name, left),
+    load: async (abort) => readKey(name, abort),
   });
   // Requested together with the value, so that the buttons appear with it.
   const permissions = usePermissions({ resource: "kv", name });

@@ -102,7 +102,7 @@ function useSearch(prefix: string, searchText: string): Search {
   const first = useLive({
     name,
     kind: "slow kv",
-    load: async (left) => (searchText === "" ? undefined : searchKeys(prefix, searchText, left)),
+    load: async (abort) => (searchText === "" ? undefined : searchKeys(prefix, searchText, abort)),
   });
   const all = useFullSearch(prefix, isFull ? searchText : "");
   const found = all.found ?? first.data;

@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
 import { RequestError } from "../api/request.ts";
-import { mayDo } from "../api/permissions.ts";
+import { isAllowed, mayDo } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
 import { PropertyList } from "../components/property-list.tsx";
 import { InstanceTable, Output, worstFirst } from "../components/instance-table.tsx";
@@ -144,10 +144,12 @@ function Header({ machine, reload }: MachineOptions & { readonly reload: () => v
 }
 
 function Impact({ services }: { readonly services: readonly string[] }): JSX.Element {
-  if (services.length === 0) return <>No service loses its last usable instance.</>;
+  const permissions = usePermissions({ resource: "service", name: "" });
+  const which = permissions !== undefined && isAllowed(permissions, "read") ? "" : " that your token may read";
+  if (services.length === 0) return <>No service{which} loses its last usable instance.</>;
   return (
     <>
-      <b class="red">{plural(services.length, "service")} will have no usable instance:</b>{" "}
+      <b class="red block">{plural(services.length, "service")} will have no usable instance:</b>{" "}
       <ServiceLinks names={services} />
     </>
   );
@@ -162,7 +164,7 @@ function stateText(machine: Machine): string {
 function agentText({ has_agent: hasAgent, state, since, server }: Machine): string {
   const time = since === null ? "" : ` since ${timeOfDay(Date.parse(since))}`;
   if (!hasAgent) return "This node has no client agent.";
-  if (state === "here") return `Connected${server === null ? "" : ` to ${server}`}, and healthy${time}.`;
+  if (state === "here") return `Connected${server === null ? "" : ` to ${server}`}. Reachable${time}.`;
   if (state === "critical")
     return `Unreachable${time}. Its instances are critical, and not returned by service discovery.`;
   if (state === "unknown") return "Its state is unknown while there is no leader.";

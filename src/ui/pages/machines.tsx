@@ -91,7 +91,7 @@ function MachineTable({ machines }: { readonly machines: readonly Machine[] }): 
           <tr>
             <th class="w-12">Machine</th>
             <th class="w-8 medium">Address</th>
-            <th class="w-18 medium">Status</th>
+            <th class="w-27 medium">Status</th>
             <th>Instances</th>
             {hasZones && <th class="w-5 wide">Zone</th>}
             {isMixed && <th class="w-5 wide">Version</th>}
@@ -113,7 +113,14 @@ function MachineTable({ machines }: { readonly machines: readonly Machine[] }): 
                 </th>
                 <td class="code medium">{address}</td>
                 <td class={`medium ${machine.state === "critical" ? "red" : ""}`}>{statusText(machine)}</td>
-                <td>{instancesText(machine)}</td>
+                <td>
+                  {instanceCounts(machine).map((part, at, { length }) => (
+                    <span key={part} class="name-item">
+                      {part}
+                      {at < length - 1 && ", "}
+                    </span>
+                  ))}
+                </td>
                 {hasZones && <td class="muted wide">{zone ?? ""}</td>}
                 {isMixed && <td class="wide">{version ?? ""}</td>}
                 <td class="muted wide">{server ?? "none"}</td>
@@ -133,11 +140,17 @@ function statusText(machine: Machine): string {
   return maintenance === null ? label : `${label}, in maintenance${maintenance === "" ? "" : `: ${maintenance}`}`;
 }
 
-function instancesText({ instances, critical, warning, maintenance, last_instance_of: last }: Machine): string {
+function instanceCounts({
+  instances,
+  critical,
+  warning,
+  maintenance,
+  last_instance_of: last,
+}: Machine): readonly string[] {
   return [
     plural(instances, "instance"),
     ...(critical > 0 ? [`${critical} critical`] : []),
     ...(warning > 0 ? [`${warning} warning`] : []),
     ...(maintenance !== null && last.length > 0 ? [`${plural(last.length, "service")} unavailable`] : []),
-  ].join(", ");
+  ];
 }

@@ -54,12 +54,12 @@ function Headline(): JSX.Element {
   const { title, names } = verdict.value;
   return (
     <>
-      {title.split(", ").map((part, place, { length }) => (
+      {title.split(", ").map((part, position, { length }) => (
         <Fragment key={part}>
-          {place > 0 && " "}
+          {position > 0 && " "}
           <span class="part">
             {splitAtNames(part, names).map((text, at) => (at % 2 === 1 ? <bdi key={at}>{text}</bdi> : text))}
-            {place < length - 1 && ","}
+            {position < length - 1 && ","}
           </span>
         </Fragment>
       ))}
@@ -210,7 +210,7 @@ function ServerText({ text, since }: { readonly text: string; readonly since: st
       {text
         .replaceAll("{since}", time)
         .split(/(?<![\w.:-])(\d{5,})(?![\w.:-])/)
-        .map((part, place) => (place % 2 === 1 ? <GroupedNumber key={place} of={Number(part)} /> : part))}
+        .map((part, position) => (position % 2 === 1 ? <GroupedNumber key={position} of={Number(part)} /> : part))}
     </>
   );
 }
@@ -221,9 +221,9 @@ function OtherServers({ servers }: { readonly servers: readonly Server[] }): JSX
   return (
     <p class="description lead">
       Other servers may still be running:{" "}
-      {others.map(({ http_address: address }, place) => (
+      {others.map(({ http_address: address }, position) => (
         <span key={address}>
-          {place > 0 && ", "}
+          {position > 0 && ", "}
           <a href={`${location.protocol}//${address}/ui/`}>{address}</a>
         </span>
       ))}

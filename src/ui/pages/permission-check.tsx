@@ -22,7 +22,7 @@ export function PermissionCheck({ tokens }: { readonly tokens: readonly Token[] 
   const { data, error } = useLive({
     name: `permissions ${resource} ${accessor} ${name}`,
     kind: "acl",
-    load: async (left) => readPermissions(of, left),
+    load: async (abort) => readPermissions(of, abort),
   });
   const isNamed = resource === "kv" || resource === "service";
   return (

@@ -42,8 +42,8 @@ export function Policies({ policies, tokens, reload }: PoliciesOptions): JSX.Ele
                 <th>{policy.name}</th>
                 <td>
                   <div class="rules">
-                    {policy.rules.map((rule, place) => (
-                      <RuleView key={place} rule={rule} />
+                    {policy.rules.map((rule, position) => (
+                      <RuleView key={position} rule={rule} />
                     ))}
                     {policy.rules.length === 0 && <span class="muted">none</span>}
                   </div>

@@ -43,8 +43,8 @@ function WideDirectory({ services }: { readonly services: readonly Service[] }):
   );
   return (
     <ul ref={list} class="directory across" style={{ height: `${rows * height}px`, paddingTop: `${first * height}px` }}>
-      {shown.map((service, place) => (
-        <li key={keys[place]}>
+      {shown.map((service, position) => (
+        <li key={keys[position]}>
           <Name service={service} />
         </li>
       ))}

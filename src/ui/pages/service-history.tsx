@@ -11,12 +11,12 @@ export function ServiceHistory({ service }: { readonly service: string }): JSX.E
   const { data: outages } = useLive({
     name: `service outages ${service}`,
     kind: "services kv",
-    load: async (left) => readOutages({ since: "24h", until: undefined, service, withChanges: true }, left),
+    load: async (abort) => readOutages({ since: "24h", until: undefined, service, withChanges: true }, abort),
   });
   const { data: changes = [] } = useLive({
     name: `service changes ${service}`,
     kind: "kv",
-    load: async (left) => readServiceChanges(service, left),
+    load: async (abort) => readServiceChanges(service, abort),
   });
   const shown = outages?.incidents.slice(0, OUTAGES_MAX) ?? [];
   const listed = new Set(

@@ -36,7 +36,7 @@ export function Services(): JSX.Element {
   const { data: read, error } = useLive({
     name: `services ${words.meta.join(" ")}`,
     kind: "services",
-    load: async (left) => readServices(words.meta, left),
+    load: async (abort) => readServices(words.meta, abort),
   });
   // While another metadata filter loads, the list and the focus stay.
   const last = useRef(read);
@@ -101,9 +101,9 @@ function NoMatch({ filter, status, services }: NoMatchOptions): JSX.Element {
       {filter !== "" && tags.length > 0 && (
         <p>
           Tags in use:{" "}
-          {tags.map((tag, place) => (
+          {tags.map((tag, position) => (
             <span key={tag}>
-              {place > 0 && ", "}
+              {position > 0 && ", "}
               <a href={to("services", { q: `tag:${tag}` })}>{tag}</a>
             </span>
           ))}
@@ -178,7 +178,7 @@ function byIncident(services: readonly Service[], latest: Attention | undefined)
   });
   return [
     { title: "Down", services: services.filter(({ state }) => state === "down") },
-    { title: "Degraded, warning or in maintenance", services: others },
+    { title: [...new Set(others.map(({ state }) => LABELS[state]))].join(", "), services: others },
     ...groups,
   ].filter((group) => group.services.length > 0);
 }
@@ -207,7 +207,7 @@ function UnhealthyTable({ title, services, outage }: Group): JSX.Element {
           </tr>
         </thead>
         <VirtualRows of={services} nameOf={nameOf}>
-          {(service, place) => <ServiceRow service={service} hasReason={outage === undefined} {...place} />}
+          {(service, position) => <ServiceRow service={service} hasReason={outage === undefined} {...position} />}
         </VirtualRows>
       </table>
     </section>

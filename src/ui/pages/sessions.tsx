@@ -128,8 +128,8 @@ function SessionTable({ sessions, permissions, reload }: SessionTableOptions): J
           </tr>
         </thead>
         <VirtualRows of={sessions} nameOf={({ id }) => id}>
-          {(session, place) => (
-            <SessionRow session={session} {...place} mayDestroy={mayDo(permissions, "write")} reload={reload} />
+          {(session, position) => (
+            <SessionRow session={session} {...position} mayDestroy={mayDo(permissions, "write")} reload={reload} />
           )}
         </VirtualRows>
       </table>

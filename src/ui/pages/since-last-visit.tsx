@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { readDifferences, readOtherDifferences } from "../api/history.ts";
+import { readDifferences, readOtherDifferences, presenceText } from "../api/history.ts";
 import { readOutages } from "../api/outages.ts";
 import { OutageItem, outageKey } from "../components/outages.tsx";
 import { to } from "../router.ts";
@@ -15,13 +15,13 @@ export function SinceLastVisit(): JSX.Element | null {
   const { data } = useLive({
     name: `since ${since}`,
     kind: "slow kv",
-    load: async (left) => {
+    load: async (abort) => {
       if (last === 0) return undefined;
       const span = { since, until: undefined };
       return Promise.all([
-        readDifferences({ ...span, prefix: "", from: undefined }, left),
-        readOtherDifferences(span, left),
-        readOutages({ ...span, withChanges: true }, left),
+        readDifferences({ ...span, prefix: "", from: undefined }, abort),
+        readOtherDifferences(span, abort),
+        readOutages({ ...span, withChanges: true }, abort),
       ]);
     },
   });
@@ -65,7 +65,7 @@ export function SinceLastVisit(): JSX.Element | null {
           <li key={`${name} ${was}`}>
             <b>{of === "services" ? <a href={to("service", { name })}>{name}</a> : name}</b>
             <p>
-              {was} → {now}
+              {presenceText(was)} → {presenceText(now)}
             </p>
           </li>
         ))}

@@ -79,12 +79,12 @@ export function TimeRangePicker(): JSX.Element {
   const { data } = useLive({
     name: `counts ${days}`,
     kind: "slow kv",
-    load: async (left) => readCounts(`${days * 24}h`, left),
+    load: async (abort) => readCounts(`${days * 24}h`, abort),
   });
   const [end, scale] = [serverTime(), WIDTH / (days * DAY_MS)];
-  const place = (ms: number): number => Math.min(WIDTH, Math.max(0, Math.round(WIDTH - (end - ms) * scale)));
+  const xOf = (ms: number): number => Math.min(WIDTH, Math.max(0, Math.round(WIDTH - (end - ms) * scale)));
   const bars = new Map<number, number>();
-  for (const [at, , count] of data?.counts ?? []) bars.set(place(at), (bars.get(place(at)) ?? 0) + count);
+  for (const [at, , count] of data?.counts ?? []) bars.set(xOf(at), (bars.get(xOf(at)) ?? 0) + count);
   const most = Math.max(1, ...bars.values());
   const choose = (which: "from" | "to", x: number): void => {
     const ms = end - (WIDTH - x) / scale;
@@ -95,11 +95,15 @@ export function TimeRangePicker(): JSX.Element {
     <>
       <div class="range-chart">
         <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
-          <rect class="chosen" x={place(from)} width={Math.max(2, place(to) - place(from))} height={HEIGHT} />
+          <rect class="chosen" x={xOf(from)} width={Math.max(2, xOf(to) - xOf(from))} height={HEIGHT} />
           <path
-            d={[...bars].map(([x, count]) => `M${x} ${HEIGHT}v-${Math.max(2, (count / most) * (HEIGHT - 6))}`).join("")}
+            d={[...bars]
+              .map(
+                ([x, count]) => `M${Math.min(x, WIDTH - 6)} ${HEIGHT}v-${Math.max(2, (count / most) * (HEIGHT - 6))}`,
+              )
+              .join("")}
           />
-          <Down days={days} place={place} />
+          <Down days={days} xOf={xOf} />
         </svg>
         {(["from", "to"] as const).map((which) => (
           <input
@@ -110,7 +114,7 @@ export function TimeRangePicker(): JSX.Element {
             step={days * 10}
             aria-label={which === "from" ? "From" : "Until"}
             aria-valuetext={when(which === "from" ? from : to)}
-            value={place(which === "from" ? from : to)}
+            value={xOf(which === "from" ? from : to)}
             onChange={(event) => choose(which, Number(event.currentTarget.value))}
           />
         ))}
@@ -150,15 +154,15 @@ function Axis({ days, most }: { readonly days: number; readonly most: number }):
 
 interface DownOptions {
   readonly days: number;
-  readonly place: (ms: number) => number;
+  readonly xOf: (ms: number) => number;
 }
 
 /** The times during which a service was down. */
-function Down({ days, place }: DownOptions): JSX.Element {
+function Down({ days, xOf }: DownOptions): JSX.Element {
   const { data } = useLive({
     name: `outages ${days}`,
     kind: "slow services",
-    load: async (left) => readOutages({ since: `${days * 24}h`, until: undefined }, left),
+    load: async (abort) => readOutages({ since: `${days * 24}h`, until: undefined }, abort),
   });
   const down = (data?.incidents ?? [])
     .filter((one) => one.down.length > 0)
@@ -172,8 +176,8 @@ function Down({ days, place }: DownOptions): JSX.Element {
         <rect
           key={at}
           class="down"
-          x={Math.min(WIDTH - 8, place(from))}
-          width={Math.max(8, place(to) - place(from))}
+          x={Math.min(WIDTH - 16, xOf(from))}
+          width={Math.max(16, xOf(to) - xOf(from))}
           height={4}
         />
       ))}

@@ -14,9 +14,9 @@ export function saveDraft(name: string, draft: Draft): void {
 }
 
 export function discardDraft(name: string): void {
-  const left = new Map(drafts.value);
-  left.delete(name);
-  drafts.value = left;
+  const remaining = new Map(drafts.value);
+  remaining.delete(name);
+  drafts.value = remaining;
 }
 
 addEventListener("beforeunload", (event) => {

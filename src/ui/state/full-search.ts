@@ -15,13 +15,13 @@ export function useFullSearch(prefix: string, searchText: string): FullSearch {
   const [search, setSearch] = useState({ ...NOTHING, name });
   useEffect(() => {
     if (searchText === "") return undefined;
-    const left = new AbortController();
+    const abort = new AbortController();
     const show = (found: Found): void => setSearch({ name, found, error: undefined });
-    searchAllKeys(prefix, searchText, left.signal, show).then(show, (cause: unknown) => {
+    searchAllKeys(prefix, searchText, abort.signal, show).then(show, (cause: unknown) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
-      if (!left.signal.aborted) setSearch((last) => ({ ...last, name, error }));
+      if (!abort.signal.aborted) setSearch((last) => ({ ...last, name, error }));
     });
-    return () => left.abort();
+    return () => abort.abort();
   }, [name]);
   return search.name === name ? search : NOTHING;
 }

@@ -15,7 +15,7 @@ interface Entry {
   /** Several components can share the data: one of them loads it for all, while it is mounted. */
   reader: Reader | undefined;
   /** Incremented when the loading component unmounts, so that another one takes over. */
-  readonly left: Signal<number>;
+  readonly handovers: Signal<number>;
   isWanted: boolean;
 }
 
@@ -36,7 +36,7 @@ function entryOf(name: string): Entry {
     index: undefined,
     stateIndex: 0,
     reader: undefined,
-    left: signal(0),
+    handovers: signal(0),
     isWanted: false,
   };
   entries.delete(name);
@@ -98,7 +98,7 @@ class Reader {
   readonly #entry: Entry;
   readonly #kind: string;
   readonly #load: (signal: AbortSignal) => Promise<unknown>;
-  #left = new AbortController();
+  #abort = new AbortController();
 
   constructor(entry: Entry, kind: string, load: (signal: AbortSignal) => Promise<unknown>) {
     this.#entry = entry;
@@ -108,17 +108,17 @@ class Reader {
 
   /** Reloads after every change, until the returned function is called. */
   follow(): () => void {
-    this.#left = new AbortController();
+    this.#abort = new AbortController();
     const end = effect(() => {
       const changed = throttledIndexOf(this.#kind);
-      void this.#entry.left.value;
+      void this.#entry.handovers.value;
       if (isHidden.value && this.#entry.index !== undefined) return;
       if (this.#entry.reader === undefined && this.#isOld(changed)) untracked(() => void this.read());
     });
     return () => {
       end();
-      this.#left.abort();
-      if (this.#leave()) this.#entry.left.value += 1;
+      this.#abort.abort();
+      if (this.#leave()) this.#entry.handovers.value += 1;
     };
   }
 
@@ -135,14 +135,14 @@ class Reader {
     entry.isWanted = true;
     if (entry.reader !== undefined) return;
     entry.reader = this;
-    const { signal: left } = this.#left;
-    while (entry.isWanted && !left.aborted) {
+    const { signal: abort } = this.#abort;
+    while (entry.isWanted && !abort.aborted) {
       entry.isWanted = false;
       const index = untracked(() => throttledIndexOf(this.#kind));
       try {
-        const found = await this.#load(left);
-        if (left.aborted) break;
-        entry.stateIndex = stateIndexOf(left);
+        const found = await this.#load(abort);
+        if (abort.aborted) break;
+        entry.stateIndex = stateIndexOf(abort);
         // The server may briefly return a cached, older list: the next poll requests it again.
         const isBehind = this.#kind !== "cluster" && entry.stateIndex > 0 && entry.stateIndex < Math.floor(index);
         entry.index = isBehind ? entry.stateIndex : index;
@@ -150,10 +150,10 @@ class Reader {
         entry.found.value = found;
         entry.isWanted ||= !isBehind && this.#isOld(untracked(() => throttledIndexOf(this.#kind)));
       } catch (cause) {
-        if (!left.aborted) entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
+        if (!abort.aborted) entry.error.value = cause instanceof Error ? cause : new Error(String(cause));
       }
     }
-    if (!left.aborted) this.#leave();
+    if (!abort.aborted) this.#leave();
   }
 
   /** Returns whether this reader was the loading one. */

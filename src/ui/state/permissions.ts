@@ -32,7 +32,7 @@ export function usePermissions(of: PermissionQuery): Permissions | undefined {
   const { data } = useLive({
     name: `permissions ${of.resource} ${of.name}`,
     kind: "acl",
-    load: async (left) => readPermissions(of, left),
+    load: async (abort) => readPermissions(of, abort),
   });
   return data;
 }

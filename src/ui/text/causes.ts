@@ -5,5 +5,5 @@ export function causeText({ kind, name }: { readonly kind: string; readonly name
   if (kind === "machine_maintenance") return `Node ${name} ${is} in maintenance`;
   if (kind === "maintenance") return `Instances of ${name} ${isOver ? "were" : "are"} in maintenance`;
   if (kind === "address") return `Checks ${isOver ? "failed" : "fail"} on ${name}`;
-  return name === "" ? "Check failed without output" : `Check failed: ${name}`;
+  return `Checks ${isOver ? "failed" : "fail"} with: ${name}`;
 }

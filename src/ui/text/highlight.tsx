@@ -37,8 +37,8 @@ export function Highlighted({ value, syntax }: { readonly value: string; readonl
   if (syntax === "Text" || value.length > HIGHLIGHTED_MAX) return <>{`${value}\n`}</>;
   return (
     <>
-      {value.split("\n").map((line, place) => (
-        <Line key={place} line={line} syntax={syntax} />
+      {value.split("\n").map((line, position) => (
+        <Line key={position} line={line} syntax={syntax} />
       ))}
     </>
   );
@@ -49,9 +49,9 @@ function Line({ line, syntax }: { readonly line: string; readonly syntax: Exclud
   return (
     <>
       {name}
-      {rest.split(PARTS[syntax]).map((part, place) =>
-        place % 2 === 1 ? (
-          <span key={place} class={kindOf(part)}>
+      {rest.split(PARTS[syntax]).map((part, position) =>
+        position % 2 === 1 ? (
+          <span key={position} class={kindOf(part)}>
             {part}
           </span>
         ) : (

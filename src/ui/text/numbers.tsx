@@ -6,8 +6,8 @@ export function GroupedNumber({ of: value }: { readonly of: number }): JSX.Eleme
   return (
     <>
       {first}
-      {groups.map((group, place) => (
-        <span key={place} class="group">
+      {groups.map((group, position) => (
+        <span key={position} class="group">
           {group}
         </span>
       ))}

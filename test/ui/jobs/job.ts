@@ -1,4 +1,4 @@
-// What people come for: each job is done on the page as a reader does it, and tells how many clicks that took.
+// Common tasks, each done in the UI as a user would, with the number of clicks that it took.
 import { expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { stopAgents } from "../../api/agent.ts";

@@ -21,12 +21,17 @@ export interface ChangeFields {
 /** Which changes can explain an outage. */
 export type Suspects = Pick<RecentChangesQuery, "names" | "withOthers">;
 
+/** Each name is searched for in each changed key. */
+const NAMES_MAX = 200;
+
 /** The configuration of a node's services does not make the node unreachable: only keys that name the node count. */
 export function suspectsOf(
   cause: { readonly kind: string; readonly name: string },
   services: readonly string[],
 ): Suspects {
-  return cause.kind === "machine" ? { names: [cause.name], withOthers: false } : { names: services, withOthers: true };
+  return cause.kind === "machine"
+    ? { names: [cause.name], withOthers: false }
+    : { names: services.slice(0, NAMES_MAX), withOthers: true };
 }
 
 const CACHED_MAX = 200;

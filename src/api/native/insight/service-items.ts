@@ -36,7 +36,9 @@ export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport
         subject: { service: name },
         since: first && fsm.dateOf(first.from),
         title: isMixed ? `${name}: ${ownText(own)}` : titleOf(state),
-        text: isMixed ? `${reason} Other instances are part of an incident. The service is ${STATES[level]}.` : reason,
+        text: isMixed
+          ? `${reason} The service is ${STATES[level]}: ${othersText(failures.filter((one) => grouped.has(one)))}.`
+          : reason,
         command: null,
         state: level,
         in_incident: own.length === 0,
@@ -48,6 +50,12 @@ const STATES = { down: "down", hurt: "degraded", warning: "usable", maintenance:
 
 function ownText(own: readonly CurrentFailure[]): string {
   return own.length === 1 ? `instance ${own[0]?.instance ?? ""} is critical` : `${own.length} instances are critical`;
+}
+
+function othersText(inIncidents: readonly CurrentFailure[]): string {
+  const nodes = [...new Set(inIncidents.filter(({ check }) => check === SERF_HEALTH).map(({ node }) => node))];
+  if (nodes.length === 0) return "other instances fail for a cause that is listed separately";
+  return `it is also on the unreachable node${nodes.length === 1 ? "" : "s"} ${nameList(nodes)}`;
 }
 
 function titleOf({ name, level, counts, instances }: ServiceState): string {

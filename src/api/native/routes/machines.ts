@@ -90,7 +90,8 @@ function machineFields({ replica, clock, machines: keeper }: ServerContext): (no
   const stateOf = keeper.states();
   const { members } = replica.status().core.membership;
   return ({ name, id, address, meta }) => {
-    const isCritical = replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status === "critical";
+    const health = replica.fsm.registry.checkOn(name, SERF_HEALTH);
+    const isCritical = health?.status === "critical";
     const { state = isCritical ? "critical" : "unknown", server = "", forMs } = stateOf(name) ?? {};
     return {
       name,
@@ -99,7 +100,10 @@ function machineFields({ replica, clock, machines: keeper }: ServerContext): (no
       state,
       server: members.get(server)?.id ?? null,
       version: new Map(meta).get("konsul_version") ?? null,
-      since: forMs === undefined ? null : new Date(clock.wall() - forMs).toISOString(),
+      since:
+        forMs === undefined
+          ? null
+          : new Date((health && replica.fsm.dateOf(health.statusAt)) ?? clock.wall() - forMs).toISOString(),
       zone: new Map(meta).get("zone") ?? null,
       maintenance: replica.fsm.registry.checkOn(name, NODE_MAINTENANCE)?.notes ?? null,
     };
