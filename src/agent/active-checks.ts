@@ -5,6 +5,7 @@ import {
   createProbe,
   refuseCheck,
   validateTarget,
+  type CheckRunnerOptions,
   type Probe,
   type ScriptRules,
   type UnrunChecks,
@@ -24,6 +25,7 @@ export interface ActiveChecksOptions {
   readonly metrics: Metrics;
   /** The name of this agent's node in the catalog. */
   readonly ownNode: () => string;
+  readonly otherNodes?: CheckRunnerOptions["otherNodes"];
 }
 
 /** Runs health checks, as far as the current configuration allows. */
@@ -44,6 +46,7 @@ export class ActiveChecks {
       leadingTerm: replica.leadingTerm.bind(replica),
       isInContact: () => node.status().core.leader !== undefined,
       ownNode,
+      otherNodes: options.otherNodes,
       write: replica.write.bind(replica),
       probe: async (check) => this.#probe?.(check) ?? { status: "not-run", output: "this server is starting" },
       random: Math.random,

@@ -1,16 +1,18 @@
+import { basename } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { readDefinition, registrationProblem } from "../api/consul/index.ts";
 import { readRegistration } from "../api/native/index.ts";
 import { ApiError, type ServiceDefaults } from "../app/index.ts";
-import { isObject, messageOf, parseHcl } from "../base/index.ts";
+import { isObject, messageOf } from "../base/index.ts";
 import {
+  parseConfig,
   registrationsOf,
   Settings,
   SettingsError,
   findConfigFiles,
   type Registration,
 } from "../config/consul/index.ts";
-import { readTextFile } from "../config/index.ts";
+import { readTextFile, type Config } from "../config/index.ts";
 import {
   createKonsulFsm,
   encodeCommand,
@@ -28,7 +30,7 @@ declare function require(name: "yaml"): typeof import("yaml");
 /** Services and checks of Consul's files. */
 export interface ConsulServices {
   readonly registrations: readonly Registration[];
-  /** The secret of those that name none; undefined: there is none. */
+  /** The token for those that name none; undefined: there is none. */
   readonly token: string | undefined;
 }
 
@@ -38,33 +40,68 @@ export interface DeclaringOptions {
   readonly defaults: ServiceDefaults;
 }
 
-/** An address that no service can have: the service has that of its machine. */
+/** A placeholder for the machine's address, which no service can have. */
 const OWN_ADDRESS = "0.0.0.0";
+const EXTENSION = /\.(?:ya?ml|json|hcl)$/i;
 const OF_CONSUL = /^(?:services?|checks?)$/i;
 
-/**
- * Reads files, and of folders all that end in `.yaml`, `.yml`, `.json` or `.hcl`. @throws SettingsError that names the
- * file and the mistake
- */
-export async function readDeclared(paths: readonly string[], options: DeclaringOptions): Promise<Declared> {
-  const { files, skipped } = findConfigFiles(paths, false);
-  const settings = new Settings();
-  const own: { readonly file: string; readonly body: object }[] = [];
-  for (const file of [...files, ...skipped.filter((name) => /\.ya?ml$/.test(name))]) {
-    const text = readTextFile(file);
-    if (!text.ok) throw new SettingsError(text.error);
-    const content = file.endsWith(".hcl") ? undefined : parsedYaml(file, text.value);
-    const isConsuls = isObject(content) && Object.keys(content).some((key) => OF_CONSUL.test(key));
-    if (content === undefined || (isConsuls && file.endsWith(".json"))) settings.addFile(file, parseHcl(text.value));
-    else for (const body of bodiesIn(file, content)) own.push({ file, body });
-  }
-  const commands: Found[] = [];
-  for (const { file, body } of own) commands.push(await readOwn(file, body, options.defaults));
-  const registrations = registrationsOf(settings, registrationProblem);
-  return declaredBy([...commands, ...ofConsul({ registrations, token: undefined }, options.node)], options);
+/** The contents of `machine.services`. */
+export interface ServiceFiles {
+  readonly texts: readonly (readonly [file: string, text: string])[];
+  /** Files in its directories that have no known extension. */
+  readonly ignored: readonly string[];
 }
 
-/** Takes over what was read from Consul's files already. */
+/** Reads these files, and in directories those that end in `.yaml`, `.yml`, `.json` or `.hcl`. @throws SettingsError */
+export function readServiceFiles(paths: readonly string[]): ServiceFiles {
+  const { files, skipped } = findConfigFiles(paths, false);
+  const texts = [...files, ...skipped.filter((file) => EXTENSION.test(file))].map((file) => {
+    const text = readTextFile(file);
+    if (!text.ok) throw new SettingsError(text.error);
+    return [file, text.value] as const;
+  });
+  return { texts, ignored: skipped.filter((file) => !EXTENSION.test(file) && !basename(file).startsWith(".")) };
+}
+
+/** @throws SettingsError that names the file and the mistake */
+export async function parseServiceFiles({ texts }: ServiceFiles, options: DeclaringOptions): Promise<Declared> {
+  const found: Found[] = [];
+  for (const [file, text] of texts) found.push(...(await parseFile(file, text, options)));
+  return declaredBy(found, options);
+}
+
+/** HCL has Consul's format, YAML has Konsul's, and JSON has either. @throws SettingsError */
+async function parseFile(file: string, text: string, options: DeclaringOptions): Promise<readonly Found[]> {
+  const asConsul = (): readonly Found[] => {
+    const settings = new Settings();
+    settings.addFile(file, parseConfig(file, text));
+    return ofConsul({ registrations: registrationsOf(settings, registrationProblem), token: undefined }, options.node);
+  };
+  if (/\.hcl$/i.test(file)) return asConsul();
+  const content = parsedYaml(file, text);
+  const asKonsul = async (): Promise<readonly Found[]> =>
+    Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
+  const keys = isObject(content) && /\.json$/i.test(file) ? Object.keys(content) : [];
+  if (keys.includes("name") || !keys.some((key) => OF_CONSUL.test(key))) return asKonsul();
+  try {
+    return asConsul();
+  } catch (cause) {
+    // Only a list below `services` exists in both formats.
+    if (keys.join() !== "services") throw cause;
+    return asKonsul().catch((other: unknown) => {
+      throw new SettingsError(`${messageOf(other)}. It is not in Consul's format either: ${messageOf(cause)}`);
+    });
+  }
+}
+
+/** Why an agent with this configuration would reject its service files; undefined: they are valid. */
+export async function serviceFilesProblem(files: ServiceFiles, config: Config): Promise<string | undefined> {
+  // Where checks may connect depends on the addresses of the machine that runs them.
+  const defaults = { ...config.services, refuseCheck: (): undefined => undefined };
+  return parseServiceFiles(files, { node: config.raft.nodeName, defaults }).then(() => undefined, messageOf);
+}
+
+/** The services of Consul's configuration, which has been parsed already. */
 export function declaredByConsul(services: ConsulServices, options: DeclaringOptions): Declared {
   return declaredBy(ofConsul(services, options.node), options);
 }
@@ -85,7 +122,7 @@ function ofConsul({ registrations, token }: ConsulServices, node: string): reado
   });
 }
 
-/** A state of its own finds out which rows the commands make. @throws SettingsError for two services with one id */
+/** Applies the commands to an empty state machine to get their rows. @throws SettingsError for a duplicate ID */
 function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared {
   const fsm = createKonsulFsm({ watchWindow: 1, onlyNode: node });
   const apply = (command: Command): FsmResult => {
@@ -95,7 +132,8 @@ function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared
   apply({ kind: "registry-convert" });
   const known = new Map<string, Found>();
   const tokens = new Map<string, string>();
-  for (const found of all) {
+  // A check may come before its service.
+  for (const found of all.toSorted((a, b) => Number(isCheck(a)) - Number(isCheck(b)))) {
     const { at, command, token } = found;
     const result = apply(command);
     if (result.kind === "registry-no-service")
@@ -115,6 +153,10 @@ function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared
     return { ...row, address, origin: "file" as const };
   });
   return { rows: { instances: rows, checks }, tokens };
+}
+
+function isCheck({ command }: Found): boolean {
+  return command.kind === "registry-register" && command.service === undefined;
 }
 
 /** @throws SettingsError */
@@ -137,7 +179,7 @@ function bodiesIn(file: string, content: unknown): readonly object[] {
   });
 }
 
-/** A service in the form of Konsul's own API. Without an address it has that of its machine. @throws SettingsError */
+/** A service in the format of the native API. Without an address it has that of its machine. @throws SettingsError */
 async function readOwn(
   file: string,
   { token, ...body }: { readonly token?: unknown },
@@ -163,9 +205,9 @@ async function readOwn(
   }
 }
 
-/** What files say of the services of this machine. */
+/** The services and checks that this machine's files declare. */
 export interface Declared {
   readonly rows: NodeRows;
-  /** The secrets that register them, by the ids of the services. */
+  /** Their tokens, by service ID; the empty ID has that of the node's checks. */
   readonly tokens: ReadonlyMap<string, string>;
 }

@@ -21,6 +21,7 @@ function connect(fetch: (request: Request) => Response | Promise<Response>) {
     clock: { defer: (task: () => void) => void setImmediate(task) },
     send: carry(() => asking),
     fetch,
+    stateIndex: () => 0,
     registryIndex: () => 7,
   });
   const close = () => {

@@ -13,10 +13,10 @@ export interface DnsParts {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;
-  /** On a machine, the servers say how access is controlled, and may say otherwise later. Missing: the settings do. */
-  readonly access?: ClusterInfo["access"];
-  /** On a machine, the rights of the anonymous token come apart from the registry. */
-  readonly hasRights?: () => boolean;
+  /** On a client agent: what the servers say, which may change. Missing: the configuration decides. */
+  readonly cluster?: Pick<ClusterInfo, "access" | "datacenter">;
+  /** On a client agent: whether it has the anonymous token's permissions, which arrive apart from the catalog. */
+  readonly hasPermissions?: () => boolean;
 }
 
 /**
@@ -34,7 +34,7 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
     try {
       const running = await startDnsServer({
         ...parts,
-        ...readTerms(parts),
+        ...readOptions(parts),
         registry: parts.replica.fsm.registry,
         hosts,
         port: port.value,
@@ -42,7 +42,8 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
         domains: [...new Set([domain.toLowerCase().replace(/\.$/, ""), "consul", "konsul"])].map((one) =>
           one.split("."),
         ),
-        datacenter: config.datacenter,
+        datacenter: () => parts.cluster?.datacenter ?? config.datacenter.value,
+        hasRecursors: recursors.length > 0,
         ttlOf: ttlBy(ttlMs),
         recursors,
         answersPerAddress,
@@ -64,28 +65,29 @@ export function startDns(parts: DnsParts, failed: (reason: string) => void): () 
   };
 }
 
-/** The rights and the freshness of DNS answers. */
-function readTerms({ config, replica, access = config.acl, hasRights }: DnsParts) {
+/** The permissions and the freshness of DNS responses. */
+function readOptions({ config, replica, cluster, hasPermissions }: DnsParts) {
+  const access = cluster?.access ?? config.acl;
   const allowing = new DnsAccess(() => replica.fsm.acl, true);
   const denying = new DnsAccess(() => replica.fsm.acl, false);
-  const rights = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
+  const current = (): DnsAccess => (access.isAllowedByDefault ? allowing : denying);
   return {
-    // Answers are remembered until this number changes.
+    // Responses are cached until this number changes.
     aclVersion: () => 4 * replica.fsm.acl.version + 2 * Number(access.isEnabled) + Number(access.isAllowedByDefault),
-    mayReadNode: (node: string) => !access.isEnabled || rights().mayReadNode(node),
-    mayReadInstance: (service: string, node: string) => !access.isEnabled || rights().mayReadInstance(service, node),
-    gate: () => (access.isEnabled ? rights().gate : OutputGate.OPEN),
+    mayReadNode: (node: string) => !access.isEnabled || current().mayReadNode(node),
+    mayReadInstance: (service: string, node: string) => !access.isEnabled || current().mayReadInstance(service, node),
+    gate: () => (access.isEnabled ? current().gate : OutputGate.OPEN),
     isReadable: () => {
-      // A client may keep the answer that a service does not exist: a state that is still replayed must not give it.
+      // A client may cache NXDOMAIN, so a state that is still being replayed must not give it.
       if (replica.refusal() !== undefined || replica.isCatchingUp()) return false;
-      if (access.isEnabled && hasRights?.() === false) return false;
+      if (access.isEnabled && hasPermissions?.() === false) return false;
       const { hasLeader, lastContactMs } = replica.freshness();
       return replica.fsm.stateIndex > 0 && (hasLeader || lastContactMs <= config.dns.staleMsMax);
     },
   };
 }
 
-/** The longest pattern that fits counts: a name, the beginning of one with a star behind it, or a star alone. */
+/** The longest matching pattern wins: a name, a prefix followed by a star, or a star alone. */
 function ttlBy(ttlMs: Readonly<Record<string, number>>): (service: string) => number {
   const patterns = Object.entries(ttlMs).toSorted(([a], [b]) => b.length - a.length);
   return (service) => {

@@ -9,7 +9,7 @@ import type {
   InviteOutcome,
   ServerClocks,
 } from "../cluster/index.ts";
-import type { CheckDefinition, UserEvent } from "../fsm/index.ts";
+import type { CheckDefinition, NodeInput, UserEvent } from "../fsm/index.ts";
 import type { History } from "../history/index.ts";
 import type { LeaseKeeper, MachineKeeper, RegistryKeeper, Replica } from "../replica/index.ts";
 import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
@@ -39,6 +39,16 @@ export interface Forwarder {
   toServer(server: MemberKey, request: ForwardedRequest): Promise<ForwardOutcome>;
   /** Whether a follower forwards the writes of its own clients. Otherwise it redirects them to the leader. */
   readonly forwardsWrites: () => boolean;
+}
+
+/** What only a client agent has. */
+export interface ClientAgentParts {
+  /** Its node, as it registers it. The cache may not have it yet. */
+  readonly node: () => Pick<NodeInput, "name" | "id" | "address" | "meta">;
+  /** The peer address of any server; undefined: it knows none. */
+  readonly serverAddress: () => string | undefined;
+  /** Connects to the server at this peer address. Returns why that failed. */
+  readonly join: (address: string) => Promise<string | undefined>;
 }
 
 /** The parts that every agent has, a client agent too. */
@@ -86,6 +96,8 @@ export interface Context {
   readonly random: () => number;
   /** Missing on a server without a peer port, and on a client agent. */
   readonly forwarder?: Forwarder;
+  /** Missing on a server. */
+  readonly clientAgent?: ClientAgentParts;
   /** Shuts this process down gracefully. */
   readonly stopNode: () => void;
   /** Reloads the configuration. Returns what was not applied, and why. */

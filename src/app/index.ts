@@ -12,7 +12,14 @@ export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";
 export { admitMember, findMember, finish, moveLead, notLeading, removeMember } from "./cluster/members.ts";
 export { isUnreachable, isWorking } from "./contact.ts";
-export { isServer, type Context, type Forwarder, type ServerContext, type ServiceDefaults } from "./context.ts";
+export {
+  isServer,
+  type ClientAgentParts,
+  type Context,
+  type Forwarder,
+  type ServerContext,
+  type ServiceDefaults,
+} from "./context.ts";
 export { DURATION, durationOf, formatDuration } from "./duration.ts";
 export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
 export { isHeard, NotLeading, readFailure, refuseIfCancelled, refuseIfUntrusted, writeFailure } from "./failures.ts";

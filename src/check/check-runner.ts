@@ -33,6 +33,8 @@ export interface CheckRunnerOptions {
   readonly isInContact: () => boolean;
   /** The name of this server's node. */
   readonly ownNode: () => string;
+  /** Only on a client agent, whose `fsm` has its own node alone: the cache of the catalog, once it is there. */
+  readonly otherNodes?: (() => KonsulFsm["registry"] | undefined) | undefined;
   readonly write: (command: Command, terms?: WriteOptions) => Promise<WriteOutcome>;
   readonly probe: Probe;
   readonly random: () => number;
@@ -125,7 +127,7 @@ export class CheckRunner {
       this.#node = node;
       this.#begin();
     }
-    for (const row of this.#batches.next()) this.#learn(row);
+    for (const row of this.#batches.next()) this.#learn(row, this.#options.otherNodes !== undefined);
     for (const running of this.#schedule.take(this.#options.clock.now())) {
       // Skip checks that have been removed since they were scheduled.
       if (this.#isCurrent(running)) this.#start(running);
@@ -154,7 +156,7 @@ export class CheckRunner {
   }
 
   /** Schedules a new check at a random time in its first interval. A known check keeps its schedule. */
-  #learn(row: CheckRow): void {
+  #learn(row: CheckRow, isRestored = false): void {
     const key = checkKeyText(row);
     const known = this.#checks.get(key);
     if (!this.#mayConcern(row)) return this.#forget(key);
@@ -165,7 +167,8 @@ export class CheckRunner {
     this.#forget(key);
     const { clock, random } = this.#options;
     const intervalMs = intervalOf(row);
-    const spreadMs = row.status === "critical" ? Math.min(intervalMs, 1000) : intervalMs;
+    // A result that a client agent restored may be as old as the interval already.
+    const spreadMs = row.status === "critical" || isRestored ? Math.min(intervalMs, 1000) : intervalMs;
     const now = clock.now();
     const running = {
       key,
@@ -206,8 +209,9 @@ export class CheckRunner {
     const { clock } = this.#options;
     const { row } = running;
     const now = clock.now();
-    if (!this.#isMine(row)) return this.#schedule.add(running, now + intervalOf(row));
-    const derived = this.#derive(row);
+    const registry = this.#registryFor(row);
+    if (!this.#isMine(row) || registry === undefined) return this.#schedule.add(running, now + intervalOf(row));
+    const derived = this.#derive(row, registry);
     if (derived !== undefined) {
       this.#judge(running, derived);
       return this.#schedule.add(running, now + intervalOf(row));
@@ -216,9 +220,16 @@ export class CheckRunner {
     else this.#schedule.add(running, now + SWEEP_MS);
   }
 
+  /** The registry that has the target of an alias check. Undefined: it is not available yet. */
+  #registryFor({ definition: { kind, aliasNode }, node }: CheckRow): KonsulFsm["registry"] | undefined {
+    const { fsm, otherNodes } = this.#options;
+    const isRemote = kind === "alias" && aliasNode !== "" && aliasNode.toLowerCase() !== node.toLowerCase();
+    return isRemote && otherNodes !== undefined ? otherNodes() : fsm.registry;
+  }
+
   /** The result of a check that follows from the state. Undefined: the check must be run. */
-  #derive(row: CheckRow): ProbeResult | undefined {
-    const { registry, sessions } = this.#options.fsm;
+  #derive(row: CheckRow, registry: KonsulFsm["registry"]): ProbeResult | undefined {
+    const { sessions } = this.#options.fsm;
     const { kind } = row.definition;
     return kind === "alias"
       ? aliasResult(registry, row)

@@ -1,4 +1,4 @@
-import { isKnownStatus, type CheckRow, type CheckStatus } from "../fsm/index.ts";
+import { isKnownStatus, UNCHECKED, type CheckRow, type CheckStatus } from "../fsm/index.ts";
 import type { ProbeResult } from "./probe-result.ts";
 
 /**
@@ -35,9 +35,13 @@ export class StatusThresholds {
   }
 
   /** The status after this result; undefined: the threshold of consecutive results is not reached. */
-  #next({ definition, runner, createIndex, modifyIndex }: CheckRow, status: CheckStatus): CheckStatus | undefined {
+  #next(
+    { definition, runner, createIndex, modifyIndex, output }: CheckRow,
+    status: CheckStatus,
+  ): CheckStatus | undefined {
     // For checks of Consul's API, the first result after the registration counts at once.
-    if (runner === "node" && createIndex === modifyIndex && this.#successes + this.#failures === 1) return status;
+    const isNew = createIndex === modifyIndex || output === UNCHECKED;
+    if (runner === "node" && isNew && this.#successes + this.#failures === 1) return status;
     if (status !== "critical") return this.#successes >= definition.successBeforePassing ? status : undefined;
     if (this.#failures >= definition.failuresBeforeCritical) return "critical";
     const { failuresBeforeWarning } = definition;

@@ -1,7 +1,21 @@
 import { AUTOPILOT } from "./autopilot-settings.ts";
 import { AGENTS, IS_CLIENT, MACHINE } from "./client-agent-settings.ts";
 import { DNS } from "./dns-settings.ts";
-import { choice, duration, flag, integer, list, mapped, optional, pairs, path, ratio, size, text } from "./kinds.ts";
+import {
+  choice,
+  duration,
+  flag,
+  integer,
+  list,
+  mapped,
+  optional,
+  pairs,
+  path,
+  ratio,
+  size,
+  text,
+  withOrigin,
+} from "./kinds.ts";
 import { LIMITS } from "./limit-settings.ts";
 import { DATA_DIR, HEARTBEAT_TIMEOUT, RAFT } from "./raft-settings.ts";
 import type { Setting } from "./setting.ts";
@@ -45,13 +59,15 @@ export const SETTING_TREE = {
     help: "HOST:PORT at which peers and clients reach the HTTP API",
   }),
   dataDir: DATA_DIR,
-  datacenter: text({
-    key: "datacenter",
-    default: "dc1",
-    check: (name) =>
-      /^[A-Za-z0-9_-]{1,64}$/.test(name) ? undefined : "must be 1 to 64 of the characters A-Z a-z 0-9 _ -",
-    help: "name of the cluster in the web UI, Consul's API and DNS; must be the same on all nodes",
-  }),
+  datacenter: withOrigin(
+    text({
+      key: "datacenter",
+      default: "dc1",
+      check: (name) =>
+        /^[A-Za-z0-9_-]{1,64}$/.test(name) ? undefined : "must be 1 to 64 of the characters A-Z a-z 0-9 _ -",
+      help: "name of the cluster in the web UI, Consul's API and DNS; must be the same on all nodes",
+    }),
+  ),
   nodeMeta: pairs({
     key: "node_meta",
     check: metadataProblem,

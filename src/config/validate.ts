@@ -54,7 +54,7 @@ export function validateConfig(
   if (!isFileOnly) checkTokenFiles(config, report);
   if (config.tracing.isEnabled) checkTracing(config, report);
   if (!config.isClient) checkNoClient(rawValues, report);
-  if (config.isClient) checkClient(config, rawValues, report, isFileOnly);
+  if (config.isClient) checkClient(config, rawValues, report, isFileOnly || arePeersDiscovered);
   else if (config.raft.isEnabled) {
     checkPeers(config, report);
     checkExpected(config, report, arePeersDiscovered);
@@ -201,12 +201,12 @@ function checkClient(
   { raft }: Config,
   rawValues: ValidationContext["rawValues"],
   report: Report,
-  isFileOnly: boolean,
+  mayLackServers: boolean,
 ): void {
   for (const key of rawValues.keys())
     if (SERVER_ONLY.has(key) || key.startsWith("agents."))
       report(key, "applies only to servers, but client is set: remove one of the two", ["client"]);
-  if (raft.joinAddresses.length === 0 && !isFileOnly)
+  if (raft.joinAddresses.length === 0 && !mayLackServers)
     report("client", "needs the servers' addresses: set raft.join_addresses (--join)", ["raft.join_addresses"]);
   checkJoinAddresses(raft, report);
   checkNames(raft, report);

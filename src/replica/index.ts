@@ -17,7 +17,7 @@ export {
 export { agentNodeFields, hasFields } from "./node-fields.ts";
 export type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
 export type { ReadOptions } from "./reads.ts";
-export { RegistryKeeper, type HeartbeatOutcome } from "./registry-keeper.ts";
+export { expiryOutput, RegistryKeeper, type HeartbeatOutcome } from "./registry-keeper.ts";
 export { checkUpdateCommands, type CheckChange } from "./registry-writes.ts";
 export type { ReplicaOptions } from "./replica-options.ts";
 export { Replica } from "./replica.ts";

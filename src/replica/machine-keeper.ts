@@ -95,6 +95,8 @@ export class MachineKeeper {
   readonly #disconnected: Leases<"absent" | "away">;
   /** The boot IDs of machines whose server is unreachable. They may still be running. */
   readonly #orphans = new Map<string, string>();
+  /** Until when each restarting machine has time. Its previous server may be reported dead only afterwards. */
+  readonly #restarts = new Map<string, number>();
   /** Nodes whose status in the catalog may differ from the servers' reports. */
   readonly #unreconciled = new Set<string>();
   #heldSince: number | undefined;
@@ -133,11 +135,15 @@ export class MachineKeeper {
       machines.set(name, process);
       this.#disconnected.delete(name);
       this.#orphans.delete(name);
+      this.#restarts.delete(name);
     }
     for (const { name } of gone) machines.delete(name);
     const { ttlMs } = this.#options.terms();
-    for (const { name, silentMs, awayMs } of gone)
-      this.#startTtl(name, awayMs > 0 ? "away" : "absent", Math.max(awayMs, ttlMs - silentMs));
+    for (const { name, silentMs, awayMs } of gone) {
+      if (awayMs > 0) this.#restarts.set(name, this.#awake.now() + awayMs);
+      if (awayMs > 0) this.#orphans.delete(name);
+      this.#startTtl(name, "absent", ttlMs - silentMs);
+    }
     if (isWhole)
       for (const name of known?.machines.keys() ?? []) if (!machines.has(name)) this.#startTtl(name, "absent", ttlMs);
     void this.#report(
@@ -176,9 +182,13 @@ export class MachineKeeper {
     return (given) => {
       const name = asciiLower(given);
       const health = this.#options.fsm.registry.checkOn(name, SERF_HEALTH);
+      const kind = this.#options.fsm.registry.node(name)?.kind;
+      // Other nodes have no agent, and so no state.
+      if (kind !== "machine" && kind !== "server") return undefined;
       const server = servers.get(name);
       const isDead = health?.status === "critical" && server === undefined;
-      const state = server !== undefined ? "here" : late.has(name) ? "held" : (silent.get(name) ?? "absent");
+      const state =
+        server !== undefined || kind === "server" ? "here" : late.has(name) ? "held" : (silent.get(name) ?? "absent");
       const forMs = health === undefined ? undefined : Math.max(0, now - health.statusAt);
       return { state: isDead ? "critical" : state, server, forMs };
     };
@@ -211,6 +221,7 @@ export class MachineKeeper {
   #begin(): void {
     this.#servers.clear();
     this.#orphans.clear();
+    this.#restarts.clear();
     this.#disconnected.begin();
     this.#heldSince = undefined;
     this.#reconcileAll();
@@ -230,7 +241,8 @@ export class MachineKeeper {
       // They are reconnecting to other servers.
       for (const [name, process] of machines) {
         this.#startTtl(name, "absent", ttlMs);
-        this.#orphans.set(name, process);
+        // A process that announced its restart has ended.
+        if (!this.#restarts.has(name)) this.#orphans.set(name, process);
       }
     }
     if (this.#unreconciled.size > 0) await this.#reconcile();
@@ -287,6 +299,7 @@ export class MachineKeeper {
   async #reap(): Promise<void> {
     const { fsm, terms, write } = this.#options;
     this.#reapedAt = this.#awake.now();
+    for (const [name, end] of this.#restarts) if (end < this.#reapedAt) this.#restarts.delete(name);
     const since = this.#time.now() - terms().forgetAfterMs;
     const over = this.#dead()
       .filter(({ statusAt }) => statusAt <= since)
@@ -302,7 +315,8 @@ export class MachineKeeper {
   #startTtl(name: string, why: "absent" | "away", ttlMs: number): void {
     if (this.#isConnected(name) || this.#statusOf(name) === "critical") return;
     this.#disconnected.delete(name);
-    this.#disconnected.set(name, Math.max(1, ttlMs), why);
+    const restartMs = (this.#restarts.get(name) ?? 0) - this.#awake.now();
+    this.#disconnected.set(name, Math.max(1, ttlMs, restartMs), restartMs > 0 ? "away" : why);
   }
 
   /** The `serfHealth` check of each critical machine. */

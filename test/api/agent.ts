@@ -199,6 +199,8 @@ export async function openAgent(settings: Settings, { aheadMs = 0 }: WrongClock 
     toldToStop: new Promise<void>((resolve) => {
       started.value.onStopRequest(resolve);
     }),
+    /** As after SIGHUP, with unchanged settings. */
+    reload: () => started.value.reload(),
     /** The whole log so far. */
     log: () => lines.join("\n"),
     /** Fails if a response of the native API does not match the OpenAPI document. */

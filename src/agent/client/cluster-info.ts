@@ -17,7 +17,7 @@ export function initialClusterInfo({ datacenter, acl }: Config): ClusterInfo {
   return {
     clusterId: "",
     epoch: { counter: 0, random: "00000000" },
-    datacenter,
+    datacenter: datacenter.value,
     access: { isEnabled, isAllowedByDefault },
   };
 }

@@ -1,4 +1,4 @@
-import type { Context } from "../../app/index.ts";
+import type { ClientAgentParts, Context } from "../../app/index.ts";
 import { COMMIT, VERSION } from "../../base/index.ts";
 import { redact } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
@@ -14,11 +14,12 @@ export interface ClientParts {
   readonly replica: Replica;
   readonly services: Pick<ServiceHost, "parts">;
   readonly stopNode: () => void;
+  readonly clientAgent: ClientAgentParts;
 }
 
 /** The context of the routes that a client agent handles itself. */
 export function clientContext(
-  { options, metrics, replica, services, stopNode }: ClientParts,
+  { options, metrics, replica, services, stopNode, clientAgent }: ClientParts,
   { access, clusterId, epoch, datacenter }: ClusterInfo,
 ): Context {
   const { config, clock, logger, recentLines, reloadSettings } = options;
@@ -27,8 +28,8 @@ export function clientContext(
     role: "client",
     ...services.parts,
     replica,
-    // The cached permissions stay valid while no server can be reached.
-    access: { ...config.acl, ...access, staleMsMax: Infinity },
+    // The cached permissions stay valid while no server can be reached. Only servers create the initial token.
+    access: { ...config.acl, ...access, staleMsMax: Infinity, initialManagementToken: "" },
     reload: reloadSettings,
     metrics,
     logger,
@@ -44,5 +45,6 @@ export function clientContext(
     datacenter,
     epoch,
     stopNode,
+    clientAgent,
   };
 }

@@ -1,6 +1,6 @@
 import type { RouteTraits } from "../../api/http/index.ts";
 import type { ApiRequest, Effect } from "../../app/index.ts";
-import { EMPTY_BYTES, type Clock } from "../../base/index.ts";
+import { EMPTY_BYTES, pause, type Clock } from "../../base/index.ts";
 import type { StreamHeaders } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
 import type { OutgoingRequest, SendOutcome } from "./request-sender.ts";
@@ -13,17 +13,21 @@ const WAIT_MS = 3_000;
 /** The same after a longer disconnection, so that the client soon learns the cause. */
 const WAIT_DISCONNECTED_MS = 1_000;
 
-/** `none`: no server was reached, so nothing was done. */
-export type ForwardOutcome = Exclude<SendOutcome, { kind: "not-sent" }> | { readonly kind: "none" };
+const CATCH_UP_POLL_MS = 20;
+
+/** `none`: no server was reached, so nothing was done. `behind`: the server's state is older than one already shown. */
+export type ForwardOutcome = Exclude<SendOutcome, { kind: "not-sent" }> | { readonly kind: "none" | "behind" };
 
 export interface ForwardOptions {
   readonly clock: Clock;
-  readonly link: Pick<Link, "dialOnce" | "isLongDisconnected" | "server" | "serverUntil" | "watch">;
+  readonly link: Pick<Link, "dialOnce" | "isBehind" | "isLongDisconnected" | "server" | "serverUntil" | "watch">;
   /** The peer address of the leader; undefined: none is known. */
   readonly leader: () => string | undefined;
 }
 
-export interface Forwarded extends Pick<RouteTraits, "isStream"> {
+export interface Forwarded extends Pick<RouteTraits, "isStream" | "isMonotonic" | "isPolled"> {
+  /** It is a watch or a blocking query. */
+  readonly waits?: boolean;
   readonly headers: StreamHeaders;
   readonly effect: Effect;
 }
@@ -35,16 +39,24 @@ export interface Forwarded extends Pick<RouteTraits, "isStream"> {
 export async function forwardToServer(
   { clock, link, leader }: ForwardOptions,
   request: ApiRequest,
-  { headers, effect, isStream }: Forwarded,
+  { headers, effect, isStream, isMonotonic, isPolled, waits }: Forwarded,
 ): Promise<ForwardOutcome> {
   const buffered = await buffer(request, headers);
   // A streamed body can be read only once.
-  const outgoing = { ...buffered, isRetriable: effect !== "write" && buffered.rest === undefined };
-  let end = clock.now() + (link.isLongDisconnected ? WAIT_DISCONNECTED_MS : WAIT_MS);
+  const isRetriable = effect !== "write" && buffered.rest === undefined;
+  const outgoing = { ...buffered, isRetriable, isOpenEnded: isStream === true || waits === true };
+  // A probe is sent again anyway, and its timeout is short.
+  let end = clock.now() + (!link.isLongDisconnected ? WAIT_MS : isPolled === true ? 0 : WAIT_DISCONNECTED_MS);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
   for (;;) {
     const server = await link.serverUntil(end);
     if (server === undefined) return { kind: "none" };
+    if (isMonotonic === true && link.isBehind(server)) {
+      if (clock.now() >= end) return { kind: "behind" };
+      server.ping();
+      await pause(clock, CATCH_UP_POLL_MS);
+      continue;
+    }
     const unwatch = link.watch(server);
     const sentAt = clock.now();
     const outcome = await server.requests.forward(outgoing);
@@ -63,8 +75,8 @@ async function upload(
   outgoing: OutgoingRequest,
   leader: string | undefined,
 ): Promise<ForwardOutcome> {
-  const server: ServerConnection | undefined = leader === undefined ? undefined : await link.dialOnce(leader);
-  if (server === undefined) return { kind: "none" };
+  const server = leader === undefined ? undefined : await link.dialOnce(leader);
+  if (typeof server !== "object") return { kind: "none" };
   // A client that disconnects does not read the response to its end.
   outgoing.signal.addEventListener("abort", () => server.close());
   const outcome = await server.requests.forward(outgoing);

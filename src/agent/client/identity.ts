@@ -59,7 +59,7 @@ function keyFromBootId(name: string, joinToken: string): PeerKey {
 export function clientDialer(
   options: StartOptions,
   { peer }: CertificateFiles,
-): { readonly self: MemberKey; readonly connections: Connections } {
+): { readonly id: string; readonly self: MemberKey; readonly connections: Connections } {
   const { config, clock } = options;
   const tokens = tokensFor(options);
   const peerKey = machineKey({ ...options, joinToken: tokens("agent")[0] ?? "" });
@@ -77,5 +77,5 @@ export function clientDialer(
     publicKeyOf: () => "",
     onClosed: () => undefined,
   });
-  return { self: memberKey(id, incarnation), connections };
+  return { id, self: memberKey(id, incarnation), connections };
 }

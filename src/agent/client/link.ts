@@ -1,240 +1,298 @@
-import { pause, repeat, type Clock, type Timer } from "../../base/index.ts";
+import { repeat, type Clock, type LogIndex, type Timer } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { parseHostPort, type Connections } from "../../transport/index.ts";
-import type { MessageOf, StreamMessage } from "../protocol/messages.ts";
-import { ServerConnection, type ServerEvents } from "./server-connection.ts";
+import { datacenterMismatch, type MessageOf, type StreamMessage } from "../protocol/messages.ts";
+import { ServerConnection } from "./server-connection.ts";
 
 const PING_MS = 3_000;
-/** The connection in reserve is looked at in every tenth round. */
-const RESERVE_ROUNDS = 10;
-/** Machines that lose their server together do not come to the next one in the same moment. */
+/** The standby connection is pinged in every tenth round. */
+const STANDBY_ROUNDS = 10;
+/** Jitter, so that the agents of a failed server do not all arrive at the next one at once. */
 const HELLO_MS_MAX = 100;
-const DIAL_MS_MAX = 300;
-const DIAL_AGAIN_MS_MAX = 5_000;
-const RESERVE_MS = { min: 1_000, max: 10_000 };
-/** Where there is no second server, the tries become rarer, by this factor at most. */
-const RESERVE_REST_MAX = 16;
-/** A server without a leader for longer is left, if another one has a leader. */
+const BACKOFF_MS = { min: 300, max: 5_000 };
+/** The connect timeout. The kernel's own is minutes. It is longer after failures, since the servers may be slow. */
+const CONNECT_MS = { min: 2_000, max: 5_000 };
+const STANDBY_MS = { min: 1_000, max: 10_000 };
+/** Without a second server, the search for a standby backs off by this factor at most. */
+const STANDBY_BACKOFF_MAX = 16;
+/** A server that has had no leader for longer is left, if the standby has one. */
 const LEADERLESS_MS = 3_000;
-/** A server that does not answer is asked whether it lives, and left if it does not say so. */
-const DOUBT_MS = 400;
-/** The same where there is no other server. */
-const DOUBT_ALONE_MS = 5_000;
-/** A server that was left still answers what it was asked, as nobody may send a write again. It is looked at this often. */
-const LEFT_MS = 3_000;
-const LONG_ALONE_MS = 3_000;
-/** The server writes the departure before it closes the connection. */
-const GOODBYE_MS = 2_000;
-const GOODBYE_LOOK_MS = 10;
+/** A server that owes a response for this long is pinged, and left if it owes the pong for as long. */
+const SUSPECT_MS = 400;
+/** The time for the pong without a standby. */
+const SUSPECT_ALONE_MS = 5_000;
+const LONG_DISCONNECTED_MS = 3_000;
 
 export interface LinkOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly connections: Connections;
-  /** HOST:PORT of servers' peer ports. Names are looked up for each connection. */
+  /** HOST:PORT of the servers' peer ports. Names are resolved for each connection. */
   readonly addresses: () => readonly string[];
   readonly hello: (server: ServerConnection) => Omit<MessageOf<"hello">, "kind">;
   readonly onMessage: (message: StreamMessage) => void;
   /** No server is connected. */
   readonly onAlone: () => void;
-  /** The server that had taken this machine in is lost, or was left. */
+  /** The active server was lost or left. */
   readonly onServerLost: () => void;
   readonly logger: Pick<Logger, "info" | "warn">;
 }
 
-/** Keeps this machine connected with one server, and a second connection in reserve. */
+/** Keeps a client agent connected to one server, with a standby connection to another. */
 export class Link {
+  /** Connection attempts that have failed in a row, and the cause of the last. */
+  failures = 0;
+  lastFailure = "";
   readonly #options: LinkOptions;
   #main: ServerConnection | undefined;
-  /** The server has taken this machine in. */
+  #hello: MessageOf<"hello"> | undefined;
+  /** The main server has accepted the `hello`. */
   #isWelcome = false;
-  #reserve: ServerConnection | undefined;
+  #standby: ServerConnection | undefined;
+  /**
+   * A server that was left for its silence. It may only be overloaded, like all the others. So it goes on reporting this
+   * machine until another server does, and is the main one again if it responds first.
+   */
+  #suspect: ServerConnection | undefined;
+  /** The highest state index that a response of the current lineage had. */
+  #seen = { lineage: "", index: 0 };
   #timer: Timer | undefined;
-  #reserveTimer: Timer | undefined;
-  #reserveRest = 1;
+  #standbyTimer: Timer | undefined;
+  #standbyBackoff = 1;
+  /** The addresses that remain in this pass over all servers. */
+  #untried: string[] = [];
   #lastAddress = "";
-  #failures = 0;
   #round = 0;
-  #isStopped = false;
-  /** When a server last spoke for this machine; before that, when it began to look for one. */
+  #state: "running" | "departing" | "stopped" = "running";
+  /** When the last server was lost; before that, when the agent started. */
   #hadServerAt: number;
   readonly #waiting = new Set<() => void>();
-  readonly #endRounds: () => void;
+  readonly #stopPings: () => void;
 
   constructor(options: LinkOptions) {
     this.#options = options;
     this.#hadServerAt = options.clock.now();
-    this.#endRounds = repeat(options.clock, PING_MS, () => this.#look());
+    this.#stopPings = repeat(options.clock, PING_MS, () => this.#pingAll());
     this.#connect();
   }
 
-  /** The server that speaks for this machine; undefined: none does. */
+  /** The active server; undefined: there is none. */
   get server(): ServerConnection | undefined {
     return this.#isWelcome ? this.#main : undefined;
   }
 
-  /** No server has been there for some time, so the next one may take long. */
-  get isLongDisconnected(): boolean {
-    return this.server === undefined && this.#options.clock.now() - this.#hadServerAt > LONG_ALONE_MS;
+  /** The main connection, even if it has not sent a `hello`. */
+  get connection(): ServerConnection | undefined {
+    return this.#main?.isReady === true ? this.#main : undefined;
   }
 
-  /** The server, once there is one; undefined: there was none up to this time. */
+  get addressCount(): number {
+    return new Set(this.#options.addresses()).size;
+  }
+
+  /** Whether the next server may take long to come. */
+  get isLongDisconnected(): boolean {
+    if (this.server !== undefined) return false;
+    return this.addressCount === 0 || this.#options.clock.now() - this.#hadServerAt > LONG_DISCONNECTED_MS;
+  }
+
+  /** Waits for an active server; undefined: there was none by this time. */
   async serverUntil(end: number): Promise<ServerConnection | undefined> {
     const { clock } = this.#options;
-    while (this.server === undefined && clock.now() < end && !this.#isStopped)
+    while (this.server === undefined && clock.now() < end && this.#state === "running")
       await new Promise<void>((resolve) => {
-        const go = (): void => {
+        const wake = (): void => {
           timer.cancel();
-          this.#waiting.delete(go);
+          this.#waiting.delete(wake);
           resolve();
         };
-        const timer = clock.at(end, go);
-        this.#waiting.add(go);
+        const timer = clock.at(end, wake);
+        this.#waiting.add(wake);
       });
     return this.server;
   }
 
-  /** Has the server prove that it lives while it owes an answer. Returns a function that ends this. */
+  /** Checks that the server is alive while it owes a response. Returns the function that cancels the check. */
   watch(server: ServerConnection): () => void {
     const { clock } = this.#options;
-    let timer = clock.at(clock.now() + DOUBT_MS, () => {
+    let timer = clock.at(clock.now() + SUSPECT_MS, () => {
       server.ping();
-      const patienceMs = this.#reserve?.isReady === true ? DOUBT_MS : DOUBT_ALONE_MS;
-      timer = clock.at(clock.now() + patienceMs, () => {
-        if (server.isSilent) this.#leave(server, "it does not answer");
-      });
+      const waitMs = this.#standby?.isReady === true ? SUSPECT_MS : SUSPECT_ALONE_MS;
+      timer = clock.at(clock.now() + waitMs, () => this.#leaveIfSilent(server));
     });
     return () => timer.cancel();
   }
 
-  /** A connection of its own with the server at this address; undefined: there is none. */
-  async dialOnce(address: string): Promise<ServerConnection | undefined> {
+  /** Whether this server has not yet applied what another one has shown to this agent's clients. */
+  isBehind({ lineage, stateIndex }: ServerConnection): boolean {
+    return lineage === this.#seen.lineage && stateIndex !== undefined && stateIndex < this.#seen.index;
+  }
+
+  /** Opens a separate connection, which the caller must close. The result is a string if that fails: the cause. */
+  async dialOnce(address: string): Promise<ServerConnection | string> {
+    const to = parseHostPort(address);
+    if (to === undefined) return "it is not HOST:PORT";
     return new Promise((resolve) => {
-      const made = this.#dial(address, {
-        onReady: resolve,
-        onMessage: () => undefined,
-        onClosed: () => {
-          endPings();
-          resolve(undefined);
-        },
-      });
-      const endPings = repeat(this.#options.clock, PING_MS, () => made?.ping());
-      if (made !== undefined) return;
-      endPings();
-      resolve(undefined);
+      const server = new ServerConnection(
+        to,
+        { ...this.#options, timeoutMs: CONNECT_MS.max },
+        { onReady: resolve, onMessage: () => undefined, onClosed: (_, why) => resolve(why) },
+      );
+      server.closeWhen(() => server.silentMs >= SUSPECT_ALONE_MS);
     });
   }
 
-  /** Has the server send what this machine lacks. */
-  sayHello(): void {
-    if (this.#main !== undefined) this.#hello(this.#main);
+  /** Tries this address next, without the backoff. */
+  connectTo(address: string): void {
+    this.#untried.push(address);
+    if (this.#isWelcome) return;
+    const attempt = this.#main;
+    this.#forgetMain();
+    attempt?.close();
+    this.#connect();
   }
 
-  /** Tells the server that this machine stops: it is back within this time, or if that is 0, it leaves the cluster. */
-  async sayGoodbye(awayMs: number): Promise<void> {
-    const { server } = this;
-    const { clock } = this.#options;
-    this.#isStopped = true;
-    if (server?.send({ kind: "bye", awayMs }) !== true) return;
-    const end = clock.now() + GOODBYE_MS;
-    while (!server.isClosed && clock.now() < end) await pause(clock, GOODBYE_LOOK_MS);
+  /** Has the server send what the cache lacks. */
+  sayHello(): void {
+    if (this.#main !== undefined) this.#sendHello(this.#main);
+  }
+
+  /** From now on no `hello` is sent, since it would register the node again, and connections are retried quickly. */
+  beginDeparture(): void {
+    [this.#state, this.failures] = ["departing", 0];
+    if (this.#main === undefined) this.#connect();
+  }
+
+  /** Continues with another server. Reads that wait for a response are retried there. */
+  leave(server: ServerConnection, why: string): void {
+    if (server !== this.#main) return;
+    this.#abandon(server, why);
+    this.#release(server);
+    this.#connect();
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#endRounds();
+    this.#state = "stopped";
+    this.#stopPings();
     this.#timer?.cancel();
-    this.#reserveTimer?.cancel();
-    this.#main?.close();
-    this.#reserve?.close();
-    for (const go of Array.from(this.#waiting)) go();
+    this.#standbyTimer?.cancel();
+    for (const server of [this.#main, this.#standby, this.#suspect]) server?.close();
+    for (const wake of Array.from(this.#waiting)) wake();
   }
 
   #connect(): void {
     const { clock, random } = this.#options;
-    if (this.#isStopped || this.#main !== undefined) return;
-    if (this.#reserve?.isReady === true) {
-      const next = this.#reserve;
-      [this.#main, this.#reserve] = [next, undefined];
-      this.#timer = clock.at(clock.now() + random() * HELLO_MS_MAX, () => this.#hello(next));
+    if (this.#state === "stopped" || this.#main !== undefined || this.addressCount === 0) return;
+    if (this.#standby?.isReady === true) {
+      const next = this.#standby;
+      [this.#main, this.#standby] = [next, undefined];
+      this.#timer = clock.at(clock.now() + random() * HELLO_MS_MAX, () => this.#sendHello(next));
       return;
     }
-    const address = this.#nextAddress();
-    this.#main = this.#dial(address, {
-      onReady: (server) => this.#hello(server),
-      onMessage: (server, message) => this.#onMessage(server, message),
-      onClosed: (server, why) => this.#onClosed(server, why),
-    });
+    this.#main = this.#dial(this.#nextAddress(), (server) => this.#sendHello(server));
     if (this.#main === undefined) this.#connectLater();
   }
 
   #connectLater(): void {
     const { clock, random, onAlone } = this.#options;
     onAlone();
-    const waitMs = Math.min(DIAL_AGAIN_MS_MAX, DIAL_MS_MAX * 2 ** Math.max(0, this.#failures - 1));
+    const steps = this.#state === "departing" ? 0 : Math.max(0, this.failures - 1);
+    const waitMs = Math.min(BACKOFF_MS.max, BACKOFF_MS.min * 2 ** steps);
     this.#timer?.cancel();
     this.#timer = clock.at(clock.now() + random() * waitMs, () => this.#connect());
   }
 
-  #dial(address: string, events: ServerEvents): ServerConnection | undefined {
+  #dial(address: string, onReady: (server: ServerConnection) => void): ServerConnection | undefined {
     const to = parseHostPort(address);
-    return to === undefined ? undefined : new ServerConnection(to, this.#options, events);
+    if (to === undefined) return undefined;
+    const timeoutMs = this.failures < this.addressCount ? CONNECT_MS.min : CONNECT_MS.max;
+    return new ServerConnection(
+      to,
+      { ...this.#options, timeoutMs },
+      {
+        onReady,
+        onMessage: (server, message) => this.#onMessage(server, message),
+        onClosed: (server, why) => this.#onClosed(server, why),
+      },
+    );
   }
 
-  /** Another one than the last, as far as there is one. */
+  /** Takes the servers in a random order, and each before any is tried again. */
   #nextAddress(): string {
-    const all = [...new Set(this.#options.addresses())];
-    const others = all.filter((address) => address !== this.#lastAddress);
-    const candidates = others.length > 0 ? others : all;
-    this.#lastAddress = candidates[Math.floor(this.#options.random() * candidates.length)] ?? "";
+    const { addresses, random } = this.#options;
+    if (this.#untried.length === 0) {
+      const drawn = [...new Set(addresses())].map((one) => ({ one, at: one === this.#lastAddress ? -1 : random() }));
+      this.#untried = drawn.toSorted((a, b) => a.at - b.at).map(({ one }) => one);
+    }
+    this.#lastAddress = this.#untried.pop() ?? "";
     return this.#lastAddress;
   }
 
-  #hello(server: ServerConnection): void {
-    if (server === this.#main) server.send({ kind: "hello", ...this.#options.hello(server) });
+  #sendHello(server: ServerConnection): void {
+    if (server !== this.#main || this.#state !== "running") return;
+    this.#hello = { kind: "hello", ...this.#options.hello(server) };
+    server.send(this.#hello);
+    // A standby may have died since its last ping.
+    this.watch(server);
   }
 
   #onMessage(server: ServerConnection, message: StreamMessage): void {
-    if (message.kind === "pong") this.#compare();
-    if (message.kind === "leave" && server === this.#reserve) server.close();
+    if (server === this.#suspect) this.#resume(server);
+    if (message.kind === "pong") this.#preferLeader();
+    if (message.kind === "answer") this.#noteIndex(server, message.stateIndex ?? 0);
+    if (message.kind === "leave" && server === this.#standby) server.close();
     if (server !== this.#main) return;
-    if (message.kind === "leave") return this.#goTo(message.to, server);
-    // Whoever hears of the welcome may speak to the server at once.
-    if (message.kind === "welcome") this.#isWelcome = true;
-    this.#options.onMessage(message);
-    if (message.kind !== "welcome") return;
-    this.#failures = 0;
-    this.#reserveRest = 1;
-    this.#options.logger.info("This machine is connected with a server", { server: server.key.replace(/~.*/, "") });
-    for (const go of Array.from(this.#waiting)) go();
-    this.#keepReserve();
+    if (message.kind === "leave") this.#moveTo(message.to, server);
+    else if (message.kind === "welcome") this.#onWelcome(server, message);
+    else if (this.#isWelcome || message.kind === "pong") this.#options.onMessage(message);
   }
 
-  /** Lets go of the present server when the connection with the other one stands. Empty: there is no time for that. */
-  #goTo(address: string, from: ServerConnection): void {
-    const why = "it wants the machine to go to another one";
-    if (address === "") return this.#leave(from, why);
-    const former = this.#reserve;
-    this.#reserve = this.#dial(address, {
-      onReady: () => this.#leave(from, why),
-      onMessage: (server, message) => this.#onMessage(server, message),
-      onClosed: (server, reason) => this.#onClosed(server, reason),
-    });
+  #noteIndex({ lineage }: ServerConnection, index: LogIndex): void {
+    if (lineage === this.#seen.lineage) this.#seen.index = Math.max(this.#seen.index, index);
+  }
+
+  #onWelcome(server: ServerConnection, welcome: MessageOf<"welcome">): void {
+    const { logger, onMessage } = this.#options;
+    const mismatch = this.#hello && datacenterMismatch(this.#hello, welcome);
+    if (mismatch !== undefined) {
+      // A server of release 0.3.0 has registered the node nevertheless. Any server closes the connection after this.
+      server.send({ kind: "bye", awayMs: 0 });
+      this.#onClosed(server, mismatch);
+      return server.closeWhen(() => true);
+    }
+    // Whoever is told of the welcome may use the server at once.
+    [this.#isWelcome, this.failures, this.#standbyBackoff] = [true, 0, 1];
+    if (welcome.lineage !== this.#seen.lineage) this.#seen = { lineage: welcome.lineage, index: 0 };
+    this.#setSuspect(undefined);
+    onMessage(welcome);
+    logger.info("Connected to a server", { server: server.key.replace(/~.*/, "") });
+    for (const wake of Array.from(this.#waiting)) wake();
+    this.#keepStandby();
+  }
+
+  /** Leaves the server once the connection to the other one is ready. Empty address: there is no time for that. */
+  #moveTo(address: string, from: ServerConnection): void {
+    const why = "it asked this agent to move";
+    if (address === "") return this.leave(from, why);
+    const former = this.#standby;
+    this.#standby = this.#dial(address, () => this.leave(from, why));
     former?.close();
   }
 
   #onClosed(server: ServerConnection, why: string): void {
-    if (server === this.#reserve) {
-      this.#reserve = undefined;
-      this.#keepReserve();
+    const { logger } = this.#options;
+    if (server === this.#suspect) this.#suspect = undefined;
+    if (server === this.#standby) {
+      this.#standby = undefined;
+      this.#keepStandby();
     }
     if (server !== this.#main) return;
-    // One lost server says little, as there is a next one.
-    if (this.#isWelcome) this.#options.logger.info("This machine has lost its server", { why });
-    else if (this.#failures === 1) this.#options.logger.warn("This machine reaches no server", { why });
-    if (!this.#isWelcome) this.#failures += 1;
+    // One failure says little, since there is a next server.
+    if (this.#isWelcome) logger.info("Lost the connection to the server", { why });
+    else if (this.failures === 1) logger.warn("Cannot connect to any server", { why });
+    if (!this.#isWelcome) [this.failures, this.lastFailure] = [this.failures + 1, why];
     this.#forgetMain();
-    if (this.#reserve?.isReady === true) this.#connect();
+    if (this.#standby?.isReady === true) this.#connect();
     else this.#connectLater();
   }
 
@@ -244,64 +302,85 @@ export class Link {
       this.#options.onServerLost();
     }
     this.#timer?.cancel();
-    this.#main = undefined;
-    this.#isWelcome = false;
+    [this.#main, this.#isWelcome] = [undefined, false];
   }
 
-  #keepReserve(): void {
+  #keepStandby(): void {
     const { clock, random } = this.#options;
-    this.#reserveTimer?.cancel();
-    const waitMs = (RESERVE_MS.min + random() * (RESERVE_MS.max - RESERVE_MS.min)) * this.#reserveRest;
-    this.#reserveTimer = clock.at(clock.now() + waitMs, () => {
-      if (this.#isStopped || this.#reserve !== undefined || this.#main === undefined) return;
+    this.#standbyTimer?.cancel();
+    const waitMs = (STANDBY_MS.min + random() * (STANDBY_MS.max - STANDBY_MS.min)) * this.#standbyBackoff;
+    this.#standbyTimer = clock.at(clock.now() + waitMs, () => {
       const main = this.#main;
-      this.#reserveRest = Math.min(RESERVE_REST_MAX, this.#reserveRest * 2);
-      this.#reserve = this.#dial(this.#nextAddress(), {
-        onReady: (server) => {
-          if (server.key === main.key) server.close();
-          else this.#reserveRest = 1;
-        },
-        onMessage: (server, message) => this.#onMessage(server, message),
-        onClosed: (server, why) => this.#onClosed(server, why),
+      if (this.#state !== "running" || this.#standby !== undefined || main === undefined) return;
+      this.#standbyBackoff = Math.min(STANDBY_BACKOFF_MAX, this.#standbyBackoff * 2);
+      this.#standby = this.#dial(this.#nextAddress(), (server) => {
+        if (server.key === main.key) server.close();
+        else this.#standbyBackoff = 1;
       });
     });
   }
 
-  #look(): void {
+  #pingAll(): void {
     this.#round += 1;
-    if (this.#main?.isSilent === true) this.#leave(this.#main, "it gives no sign of life");
-    if (this.#reserve?.isSilent === true) this.#reserve.close();
-    this.#main?.ping();
-    const isLeaderless = (this.#main?.silenceMs ?? 0) >= LEADERLESS_MS;
-    if (isLeaderless || this.#round % RESERVE_ROUNDS === 0) this.#reserve?.ping();
+    if ((this.#main?.silentMs ?? 0) >= PING_MS / 2) this.#leaveIfSilent(this.#main);
+    if ((this.#standby?.silentMs ?? 0) >= PING_MS / 2) this.#standby?.close();
+    const main = this.connection;
+    main?.ping();
+    // A stream cannot tell a silent server from one that has nothing to say.
+    if (main?.requests.hasStreams === true) this.watch(main);
+    const isLeaderless = (main?.silenceMs ?? 0) >= LEADERLESS_MS;
+    if (isLeaderless || this.#round % STANDBY_ROUNDS === 0) this.#standby?.ping();
   }
 
-  /** Goes over to the other server if it has a leader and the present one has none. */
-  #compare(): void {
-    const [main, reserve] = [this.#main, this.#reserve];
-    if (main?.silenceMs === undefined || reserve?.silenceMs === undefined || !reserve.isReady) return;
-    if (main.silenceMs >= LEADERLESS_MS && reserve.silenceMs < LEADERLESS_MS / 3) this.#leave(main, "it has no leader");
+  /** Fails over if the standby has a leader and the main server has none. */
+  #preferLeader(): void {
+    const [main, standby] = [this.#main, this.#standby];
+    if (main?.silenceMs === undefined || standby?.silenceMs === undefined || !standby.isReady) return;
+    if (main.silenceMs < LEADERLESS_MS || standby.silenceMs >= LEADERLESS_MS / 3) return;
+    this.leave(main, "it has no leader");
+    main.requests.endStreams("its server has no leader");
   }
 
-  /** Goes on with the next server. Reads that wait for an answer are asked again there. */
-  #leave(server: ServerConnection, why: string): void {
-    if (server !== this.#main) return;
-    const { logger } = this.#options;
-    logger.info("This machine leaves its server", { why });
-    this.#forgetMain();
-    server.send({ kind: "left" });
-    server.requests.endSome(why, ({ isRetriable }) => isRetriable);
-    this.#closeLater(server);
+  #leaveIfSilent(server: ServerConnection | undefined): void {
+    if (server === undefined || server !== this.#main || !server.isSilent) return;
+    const wasActive = this.#isWelcome;
+    this.#abandon(server, "it does not respond");
+    server.requests.endStreams("its server does not respond");
+    if (wasActive || this.#suspect === undefined) this.#setSuspect(server);
+    else this.#release(server);
     this.#connect();
   }
 
-  /** A backup or a watch may take any time. */
-  #closeLater(server: ServerConnection): void {
+  #setSuspect(server: ServerConnection | undefined): void {
     const { clock } = this.#options;
-    clock.at(clock.now() + LEFT_MS, () => {
-      if (server.isSilent || server.requests.isIdle || this.#isStopped) return server.close();
-      server.ping();
-      this.#closeLater(server);
+    if (this.#suspect !== undefined) this.#release(this.#suspect);
+    this.#suspect = server;
+    if (server === undefined) return;
+    // The connection stays, but its clients must not wait for ever.
+    clock.at(clock.now() + SUSPECT_ALONE_MS, () => {
+      if (server === this.#suspect) server.requests.endAll("its server does not respond");
     });
+  }
+
+  /** The suspect has responded before any other server. */
+  #resume(server: ServerConnection): void {
+    const attempt = this.#main;
+    this.#forgetMain();
+    [this.#main, this.#suspect] = [server, undefined];
+    if (attempt?.isReady === true) this.#release(attempt);
+    else attempt?.close();
+    this.#sendHello(server);
+  }
+
+  #abandon(server: ServerConnection, why: string): void {
+    this.#options.logger.info("Leaving the server", { why });
+    this.#forgetMain();
+    server.requests.endRetriable(why);
+  }
+
+  /** The server still finishes its requests: a write cannot be sent again, and a backup or watch may take any time. */
+  #release(server: ServerConnection): void {
+    server.send({ kind: "left" });
+    server.closeWhen(() => server.isSilent || server.requests.isIdle || this.#state === "stopped");
   }
 }

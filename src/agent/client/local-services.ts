@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { EMPTY_BYTES, format, pause, repeat, type Clock, type LogIndex, type MemberKey } from "../../base/index.ts";
+import { EMPTY_BYTES, utf8, type LogIndex, type MemberKey } from "../../base/index.ts";
 import {
   createKonsulFsm,
+  decodeCommand,
   differences,
   encodeCommand,
   healthCheck,
@@ -12,376 +13,288 @@ import {
   type CheckInput,
   type CheckRow,
   type Command,
-  type KonsulFsm,
   type NodeRows,
-  type RegistryChange,
   type ResultOf,
   type ServiceRegister,
-  type ServiceWrite,
 } from "../../fsm/index.ts";
 import { Replica, type ReplicaOptions, type WriteOptions, type WriteOutcome } from "../../replica/index.ts";
 import type { Declared } from "../declared-services.ts";
-import {
-  indexOfService,
-  nodeWritesFormat,
-  readServices,
-  writtenFormat,
-  type Written,
-} from "../protocol/node-writes.ts";
-import type { Link } from "./link.ts";
+import { indexOfService, readServices } from "../protocol/node-writes.ts";
+import { CatalogSync, type CatalogSyncOptions, type LocalEntries } from "./catalog-sync.ts";
+import { ChangeTracker, keyOfCheck, NO_ROWS, nodeCheckOf, rowsOfEntry, type EntryKey } from "./entries.ts";
 import { LocalNode } from "./local-node.ts";
-import type { ServiceStore } from "./service-store.ts";
+import { outdatedResult, withCatalogChanges, withDeclared } from "./reconcile.ts";
+import { RESPONSE_MS_MAX } from "./send-writes.ts";
+import { emptyEntry, type ServiceStore, type StoredEntry } from "./service-store.ts";
 
-export interface LocalServicesOptions {
-  readonly clock: Clock;
+export interface LocalServicesOptions extends CatalogSyncOptions {
   readonly self: MemberKey;
-  /** The name of this machine. */
-  readonly name: string;
   readonly limits: ReplicaOptions["limits"];
-  readonly link: Pick<Link, "server" | "serverUntil">;
-  /** The copy of the registry as the servers know it; its index is 0 where there is none. */
-  readonly copy: Pick<KonsulFsm, "registry" | "services" | "stateIndex">;
-  readonly memory: ServiceStore;
-  /** What the servers do not take, and why; empty: they know all services of this machine. */
-  readonly onRefused: (why: string) => void;
+  readonly store: ServiceStore;
 }
 
-const NOTHING: NodeRows = { instances: [], checks: [] };
-const COMPARE_MS = 5_000;
-/** A program waits so long for servers before its registration counts as taken here. */
-const SERVER_MS_MAX = 1_500;
-const RESPONSE_MS_MAX = 5_000;
-const AGAIN_MS = 200;
-/** Of one call. It fits into a frame together with one more command. */
-const PART_BYTES = 1024 * 1024;
+/** Sets the token and the sources of a changed entry. */
+type Annotate = (entry: StoredEntry, rows: NodeRows) => Partial<StoredEntry>;
 
 /**
- * The services of this machine and their checks. What happens here is true: the servers are told of each change before a
- * program gets its answer, and of all that they do not know as soon as one of them can be reached.
+ * The services and checks of this machine, in a state machine of their own, which is the source of truth for its node.
+ * A change is applied and persisted at once. Its response then waits for the servers, as long as they are reachable.
  */
 export class LocalServices extends Replica {
   readonly node: LocalNode;
+  readonly sync: CatalogSync;
   readonly #options: LocalServicesOptions;
-  /** What the servers know, and whether that is read from the copy. */
-  #told: NodeRows & { readonly isCopy?: boolean } = NOTHING;
-  /** Ids of the checks of maintenance that the servers were last told. */
-  #agreed: ReadonlySet<string>;
-  /** The services that changed in the present write. */
-  readonly #touched = new Set<string>();
-  /** Something changed that is not in the memory yet. */
-  #isTouched = false;
-  /** Of whoever registered the services, by their ids. */
-  #tokens: Map<string, string>;
+  readonly #tracker: ChangeTracker;
+  /** The rows of each entry, as they were last persisted. */
+  readonly #rows = new Map<EntryKey, NodeRows>();
+  /** The checks whose stored result was too old at the start, until the files have been read. */
+  readonly #outdated = new Set<string>();
   #declared: Declared | undefined;
-  /** Checks of the machine itself that came from files. */
-  #fileChecks: ReadonlySet<string> = new Set();
-  #last: Promise<unknown> = Promise.resolve();
-  /** A copy with this index has all that the servers were told. */
-  writtenTo: LogIndex = 0;
-  /** The index of each service in the cluster, as its last write gave it. */
-  readonly #indexes = new Map<string, LogIndex>();
-  /** The servers do not know everything yet. */
-  isPending = false;
-  /** What keeps the servers from writing it until somebody acts; empty: nothing that is known. */
-  #obstacle = "";
-  /** Whether this machine knows all of its services. Before that, it removes none that it does not know. */
-  #isWhole: boolean;
-  #isListed = false;
-  readonly #endLooks: () => void;
 
   constructor(options: LocalServicesOptions) {
-    const { clock, self, name, limits, memory } = options;
+    const { clock, self, name, limits } = options;
     const fsm = createKonsulFsm({ watchWindow: 1, onlyNode: name });
     const node = new LocalNode({ clock, self, fsm });
     super({ node, fsm, clock, limits });
-    this.node = node;
-    this.#options = options;
-    this.#isWhole = memory.isReady;
-    this.#tokens = new Map(memory.tokens);
-    const own = registration(nodeInput(name), { checks: [healthCheck("passing")] });
-    for (const command of [{ kind: "registry-convert" } as const, own, ...memory.commands]) this.#apply(command);
-    this.#agreed = memory.agreed;
-    fsm.registry.onChange((change) => this.#onChange(change));
-    this.#endLooks = repeat(clock, COMPARE_MS, async () => this.#inTurn(async () => this.#look()));
+    [this.node, this.#options, this.#tracker] = [node, options, new ChangeTracker(fsm.registry)];
+    this.sync = new CatalogSync(options, this.#entries());
+    this.#apply({ kind: "registry-convert" });
+    this.#apply(registration(nodeInput(name), { checks: [healthCheck("passing")] }));
+    this.#restore();
   }
 
-  override async write<C extends Command>(command: C, terms: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
-    return this.#inTurn(async () => {
-      this.#touched.clear();
-      const outcome = await super.write(this.#withOwnIndex(command), terms);
-      if (outcome.kind !== "done") return outcome;
-      const denied = this.#isTouched ? await this.#tellWritten(terms.secret, registers(command)) : undefined;
-      if (denied !== undefined) return { kind: "refused", refusal: { kind: "denied", reason: denied.reason } };
-      const { result } = outcome;
-      const own = "modifyIndex" in result ? { ...result, modifyIndex: this.#clusterIndex(command) } : result;
-      return { ...outcome, index: this.writtenTo, result: own };
-    });
-  }
-
-  /** Returns what the servers do not allow: then it is taken back here, too. */
-  async #tellWritten(secret: string | undefined, isOwner: boolean): Promise<Denied | undefined> {
-    const before = new Map(this.#tokens);
-    const ids = new Set(this.#touched);
-    if (secret !== undefined) for (const id of ids) this.#tokens.set(id, secret);
-    const denied = (await this.#tell()).find(({ serviceId }) => ids.has(serviceId));
-    if (this.#obstacle !== "") this.#options.onRefused(this.#obstacle);
-    if (denied !== undefined) {
-      this.#tokens = before;
-      this.#takeBack(ids);
+  override async write<C extends Command>(command: C, options: WriteOptions = {}): Promise<WriteOutcome<ResultOf<C>>> {
+    // The local node applies a command synchronously, so the changes that follow are those of this write.
+    const applied = super.write(this.#withLocalCas(command), options);
+    const { keys, undo } = this.#commitWrite(command, options.secret);
+    const outcome = await applied;
+    if (outcome.kind !== "done") return outcome;
+    const denial = await this.sync.confirm(keys, registers(command) ? { secret: options.secret } : undefined);
+    if (denial !== undefined) {
+      undo();
+      return { kind: "refused", refusal: { kind: "denied", reason: denial } };
     }
-    // The token of the registration goes on counting.
-    if (!isOwner) for (const [id, token] of before) if (id !== "" && ids.has(id)) this.#tokens.set(id, token);
-    this.#remember();
-    return denied;
+    const { result } = outcome;
+    const shown = "modifyIndex" in result ? { ...result, modifyIndex: this.#clusterIndex(command) } : result;
+    return { ...outcome, index: this.sync.writtenTo, result: shown };
   }
 
-  /** The index that clients find in a service of the native API everywhere else. */
-  #clusterIndex(command: Command): LogIndex {
-    const { copy, name } = this.#options;
-    const own = isRegistration(command) ? this.fsm.registry.instance(command.name, command.id)?.instance : undefined;
-    if (own === undefined) return this.writtenTo;
-    return this.#indexes.get(own.id) ?? indexOfService(copy, name, own.id);
+  /** Records a heartbeat of a TTL check, which is no write unless its result changes. */
+  onRenewed(check: CheckRow): void {
+    if (check.definition.kind === "ttl") this.#options.store.renew(keyOfCheck(check), check.id);
   }
 
-  #withOwnIndex<C extends Command>(command: C): C {
-    if (!isRegistration(command) || command.cas === undefined || command.cas === 0) return command;
-    const isSame = command.cas === this.#clusterIndex(command);
-    // No row has the index 1.
-    return { ...command, cas: isSame ? this.fsm.services.get(command.name, command.id)?.modifyIndex : 1 };
-  }
-
-  /** Whether the servers have this machine in the registry: then they take what stands there. */
-  onListed(isListed: boolean): void {
-    this.#isListed = isListed;
-    void this.#inTurn(async () => this.#look());
-  }
-
-  /** Takes over what the files of this machine say of its services. What they no longer name is removed. */
-  async declare(declared: Declared): Promise<void> {
-    this.#declared = declared;
-    return this.#inTurn(async () => {
-      this.#applyDeclared();
-      await this.#tellNews();
+  /** Applies what the files of this machine declare. */
+  declare(declared: Declared): void {
+    const { name, store } = this.#options;
+    const own = rowsOn(this.fsm.registry, name);
+    const wanted = withDeclared(own, {
+      declared: declared.rows,
+      previous: this.#declared?.rows,
+      isFileCheck: (check) => store.entries.get(keyOfCheck(check))?.fileChecks.includes(check.id) === true,
+      isOutdated: ({ id }) => this.#outdated.has(id),
     });
+    this.#declared = declared;
+    this.#outdated.clear();
+    this.#replace(wanted, own);
+    const checks = new Set(declared.rows.checks.map(({ id }) => id));
+    const annotate: Annotate = ({ key, token }, rows) => {
+      const fileChecks = rows.checks.map(({ id }) => id).filter((id) => checks.has(id));
+      const isNodeCheck = nodeCheckOf(key) !== undefined && fileChecks.length > 0;
+      return { fileChecks, token: declared.tokens.get(isNodeCheck ? "" : key) ?? token };
+    };
+    const changed = this.#commit(annotate);
+    // An entry may have a new source or token, and the same rows.
+    const annotated = [...store.entries.values()].flatMap((entry) => {
+      const next = { ...entry, ...annotate(entry, this.#rows.get(entry.key) ?? NO_ROWS) };
+      return changed.has(entry.key) || isDeepStrictEqual(next, entry) ? [] : [next];
+    });
+    store.put(annotated, true);
+    this.sync.start();
   }
 
   override stop(): void {
-    this.#endLooks();
+    this.sync.stop();
     super.stop();
   }
 
-  async #look(): Promise<void> {
-    if (!this.#isListed) {
-      // The tokens of its services may allow this machine to take over the node of its name.
-      if (this.isPending && this.#tokens.size > 0) await this.#tell();
-      return;
-    }
-    if (!this.#isWhole) await this.#takeOver();
-    if (this.#isWhole) await this.#compare();
+  #entries(): LocalEntries {
+    const { name, store } = this.#options;
+    const rows = (key: EntryKey): NodeRows => this.#rows.get(key) ?? NO_ROWS;
+    return {
+      keys: () => store.entries.keys(),
+      rows,
+      token: (key) => store.entries.get(key)?.token ?? "",
+      hasCheck: (id) => this.fsm.registry.checkOn(name, id) !== undefined,
+      adopt: (key, catalog) => {
+        const own = rows(key);
+        const wanted = withCatalogChanges(own, catalog, store.entries.get(key) ?? emptyEntry(key));
+        if (Bun.deepEquals(wanted, own)) return;
+        this.#replace(wanted, own);
+        this.#commit();
+      },
+      onSynced: (key, { rows: synced, isCurrent, generation }) => {
+        const entry = store.entries.get(key);
+        const agreed = synced.checks.filter(isMaintenance).map(({ id }) => id);
+        const next = entry && { ...entry, isSynced: isCurrent, agreed, agreedIn: agreed.length > 0 ? generation : 0 };
+        if (next !== undefined && !Bun.deepEquals(next, entry)) store.put([next], false);
+      },
+      prepare: async () => {
+        await this.#dropFormerNodes();
+        return store.isComplete || this.#fetchServices();
+      },
+    };
   }
 
-  async #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(work, work);
-    this.#last = done;
-    return done;
+  #restore(): void {
+    const { clock, name, store } = this.#options;
+    const entries = [...store.entries.values()];
+    // The machine may have another name now.
+    for (const command of entries.flatMap(({ commands }) => commands.map(decodeCommand)))
+      if (command.kind === "registry-register") this.#apply({ ...command, node: nodeInput(name) });
+    this.#tracker.take();
+    for (const { key, isSynced, renewedAt } of entries) {
+      const rows = rowsOfEntry(this.fsm.registry, name, key);
+      this.#rows.set(key, rows);
+      if (isSynced) this.sync.restore(key, rows);
+      else this.sync.markChanged(key);
+      for (const check of rows.checks) {
+        const times = { now: clock.wall(), stoppedAt: store.stoppedAt, renewedAt: new Map(renewedAt).get(check.id) };
+        const result = outdatedResult(check, times);
+        if (result === undefined) continue;
+        this.#apply({ kind: "registry-report", results: [{ node: name, checkId: check.id, ...result }] });
+        // In Consul's files, `status` says what a check begins with. The native API's checks have no such field.
+        if (check.runner !== "leader") this.#outdated.add(check.id);
+      }
+    }
+    this.#commit();
   }
 
   #apply(command: Command): void {
     this.node.propose(encodeCommand(command), 0, () => undefined);
   }
 
-  #onChange({ instances, checks }: RegistryChange): void {
-    this.#isTouched = true;
-    for (const { row } of instances) if (row !== undefined) this.#touched.add(row.id);
-    for (const { row } of checks) if (row !== undefined) this.#touched.add(row.serviceId);
+  #replace(wanted: NodeRows, own: NodeRows): void {
+    for (const { command } of differences(this.#options.name, wanted, own)) this.#apply(command);
   }
 
-  /** Learns from the servers what ran here before this process, which has no memory of it. */
-  async #takeOver(): Promise<void> {
-    const outcome = await this.#options.link.server?.call("services", EMPTY_BYTES, RESPONSE_MS_MAX);
+  /** Persists the entries that have changed, and marks them for the next sync. Returns their keys. */
+  #commit(annotate?: Annotate, { keys } = this.#tracker.take(), isDurable = true): ReadonlySet<EntryKey> {
+    const { clock, name, store } = this.#options;
+    const entries = Array.from(keys, (key): StoredEntry => {
+      const [stored, rows] = [store.entries.get(key) ?? emptyEntry(key), rowsOfEntry(this.fsm.registry, name, key)];
+      const commands = differences(name, rows, NO_ROWS).map(({ command }) => encodeCommand(command));
+      if (commands.length === 0) this.#rows.delete(key);
+      else this.#rows.set(key, rows);
+      this.sync.markChanged(key);
+      const times = new Map(stored.renewedAt);
+      const renewedAt = rows.checks
+        .filter(({ definition }) => definition.kind === "ttl")
+        .map(({ id }) => [id, times.get(id) ?? Math.floor(clock.wall())] as const);
+      const fileChecks = stored.fileChecks.filter((id) => rows.checks.some((check) => check.id === id));
+      const entry = { ...stored, commands, renewedAt, fileChecks, isSynced: false };
+      return commands.length === 0 ? { ...entry, token: "" } : { ...entry, ...annotate?.(entry, rows) };
+    });
+    store.put(entries, isDurable);
+    return keys;
+  }
+
+  /** Commits a client's write: what it registers has the API as its source from now on. `undo` rolls it back. */
+  #commitWrite(
+    command: Command,
+    secret: string | undefined,
+  ): { readonly keys: ReadonlySet<EntryKey>; readonly undo: () => void } {
+    const { store } = this.#options;
+    const native = isNative(command) ? this.fsm.registry.instance(command.name, command.id)?.instance : undefined;
+    if (native?.origin === "file")
+      this.#apply(registration(nodeInput(native.node), { service: { ...native, origin: "native" } }));
+    const changes = this.#tracker.take();
+    const checks = command.kind === "registry-register" ? command.checks : [];
+    const service = native?.id ?? (command.kind === "registry-register" ? command.service?.id : undefined);
+    const isNamed = (id: string): boolean => native !== undefined || checks.some((check) => check.id === id);
+    for (const key of checks.map(keyOfCheck))
+      if (store.entries.get(key)?.fileChecks.some(isNamed) === true) changes.keys.add(key);
+    const before = Array.from(changes.keys, (key) => ({
+      rows: this.#rows.get(key) ?? NO_ROWS,
+      entry: store.entries.get(key) ?? emptyEntry(key),
+    }));
+    const annotate: Annotate = ({ key, token, fileChecks }) => {
+      // A service keeps the token of its registration, whoever adds a check or starts a maintenance.
+      const isOwner = registers(command) && (key === service || token === "" || nodeCheckOf(key) !== undefined);
+      return { token: isOwner ? (secret ?? token) : token, fileChecks: fileChecks.filter((id) => !isNamed(id)) };
+    };
+    const keys = this.#commit(annotate, changes, !RESULTS.has(command.kind));
+    if (!RESULTS.has(command.kind)) for (const check of changes.renewed) this.onRenewed(check);
+    const undo = (): void => {
+      for (const { rows, entry } of before) {
+        this.#replace(rows, this.#rows.get(entry.key) ?? NO_ROWS);
+        this.#commit(({ key }) => (key === entry.key ? { token: entry.token, fileChecks: entry.fileChecks } : {}));
+      }
+      this.sync.start();
+    };
+    return { keys, undo };
+  }
+
+  /** The service's modify index as every other agent shows it in the native API. */
+  #clusterIndex(command: Command): LogIndex {
+    const { catalog, name } = this.#options;
+    const own = isNative(command) ? this.fsm.registry.instance(command.name, command.id)?.instance : undefined;
+    if (own === undefined) return this.sync.writtenTo;
+    return this.sync.modifyIndexOf(own.id) ?? indexOfService(catalog, name, own.id);
+  }
+
+  /** Translates a `cas` from the cluster's indexes to the local ones. */
+  #withLocalCas<C extends Command>(command: C): C {
+    if (!isNative(command) || command.cas === undefined || command.cas === 0) return command;
+    const isSame = command.cas === this.#clusterIndex(command);
+    // No row has the index 1.
+    return { ...command, cas: isSame ? this.fsm.services.get(command.name, command.id)?.modifyIndex : 1 };
+  }
+
+  /** After a rename, asks the servers to deregister the old node, until they confirm it. */
+  async #dropFormerNodes(): Promise<void> {
+    const { link, store } = this.#options;
+    for (const name of store.formerNames) {
+      const outcome = await link.server?.call("drop-former-node", utf8(name), RESPONSE_MS_MAX);
+      if (outcome?.kind !== "answer" || outcome.body[0] !== 1) continue;
+      store.formerNames.delete(name);
+      store.compact();
+    }
+  }
+
+  /** Without stored state, fetches what is registered on this node. Returns whether a server has responded. */
+  async #fetchServices(): Promise<boolean> {
+    const { link, store } = this.#options;
+    const outcome = await link.server?.call("services", EMPTY_BYTES, RESPONSE_MS_MAX);
     const commands = outcome?.kind === "answer" ? readServices(outcome.body) : undefined;
-    if (commands === undefined) return;
-    const { instances, checks } = rowsOn(this.fsm.registry, this.#options.name);
-    const known = new Set([...instances, ...checks].map(({ id }) => id));
+    if (commands === undefined) return false;
     for (const command of commands) {
       if (command.kind !== "registry-register") continue;
-      const id = command.service?.id ?? command.checks[0]?.id ?? "";
-      if (!known.has(id)) this.#apply({ ...command, checks: command.checks.map(runHere) });
+      const key = command.service?.id ?? command.checks.map(keyOfCheck).join("");
+      if (!store.entries.has(key)) this.#apply({ ...command, checks: command.checks.map(runHere) });
     }
-    this.#isWhole = true;
-    this.#applyDeclared();
-    this.#remember();
-  }
-
-  #applyDeclared(): void {
-    if (this.#declared === undefined) return;
-    const { name } = this.#options;
-    const { rows, tokens } = this.#declared;
-    const own = rowsOn(this.fsm.registry, name);
-    const instances = own.instances.filter(({ origin }) => origin === "file");
-    const ids = new Set(instances.map(({ id }) => id));
-    const isOfFile = ({ serviceId, id }: CheckRow): boolean =>
-      serviceId === "" ? this.#fileChecks.has(id) : ids.has(serviceId);
-    const known = new Map(own.checks.map((check) => [check.id, check]));
-    const checks = rows.checks.map((check) => withState(check, known.get(check.id)));
-    const before = { instances, checks: own.checks.filter(isOfFile) };
-    for (const { command } of differences(name, { instances: rows.instances, checks }, before)) this.#apply(command);
-    this.#fileChecks = new Set(rows.checks.filter(({ serviceId }) => serviceId === "").map(({ id }) => id));
-    for (const [id, token] of tokens) this.#tokens.set(id, token);
-  }
-
-  async #tellNews(): Promise<void> {
-    const denied = await this.#tell();
-    const refused = denied.map(({ serviceId, reason }) => `${serviceId}: ${reason}`);
-    this.#options.onRefused(this.#obstacle === "" ? refused.join("; ") : this.#obstacle);
-    if (this.#isTouched) this.#remember();
-  }
-
-  /** Others may have changed what stands on this node, as a restore does. */
-  async #compare(): Promise<void> {
-    const { copy, name } = this.#options;
-    if (copy.stateIndex < Math.max(1, this.writtenTo)) return;
-    const known = rowsOn(copy.registry, name);
-    this.#takeOverMaintenance(known);
-    this.#told = { ...known, isCopy: true };
-    await this.#tellNews();
-  }
-
-  /** An operator may begin and end a maintenance here or at any server: what happened there since then counts here. */
-  #takeOverMaintenance({ instances, checks }: NodeRows): void {
-    const own = rowsOn(this.fsm.registry, this.#options.name);
-    const [here, there] = [own.checks, checks].map(maintenanceIn);
-    // Where the services are gone, too, nobody has ended it: the machine was forgotten, or the cluster is a new one.
-    const isKnown = (serviceId: string): boolean =>
-      own.instances.length === 0 || instances.some(({ id }) => serviceId === "" || id === serviceId);
-    const isEnded = ({ id, serviceId }: CheckRow): boolean =>
-      this.#agreed.has(id) && there?.has(id) === false && isKnown(serviceId);
-    const isBegun = ({ id, serviceId }: CheckRow): boolean =>
-      there?.has(id) === true && here?.has(id) === false && !this.#agreed.has(id) && services.has(serviceId);
-    const services = new Set(["", ...own.instances.map(({ id }) => id)]);
-    const wanted = [...own.checks.filter((check) => !isEnded(check)), ...checks.filter(isBegun)];
-    for (const { command } of differences(this.#options.name, { ...own, checks: wanted }, own)) this.#apply(command);
-  }
-
-  /** Tells the servers what they do not know. Returns what they do not allow. */
-  async #tell(): Promise<readonly Denied[]> {
-    const { name } = this.#options;
-    const own = rowsOn(this.fsm.registry, name);
-    const writes = differences(name, own, this.#told);
-    const written = writes.length === 0 ? NOTHING_NEW : await this.#send(writes);
-    this.isPending = written === undefined;
-    if (written === undefined) return [];
-    this.writtenTo = Math.max(this.writtenTo, written.index);
-    for (const { id, index } of written.services) this.#indexes.set(id, index);
-    const denied = written.denied.flatMap(({ at, reason }) => {
-      const write = writes[at];
-      return write === undefined ? [] : [{ ...write, reason }];
-    });
-    this.#told = denied.length === 0 ? own : mixed(own, this.#told, new Set(denied.map(({ serviceId }) => serviceId)));
-    const agreed = maintenanceIn(this.#told.checks);
-    this.#isTouched ||= !isDeepStrictEqual(agreed, this.#agreed);
-    this.#agreed = agreed;
-    return denied;
-  }
-
-  /** Undefined: no server has taken it. The same may be sent again, as it says how things are. */
-  async #send(writes: readonly ServiceWrite[]): Promise<Written | undefined> {
-    const asked = writes.map(({ serviceId, command }) => ({
-      token: this.#tokens.get(serviceId) ?? "",
-      command: encodeCommand(command),
-    }));
-    let [all, from] = [NOTHING_NEW, 0];
-    while (from < asked.length) {
-      const to = endOfPart(asked, from);
-      const part = await this.#sendPart(format.encode(nodeWritesFormat, asked.slice(from, to)));
-      if (part === undefined) return undefined;
-      const denied = part.denied.map(({ at, reason }) => ({ at: at + from, reason }));
-      all = { ...part, services: [...all.services, ...part.services], denied: [...all.denied, ...denied] };
-      from = to;
-    }
-    return all;
-  }
-
-  async #sendPart(body: Uint8Array): Promise<Written | undefined> {
-    const { clock, link } = this.#options;
-    // Nobody waits for servers that were not there the last time.
-    const end = clock.now() + (this.isPending ? 0 : SERVER_MS_MAX);
-    this.#obstacle = "";
-    for (;;) {
-      const server = await link.serverUntil(end);
-      const outcome = await server?.call("write", body, RESPONSE_MS_MAX);
-      const written =
-        outcome?.kind === "answer" && outcome.body.length > 0 ? format.decode(writtenFormat, outcome.body) : undefined;
-      if (written?.isDone === true) return written;
-      this.#obstacle = written?.obstacle ?? "";
-      if (clock.now() >= end || this.#obstacle !== "") return undefined;
-      await pause(clock, AGAIN_MS);
-    }
-  }
-
-  #takeBack(ids: ReadonlySet<string>): void {
-    const { name } = this.#options;
-    const own = rowsOn(this.fsm.registry, name);
-    for (const { command } of differences(name, mixed(own, this.#told, ids), own)) this.#apply(command);
-  }
-
-  #remember(): void {
-    this.#isTouched = false;
-    const { name, memory } = this.#options;
-    const own = rowsOn(this.fsm.registry, name);
-    const ids = new Set(["", ...own.instances.map(({ id }) => id)]);
-    for (const known of [this.#tokens, this.#indexes])
-      for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
-    const commands = differences(name, own, NOTHING).map(({ command }) => command);
-    memory.save({ commands, tokens: this.#tokens, agreed: this.#agreed });
+    // The servers have these already, so they need no token.
+    for (const key of this.#commit()) this.sync.restore(key, this.#rows.get(key) ?? NO_ROWS);
+    if (this.#declared !== undefined) this.declare(this.#declared);
+    store.isComplete = true;
+    store.compact();
+    return true;
   }
 }
 
-function endOfPart(asked: readonly { readonly command: Uint8Array }[], from: number): number {
-  let size = 0;
-  const end = asked.findIndex(({ command }, at) => at >= from && (size += command.length) >= PART_BYTES);
-  return end === -1 ? asked.length : end + 1;
-}
+/** The commands that only carry results of checks. */
+const RESULTS: ReadonlySet<Command["kind"]> = new Set(["registry-report", "service-status", "service-checked"]);
 
-/** The check as it stands in a file, with the status that it has already. */
-function withState(check: CheckRow, known: CheckRow | undefined): CheckRow {
-  if (known === undefined || !isDeepStrictEqual(check.definition, known.definition)) return check;
-  const { status, output, isExpired } = known;
-  return { ...check, status, output, isExpired };
-}
-
-function maintenanceIn(checks: readonly CheckRow[]): ReadonlySet<string> {
-  return new Set(checks.filter(isMaintenance).map(({ id }) => id));
-}
-
-/** Whether it registers a service. Others report about its checks, add some, or begin a maintenance. */
+/** Whether the servers authorise it. Results and deregistrations need no token there. */
 function registers(command: Command): boolean {
-  return isRegistration(command) || (command.kind === "registry-register" && command.service !== undefined);
+  return isNative(command) || command.kind === "registry-register";
 }
 
-function isRegistration(command: Command): command is ServiceRegister {
+function isNative(command: Command): command is ServiceRegister {
   return command.kind === "service-register" || command.kind === "service-register-checked";
 }
 
-interface Denied extends ServiceWrite {
-  readonly reason: string;
-}
-
-const NOTHING_NEW: Written = { isDone: true, index: 0, services: [], denied: [], obstacle: "" };
-
-/** The rows of these services as they were before, and all others. */
-function mixed(rows: NodeRows, before: NodeRows, ids: ReadonlySet<string>): NodeRows {
-  const pick = <Row>(idOf: (row: Row) => string, now: readonly Row[], then: readonly Row[]): readonly Row[] => [
-    ...now.filter((row) => !ids.has(idOf(row))),
-    ...then.filter((row) => ids.has(idOf(row))),
-  ];
-  return {
-    instances: pick(({ id }) => id, rows.instances, before.instances),
-    checks: pick(({ serviceId }) => serviceId, rows.checks, before.checks),
-  };
-}
-
-/** No command runs because the registry holds it: else whoever may register services could run any on this machine. */
+/** A script never runs because the catalog has it: otherwise whoever may register services could run any command here. */
 function runHere(check: CheckInput): CheckInput {
   const { kind } = check.definition;
   return { ...check, runner: kind === "script" || kind === "none" || kind === "ttl" ? "nobody" : "node" };

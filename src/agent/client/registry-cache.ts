@@ -33,6 +33,11 @@ export class RegistryCache {
     return !this.#isUnreadable && this.index > 0 && this.#lineage === this.#nextLineage;
   }
 
+  /** This release cannot decode the servers' rows. */
+  get isUnreadable(): boolean {
+    return this.#isUnreadable;
+  }
+
   get index(): LogIndex {
     return this.#options.fsm.stateIndex;
   }

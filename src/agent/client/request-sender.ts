@@ -12,6 +12,8 @@ export interface OutgoingRequest {
   readonly rest?: ReadableStream<Uint8Array> | undefined;
   /** It may be sent to another server if this one does not respond. */
   readonly isRetriable: boolean;
+  /** It is a stream, a watch or a blocking query, so its server may be silent for any time. */
+  readonly isOpenEnded?: boolean;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
@@ -77,15 +79,24 @@ export class RequestSender {
     return this.#pending.size === 0;
   }
 
-  /** Ends the requests without an answer that fit: another server may be pending instead. */
-  endSome(reason: string, isMeant: (request: OutgoingRequest) => boolean): void {
-    for (const [number, { request, received }] of this.#pending)
-      if (received === undefined && isMeant(request)) this.#end(number, reason);
+  get hasStreams(): boolean {
+    return this.#pending.values().some(({ request }) => request.isOpenEnded === true);
   }
 
-  /** Fails all requests, since the connection has closed. */
+  /** Fails the retriable requests that have no response yet, so that they go to another server. */
+  endRetriable(reason: string): void {
+    for (const [number, { request, received }] of this.#pending)
+      if (received === undefined && request.isRetriable) this.#cancel(number, reason);
+  }
+
+  /** Fails the streams and watches, so that their clients start them again. */
+  endStreams(reason: string): void {
+    for (const [number, { request }] of this.#pending) if (request.isOpenEnded === true) this.#cancel(number, reason);
+  }
+
+  /** Fails all requests. */
   endAll(reason: string): void {
-    for (const number of this.#pending.keys()) this.#end(number, reason);
+    for (const number of this.#pending.keys()) this.#cancel(number, reason);
   }
 
   #onResponse({ number, status, headers, body, hasMore, index }: MessageOf<"answer">): void {
@@ -117,10 +128,10 @@ export class RequestSender {
     if (!hasMore) this.#pending.delete(number);
   }
 
-  #cancel(number: number): void {
+  #cancel(number: number, reason = "the client disconnected"): void {
     if (!this.#pending.has(number)) return;
     this.#send({ kind: "cancel", number });
-    this.#end(number, "the client disconnected");
+    this.#end(number, reason);
   }
 
   #end(number: number, reason: string): void {

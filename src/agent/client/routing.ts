@@ -1,4 +1,4 @@
-import type { AtClient, Endpoint } from "../../api/http/index.ts";
+import { mayWait, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   AUDIT_HEADER,
@@ -43,7 +43,6 @@ export class RequestRouter {
   /** Call this when the lineage changes: the new cache may never reach the old indexes. */
   forgetWrites(): void {
     this.#writtenTo = 0;
-    this.#options.services.own.writtenTo = 0;
   }
 
   /** @throws Failure */
@@ -51,6 +50,10 @@ export class RequestRouter {
     switch (endpoint.atClient) {
       case "process":
         return this.#inProcess(endpoint, context, incoming);
+      case "process-until-joined":
+        return this.#options.link.server === undefined
+          ? this.#inProcess(endpoint, context, incoming)
+          : this.#forward(endpoint, incoming);
       case "local":
         return this.#locally(endpoint, context, incoming);
       case "local-or-server":
@@ -78,9 +81,9 @@ export class RequestRouter {
     if (!isKnown && link.server === undefined) throw noServer();
     const parts = { ...context, ...services.parts };
     const response = await endpoint.handle(parts, cache.isReady ? incoming : authorizedBy(parts, incoming));
-    const { own } = services;
-    this.#writtenTo = Math.max(this.#writtenTo, own.writtenTo);
-    if (incoming.effect !== "read" && own.isPending) response.headers.set("X-Konsul-Pending", "true");
+    const { sync } = services.own;
+    this.#writtenTo = Math.max(this.#writtenTo, sync.writtenTo);
+    if (incoming.effect !== "read" && sync.isPending) response.headers.set("X-Konsul-Pending", "true");
     return response;
   }
 
@@ -109,11 +112,11 @@ export class RequestRouter {
   }
 
   async #fromCache(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
-    const { cache, acl, access } = this.#options;
+    const { cache, acl, access, link } = this.#options;
     if (!cache.isReady || FOR_SERVERS.some((name) => incoming.url.searchParams.has(name)))
       return this.#forward(endpoint, incoming);
     // A client must read its own writes. If no server responds, a stale response is better than none.
-    if (cache.index < this.#writtenTo) {
+    if (cache.index < this.#writtenTo && link.server !== undefined) {
       const answer = await this.#forward(endpoint, incoming).catch(() => undefined);
       if (answer !== undefined && answer.status < 500) return answer;
     }
@@ -122,7 +125,8 @@ export class RequestRouter {
   }
 
   /** @throws ApiError */
-  async #forward({ isStream }: Endpoint, { request, requestId, effect, caller }: RequestContext): Promise<Response> {
+  async #forward(endpoint: Endpoint, { request, requestId, url, effect, caller }: RequestContext): Promise<Response> {
+    const { isStream, isMonotonic, isPolled } = endpoint;
     // The server authorises the request.
     caller.open();
     const headers = [...request.headers].filter(([name]) => name !== "x-request-id" && name !== AUDIT_HEADER);
@@ -131,12 +135,15 @@ export class RequestRouter {
       headers: [...headers, ["x-request-id", requestId]],
       effect,
       isStream,
+      isMonotonic,
+      isPolled,
+      waits: mayWait(endpoint, url),
     });
     if (outcome.kind === "answer") {
       if (effect !== "read") this.#writtenTo = Math.max(this.#writtenTo, outcome.index);
       return outcome.response;
     }
-    if (outcome.kind === "none") throw noServer();
+    if (outcome.kind !== "lost") throw outcome.kind === "none" ? noServer() : behind();
     throw new ApiError(
       "outcome_unknown",
       `This write may or may not have happened: it was forwarded to a server, and ${outcome.reason}. Read to find out`,
@@ -149,6 +156,12 @@ function authorizedBy(context: Context, incoming: RequestContext): RequestContex
   const { caller } = incoming;
   caller.open();
   return { ...incoming, caller: new Caller(context, caller.secret) };
+}
+
+function behind(): ApiError {
+  return new ApiError("stale", "The server of this agent is behind the state that it has already shown: try again", {
+    headers: { "Retry-After": "1" },
+  });
 }
 
 function noServer(): ApiError {

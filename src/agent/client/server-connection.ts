@@ -1,10 +1,17 @@
-import type { Clock } from "../../base/index.ts";
+import type { Clock, LogIndex } from "../../base/index.ts";
 import { Calls, type CallOutcome, type Connection, type Connections, type HostPort } from "../../transport/index.ts";
 import { readMessage, sendMessage, type StreamMessage } from "../protocol/messages.ts";
 import { RequestSender } from "./request-sender.ts";
 
-/** The connect timeout. The kernel's own is minutes. */
-const DIAL_MS_MAX = 2_000;
+/** How often a connection is pinged that is neither the active nor the standby one. */
+const POLL_MS = 3_000;
+
+export interface ServerConnectionOptions {
+  readonly clock: Clock;
+  readonly connections: Connections;
+  /** For the connect and the handshake. */
+  readonly timeoutMs: number;
+}
 
 export interface ServerEvents {
   /** The handshake is done. */
@@ -22,10 +29,13 @@ export class ServerConnection {
   #why = "it does not respond";
   /** The time since the server's last contact with a leader, as of its last pong; undefined: no pong yet. */
   silenceMs: number | undefined;
+  /** The lineage of its `welcome`, and the index that it last reported; undefined: its release reports none. */
+  lineage: string | undefined;
+  stateIndex: LogIndex | undefined;
   #pingedAt = -Infinity;
   readonly #clock: Clock;
 
-  constructor(to: HostPort, { clock, connections }: { clock: Clock; connections: Connections }, events: ServerEvents) {
+  constructor(to: HostPort, { clock, connections, timeoutMs }: ServerConnectionOptions, events: ServerEvents) {
     this.#clock = clock;
     this.#calls = new Calls(clock);
     this.requests = new RequestSender((message) => this.send(message));
@@ -41,6 +51,8 @@ export class ServerConnection {
           if (frame.kind !== "agent") return this.#calls.onFrame(connection, frame);
           const message = readMessage(frame.body);
           if (message.kind === "pong") this.silenceMs = message.silenceMs;
+          if (message.kind === "pong" || message.kind === "answer") this.stateIndex = message.stateIndex;
+          if (message.kind === "welcome") this.lineage = message.lineage;
           this.requests.onMessage(message);
           events.onMessage(this, message);
         },
@@ -59,7 +71,7 @@ export class ServerConnection {
         this.#connection.onClose();
       },
     );
-    const timer = clock.at(clock.now() + DIAL_MS_MAX, () => this.#connection.close());
+    const timer = clock.at(clock.now() + timeoutMs, () => this.#connection.close());
   }
 
   get isReady(): boolean {
@@ -86,8 +98,22 @@ export class ServerConnection {
     return this.#connection.heardAt < this.#pingedAt;
   }
 
+  /** For how long it has owed a pong. */
+  get silentMs(): number {
+    return this.isSilent ? this.#clock.now() - this.#pingedAt : 0;
+  }
+
+  /** Pings the server regularly, and closes the connection at the first poll at which `isDone` holds. */
+  closeWhen(isDone: () => boolean): void {
+    this.#clock.at(this.#clock.now() + POLL_MS, () => {
+      if (this.isClosed || isDone()) return this.close();
+      this.ping();
+      this.closeWhen(isDone);
+    });
+  }
+
   ping(): void {
-    if (this.isSilent) return;
+    if (this.isSilent || !this.isReady) return;
     this.#pingedAt = this.#clock.now();
     this.send({ kind: "ping" });
   }

@@ -1,58 +1,52 @@
-import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { Context } from "../../app/index.ts";
 import { messageOf, repeat, type MemberKey } from "../../base/index.ts";
-import { RegistryKeeper, type Replica } from "../../replica/index.ts";
+import { RegistryKeeper } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
 import { ActiveChecks } from "../active-checks.ts";
-import { declaredByConsul, readDeclared, type ConsulServices, type Declared } from "../declared-services.ts";
+import { declaredByConsul, parseServiceFiles, readServiceFiles, type ServiceFiles } from "../declared-services.ts";
 import type { StartOptions } from "../start-options.ts";
-import type { Link } from "./link.ts";
-import { LocalServices } from "./local-services.ts";
+import { LocalServices, type LocalServicesOptions } from "./local-services.ts";
 import { ServiceStore } from "./service-store.ts";
 
-const FILE = "services.json";
-
-export interface ServiceHostOptions {
+export interface ServiceHostOptions extends Pick<LocalServicesOptions, "link" | "cache" | "catalog"> {
   readonly options: StartOptions;
   readonly metrics: Metrics;
   readonly self: MemberKey;
-  readonly link: Link;
-  /** Holds the copy. */
-  readonly replica: Replica;
-  /** What the cluster does not know of this machine's services, and why; empty: it knows all of them. */
-  readonly onTrouble: (why: string) => void;
+  /** Why the catalog lacks some of this machine's services; empty: it has all. */
+  readonly onProblem: (why: string) => void;
 }
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
-/** The services of this machine, with everything that looks after them. */
+/** The services of this machine, with what maintains them: TTLs, health checks and service files. */
 export class ServiceHost {
   readonly own: LocalServices;
   readonly #options: StartOptions;
+  readonly #store: ServiceStore;
   readonly #keeper: RegistryKeeper;
   readonly #checks: ActiveChecks;
-  readonly #onTrouble: ServiceHostOptions["onTrouble"];
-  /** By the place where it is: the files or the servers. */
-  readonly #troubles = new Map<string, string>();
-  #declared: Declared | undefined;
-  #consul: ConsulServices | undefined;
-  readonly #endLooks: () => void;
+  readonly #onProblem: ServiceHostOptions["onProblem"];
+  readonly #problems = { files: "", servers: "" };
+  /** The files as they were last read, so that a poll parses only after a change. */
+  #files: ServiceFiles | undefined;
+  readonly #stopPolling: () => void;
 
-  constructor({ options, metrics, self, link, replica, onTrouble }: ServiceHostOptions) {
-    [this.#options, this.#onTrouble] = [options, onTrouble];
+  constructor({ options, metrics, onProblem, ...parts }: ServiceHostOptions) {
+    [this.#options, this.#onProblem] = [options, onProblem];
     const { config, clock, logger, isDev } = options;
+    const name = config.raft.nodeName;
     const warn = (why: string): void =>
-      logger.warn("This machine cannot remember its services over a restart", { file: FILE, why });
+      logger.warn("Cannot persist this machine's services", { file: "services.json", why });
+    this.#store = new ServiceStore({ directory: isDev ? undefined : config.dataDir, clock, name, warn });
+    for (const former of this.#store.formerNames) logger.info("This machine has a new node name", { former, name });
     const own = new LocalServices({
+      ...parts,
       clock,
-      self,
-      name: config.raft.nodeName,
+      name,
       limits: config.limits,
-      link,
-      copy: replica.fsm,
-      memory: new ServiceStore(isDev ? undefined : join(config.dataDir, FILE), warn),
-      onRefused: (why) => this.#tell("servers", why),
+      store: this.#store,
+      onProblem: (why) => this.#report("servers", why),
     });
     this.own = own;
     this.#keeper = new RegistryKeeper({
@@ -63,15 +57,26 @@ export class ServiceHost {
       write: own.write.bind(own),
       clusterVersion: own.clusterVersion.bind(own),
       onHeartbeat: () => metrics.increase("konsul_service_heartbeats_total"),
+      onRenewed: own.onRenewed.bind(own),
       onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
     });
-    const ownNode = (): string => config.raft.nodeName;
-    this.#checks = new ActiveChecks({ config, clock, logger, node: own.node, replica: own, metrics, ownNode });
+    this.#checks = new ActiveChecks({
+      config,
+      clock,
+      logger,
+      metrics,
+      node: own.node,
+      replica: own,
+      ownNode: () => name,
+      otherNodes: () => (parts.cache.isReady ? parts.catalog.registry : undefined),
+    });
     void this.#readFiles();
-    this.#endLooks = repeat(clock, LOOK_MS, async () => this.#readFiles());
+    // Consul's configuration is read again only by a reload.
+    const isPolled = options.consulServices === undefined;
+    this.#stopPolling = isPolled ? repeat(clock, POLL_MS, async () => this.#readFiles()) : (): void => undefined;
   }
 
-  /** The parts of the node for routes about these services. */
+  /** The parts of the context for routes about these services. */
   get parts(): Pick<Context, "replica" | "registry" | "services" | "refuseDefinition"> {
     const { services } = this.#options.config;
     return {
@@ -82,42 +87,50 @@ export class ServiceHost {
     };
   }
 
+  /** Applies the files even if they are unchanged, which undoes what the API did to their services. */
   reload(): void {
     this.#checks.reload();
+    this.#files = undefined;
     void this.#readFiles();
   }
 
   stop(): void {
-    this.#endLooks();
+    this.#stopPolling();
     this.#keeper.leading.stop();
     this.#checks.stop();
     this.own.stop();
   }
 
+  /** Call this after the last request. */
+  close(): void {
+    this.#store.compact({ isStopping: true });
+  }
+
   async #readFiles(): Promise<void> {
-    const { config } = this.#options;
-    const consul = this.#options.consulServices?.();
-    // They are read again at a reload alone.
-    if (consul !== undefined && consul === this.#consul) return;
-    this.#consul = consul;
+    const { config, logger, consulServices } = this.#options;
     const options = { node: config.raft.nodeName, defaults: this.parts.services };
     try {
-      const declared =
-        consul === undefined ? await readDeclared(config.machine.services, options) : declaredByConsul(consul, options);
-      this.#tell("files", "");
-      if (isDeepStrictEqual(declared, this.#declared)) return;
-      this.#declared = declared;
-      await this.own.declare(declared);
+      if (consulServices === undefined) {
+        const previous = this.#files;
+        this.#files = undefined;
+        this.#files = readServiceFiles(config.machine.services);
+        if (isDeepStrictEqual(this.#files, previous)) return;
+        for (const file of this.#files.ignored)
+          logger.warn("Ignoring a file in machine.services: its extension is not .yaml, .yml, .json or .hcl", { file });
+        this.own.declare(await parseServiceFiles(this.#files, options));
+      } else this.own.declare(declaredByConsul(consulServices(), options));
+      this.#report("files", "");
     } catch (cause) {
       // The services stay as they were.
-      this.#tell("files", messageOf(cause));
+      this.#report("files", messageOf(cause));
     }
   }
 
-  #tell(place: "files" | "servers", why: string): void {
-    if (why === (this.#troubles.get(place) ?? "")) return;
-    this.#troubles.set(place, why);
-    if (why !== "") this.#options.logger.warn("The cluster does not know all services of this machine", { why });
-    this.#onTrouble([...this.#troubles.values()].filter((one) => one !== "").join("; "));
+  #report(source: "files" | "servers", why: string): void {
+    if (why === this.#problems[source]) return;
+    this.#problems[source] = why;
+    if (why !== "") this.#options.logger.warn("The catalog lacks some services of this machine", { why });
+    const all = Object.values(this.#problems).filter((one) => one !== "");
+    this.#onProblem(all.join("; "));
   }
 }

@@ -1,46 +1,234 @@
-import { isObject } from "../../base/index.ts";
-import { decodeCommand, encodeCommand, type Command } from "../../fsm/index.ts";
-import { StateFile } from "./state-file.ts";
+import { appendFileSync, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { uptime } from "node:os";
+import { join } from "node:path";
+import { decodeCheckedRecord, encodeCheckedRecord, format, isObject, messageOf, type Clock } from "../../base/index.ts";
+import { decodeCommand } from "../../fsm/index.ts";
+import { randomHex } from "../random-hex.ts";
+import { keyOfCheck, nodeCheckOf, type EntryKey } from "./entries.ts";
+import { StateFile, syncToDisk } from "./state-file.ts";
 
-/** The services of this machine, in the commands that register them. */
-export interface Remembered {
-  readonly commands: readonly Command[];
-  /** The secrets of those who registered them, by the ids of the services. */
-  readonly tokens: ReadonlyMap<string, string>;
-  /** Ids of the checks of maintenance that the servers know. */
-  readonly agreed: ReadonlySet<string>;
+const { bytes, decode, encode, flag, list, pair, record, text, u53 } = format;
+
+const entryFormat = record({
+  key: text(),
+  /** The commands that register it, with the results of its checks. None: it was deregistered. */
+  commands: list(bytes()),
+  /** The token that registered it; empty: none. */
+  token: text(),
+  /** The IDs of its checks that came from files. A service has its source in its row. */
+  fileChecks: list(text()),
+  /** The wall clock time of the last heartbeat of each TTL check. */
+  renewedAt: list(pair(text(), u53)),
+  /** Whether the servers have confirmed this state. */
+  isSynced: flag,
+  /** The IDs of its maintenance checks that the servers had at the last sync, and the node's generation at that time. */
+  agreed: list(text()),
+  agreedIn: u53,
+});
+
+export type StoredEntry = format.ValueOf<typeof entryFormat>;
+
+export function emptyEntry(key: EntryKey): StoredEntry {
+  return { key, commands: [], token: "", fileChecks: [], renewedAt: [], isSynced: false, agreed: [], agreedIn: 0 };
 }
 
-/** Keeps the services of this machine over a restart. */
-export class ServiceStore implements Remembered {
-  readonly #file: StateFile;
-  readonly commands: readonly Command[];
-  readonly tokens: ReadonlyMap<string, string>;
-  readonly agreed: ReadonlySet<string>;
-  /** Whether there was a file. */
-  readonly isReady: boolean;
+export interface ServiceStoreOptions {
+  /** Undefined: nothing is written. */
+  readonly directory: string | undefined;
+  readonly clock: Pick<Clock, "wall">;
+  /** The current name of the node. */
+  readonly name: string;
+  readonly warn: (why: string) => void;
+}
 
-  /** Without a file, nothing is kept. */
-  constructor(file: string | undefined, warn: (why: string) => void) {
-    this.#file = new StateFile(file, warn);
-    const known = this.#file.read(remembered);
-    this.isReady = known !== undefined;
-    [this.commands, this.tokens] = [known?.commands ?? [], known?.tokens ?? new Map()];
-    this.agreed = known?.agreed ?? new Set();
+const SNAPSHOT = "services.json";
+const JOURNAL = "services.log";
+const JOURNAL_BYTES_MIN = 256 * 1024;
+
+/**
+ * Persists a client agent's services. A change is appended to a journal, which is folded into the snapshot when it has
+ * outgrown that, and at each start and stop. So a change costs the same however many services there are.
+ */
+export class ServiceStore {
+  readonly entries = new Map<EntryKey, StoredEntry>();
+  /** Earlier names of this machine, under which the catalog may still have a node. */
+  readonly formerNames = new Set<string>();
+  /** Whether the entries are all of this machine's services. Otherwise the servers may know more. */
+  isComplete = false;
+  /** When the previous process stopped; undefined: it crashed, or the machine has rebooted since. */
+  stoppedAt: number | undefined;
+  readonly #options: ServiceStoreOptions;
+  readonly #snapshot: StateFile;
+  readonly #journal: string | undefined;
+  /** Ties the journal's lines to one snapshot. Empty: the files are behind, and need a new snapshot. */
+  #generation = "";
+  #journalBytes = 0;
+  #warning = "";
+
+  constructor(options: ServiceStoreOptions) {
+    this.#options = options;
+    const { directory } = options;
+    const path = directory === undefined ? undefined : join(directory, SNAPSHOT);
+    this.#journal = directory === undefined ? undefined : join(directory, JOURNAL);
+    this.#snapshot = new StateFile(path, (why) => this.#warn(why));
+    if (this.#snapshot.read((fields) => this.#load(fields, path ?? "")) === undefined) this.entries.clear();
+    this.compact();
   }
 
-  save({ commands, tokens, agreed }: Remembered): void {
-    const encoded = commands.map((command) => Buffer.from(encodeCommand(command)).toString("base64"));
-    this.#file.write({ commands: encoded, tokens: Object.fromEntries(tokens), agreed: [...agreed] });
+  /** `isDurable`: the change must survive a power loss, as a registration must and a check result need not. */
+  put(entries: readonly StoredEntry[], isDurable: boolean): void {
+    if (entries.length === 0) return;
+    for (const entry of entries) this.#set(entry);
+    this.#append({ entries: entries.map(toText) }, isDurable);
+  }
+
+  /** Records a heartbeat. */
+  renew(key: EntryKey, checkId: string): void {
+    const at = Math.floor(this.#options.clock.wall());
+    this.#renew(key, checkId, at);
+    this.#append({ key, checkId, at }, false);
+  }
+
+  /** Writes a snapshot, and empties the journal. */
+  compact({ isStopping = false } = {}): void {
+    if (this.#journal === undefined) return;
+    const { clock, name } = this.#options;
+    const entries = [...this.entries.values()];
+    const generation = randomHex(4);
+    const fields = {
+      ...toVersion3(entries),
+      generation,
+      name,
+      formerNames: [...this.formerNames],
+      isComplete: this.isComplete,
+      stoppedAt: isStopping ? clock.wall() : null,
+      entries: entries.map(toText),
+    };
+    [this.#generation, this.#journalBytes] = ["", 0];
+    if (!this.#snapshot.write(fields, true)) return;
+    this.#write((journal) => {
+      writeFileSync(journal, "", { mode: 0o600 });
+      this.#generation = generation;
+    });
+  }
+
+  #load(fields: ReadonlyMap<string, unknown>, path: string): true {
+    const { clock, name } = this.#options;
+    const bootedAt = clock.wall() - uptime() * 1000;
+    const isVersion3 = !fields.has("entries");
+    // That release records no stop. Within one boot its results count as current, so that an upgrade causes no outage.
+    const stoppedAt = isVersion3 && statSync(path).mtimeMs > bootedAt ? clock.wall() : fields.get("stoppedAt");
+    if (typeof stoppedAt === "number" && stoppedAt > bootedAt) this.stoppedAt = stoppedAt;
+    const read = isVersion3 ? fromVersion3(fields, this.stoppedAt ?? 0) : undefined;
+    for (const entry of read?.entries ?? textsOf(fields.get("entries")).map(fromText)) this.#set(entry);
+    this.#replay(fields.get("generation"));
+    for (const former of [...textsOf(fields.get("formerNames")), read?.name ?? fields.get("name")])
+      if (typeof former === "string" && former.toLowerCase() !== name.toLowerCase()) this.formerNames.add(former);
+    // Throws if another release wrote a command that this one cannot read.
+    for (const { commands } of this.entries.values()) for (const command of commands) decodeCommand(command);
+    this.isComplete = fields.get("isComplete") !== false;
+    return true;
+  }
+
+  /** A line that a crash has cut off fails its checksum, and is skipped. */
+  #replay(generation: unknown): void {
+    if (this.#journal === undefined || !existsSync(this.#journal)) return;
+    for (const line of readFileSync(this.#journal, "utf8").split("\n")) {
+      const fields = decodeCheckedRecord(line);
+      if (fields === undefined || fields.get("generation") !== generation) continue;
+      for (const entry of textsOf(fields.get("entries"))) this.#set(fromText(entry));
+      if (fields.has("at"))
+        this.#renew(String(fields.get("key")), String(fields.get("checkId")), Number(fields.get("at")));
+    }
+  }
+
+  #set(entry: StoredEntry): void {
+    if (entry.commands.length === 0 && entry.isSynced) this.entries.delete(entry.key);
+    else this.entries.set(entry.key, entry);
+  }
+
+  #renew(key: EntryKey, checkId: string, at: number): void {
+    const entry = this.entries.get(key);
+    if (entry !== undefined) this.#set({ ...entry, renewedAt: [...new Map(entry.renewedAt).set(checkId, at)] });
+  }
+
+  #append(fields: Readonly<Record<string, unknown>>, isDurable: boolean): void {
+    if (this.#journal === undefined) return;
+    const line = encodeCheckedRecord({ generation: this.#generation, ...fields });
+    this.#journalBytes += line.length;
+    const isFull = this.#journalBytes > Math.max(JOURNAL_BYTES_MIN, this.#snapshot.bytes);
+    if (isFull || (this.#generation === "" && isDurable)) return this.compact();
+    if (this.#generation === "") return;
+    this.#write((journal) => {
+      appendFileSync(journal, line, { mode: 0o600 });
+      if (isDurable) syncToDisk(journal);
+    });
+  }
+
+  #write(write: (journal: string) => void): void {
+    try {
+      write(this.#journal ?? "");
+    } catch (cause) {
+      this.#generation = "";
+      this.#warn(messageOf(cause));
+    }
+  }
+
+  #warn(why: string): void {
+    if (why !== this.#warning) this.#options.warn(why);
+    this.#warning = why;
   }
 }
 
-function remembered(fields: ReadonlyMap<string, unknown>): Remembered {
-  const [commands, tokens, agreed] = ["commands", "tokens", "agreed"].map((name) => fields.get(name));
-  if (!Array.isArray(commands) || !isObject(tokens)) throw new Error("it is damaged");
+function toText(entry: StoredEntry): string {
+  return Buffer.from(encode(entryFormat, entry)).toString("base64");
+}
+
+function fromText(encoded: string): StoredEntry {
+  return decode(entryFormat, Buffer.from(encoded, "base64"));
+}
+
+function textsOf(value: unknown): readonly string[] {
+  return Array.isArray(value) ? value.map(String) : [];
+}
+
+/** The fields that release 0.3.0 reads, so that an agent can be rolled back. It has one token for all node checks. */
+function toVersion3(entries: readonly StoredEntry[]): Readonly<Record<string, unknown>> {
+  const tokens = entries
+    .filter(({ token }) => token !== "")
+    .map(({ key, token }) => [nodeCheckOf(key) === undefined ? key : "", token] as const);
   return {
-    commands: commands.map((text) => decodeCommand(Buffer.from(String(text), "base64"))),
-    tokens: new Map(Object.entries(tokens).map(([id, secret]) => [id, String(secret)])),
-    agreed: new Set(Array.isArray(agreed) ? agreed.map(String) : []),
+    commands: entries.flatMap(({ commands }) => commands.map((command) => Buffer.from(command).toString("base64"))),
+    tokens: Object.fromEntries(tokens),
+    agreed: entries.flatMap(({ agreed }) => agreed),
   };
+}
+
+/** Reads a snapshot of release 0.3.0, which has one command per entry, and neither sources nor times of checks. */
+function fromVersion3(
+  fields: ReadonlyMap<string, unknown>,
+  renewedAt: number,
+): { readonly entries: readonly StoredEntry[]; readonly name: string | undefined } {
+  const tokens = fields.get("tokens");
+  if (!Array.isArray(fields.get("commands")) || !isObject(tokens)) throw new Error("it is corrupt");
+  const [secrets, agreed] = [new Map(Object.entries(tokens)), new Set(textsOf(fields.get("agreed")))];
+  let name: string | undefined;
+  const entries = textsOf(fields.get("commands")).map((encoded): StoredEntry => {
+    const stored = Buffer.from(encoded, "base64");
+    const command = decodeCommand(stored);
+    if (command.kind !== "registry-register") throw new Error("it is corrupt");
+    const { node, service, checks } = command;
+    name = node.name;
+    const token = secrets.get(service?.id ?? "");
+    const fileChecks = service?.origin === "file" ? checks.filter(({ type }) => type !== "maintenance") : [];
+    return {
+      ...emptyEntry(service?.id ?? checks.map(keyOfCheck).join("")),
+      commands: [stored],
+      token: typeof token === "string" ? token : "",
+      fileChecks: fileChecks.map(({ id }) => id),
+      renewedAt: checks.map(({ id }) => [id, Math.floor(renewedAt)]),
+      agreed: checks.map(({ id }) => id).filter((id) => agreed.has(id)),
+    };
+  });
+  return { entries, name };
 }

@@ -1,9 +1,13 @@
+import { isIP } from "node:net";
 import { join } from "node:path";
 import { createApp, RequestMetrics, RouteTable, type HttpServer } from "../../api/http/index.ts";
-import { ok, VERSION, type Result } from "../../base/index.ts";
+import type { ClientAgentParts } from "../../app/index.ts";
+import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
+import { isLoopback, type Config } from "../../config/index.ts";
 import { createKonsulFsm } from "../../fsm/index.ts";
-import { Replica } from "../../replica/index.ts";
+import { agentNodeFields, Replica } from "../../replica/index.ts";
 import { observeProcess } from "../../telemetry/index.ts";
+import type { Connections } from "../../transport/index.ts";
 import { AuditFile } from "../audit-file.ts";
 import type { CertificateFiles } from "../certificates.ts";
 import { apisOf, forOwnHosts, guardsOf } from "../compose-http.ts";
@@ -16,16 +20,17 @@ import { AclCache } from "./acl-cache.ts";
 import { AclMarker } from "./acl-marker.ts";
 import { initialClusterInfo, updateClusterInfo, type ClusterInfo } from "./cluster-info.ts";
 import { clientContext } from "./context.ts";
+import { depart, leavesCluster } from "./departure.ts";
 import { FollowedNode } from "./followed-node.ts";
 import { clientDialer } from "./identity.ts";
-import { leavesCluster } from "./leave-on-stop.ts";
 import { Link } from "./link.ts";
 import { RegistryCache } from "./registry-cache.ts";
 import { RequestRouter } from "./routing.ts";
+import { ServerAddresses } from "./server-addresses.ts";
 import { ServiceHost } from "./service-host.ts";
 import { StateFile } from "./state-file.ts";
 
-/** Starts the agent of a machine that is no server. */
+/** Starts a client agent. It serves HTTP and DNS at once, and connects to a server in the background. */
 export function startClientAgent(
   options: StartOptions,
   server: HttpServer,
@@ -34,43 +39,50 @@ export function startClientAgent(
   return ok(new ClientAgent(options, server, files));
 }
 
-/** An agent that starts again is back within this time. */
+/** A restarting agent is back within this time. */
 const AWAY_MS = 60_000;
+/** Long enough for an election and a failover. */
+const DEPARTURE_MS_MAX = 8_000;
+const JOIN_MS_MAX = 10_000;
+const JOIN_POLL_MS = 20;
 
 class ClientAgent implements Agent {
   readonly #options: StartOptions;
   readonly #server: HttpServer;
   readonly #files: CertificateFiles;
+  readonly #id: string;
   readonly #node: FollowedNode;
   readonly #replica: Replica;
   readonly #cache: RegistryCache;
   readonly #acl: AclCache;
+  readonly #addresses: ServerAddresses;
   readonly #link: Link;
   readonly #router: RequestRouter;
   readonly #services: ServiceHost;
-  /** What this machine cannot do, for operators. */
-  #trouble = { problem: "", text: "" };
-  /** What the servers say of the cluster. */
+  /** What operators should know about this agent, by kind. */
+  readonly #problems = { machine_not_synced: "", machine_too_old: "" };
   readonly #cluster: ClusterInfo;
   readonly #aclMarker: AclMarker;
   readonly #requests: RequestMetrics;
   readonly #audit: AuditFile | undefined;
   readonly #process: ReturnType<typeof observeProcess>;
-  #endDns: (() => void) | undefined;
+  readonly #stopDns: () => void;
   readonly #halt = new StickyEvent<string>();
   readonly #stopRequest = new StickyEvent<undefined>();
   readonly onHalt = this.#halt.listen;
   readonly onStopRequest = this.#stopRequest.listen;
-  /** A client asked for it. */
   #isAskedToLeave = false;
-  /** When a server with a leader last gave a sign of life. */
+  /** Why the node is not in the catalog; empty: it is; undefined: no server has said yet. */
+  #refusal: string | undefined;
+  /** When a server last had contact with a leader. */
   #heardAt = -Infinity;
 
   constructor(options: StartOptions, server: HttpServer, files: CertificateFiles) {
     [this.#options, this.#server, this.#files] = [options, server, files];
     const { config, clock, logger } = options;
     const fsm = createKonsulFsm({ watchWindow: 1 });
-    const { self, connections } = clientDialer(options, files);
+    const { id, self, connections } = clientDialer(options, files);
+    this.#id = id;
     this.#cluster = initialClusterInfo(config);
     this.#aclMarker = new AclMarker(options);
     if (this.#aclMarker.exists) this.#cluster.access.isEnabled = true;
@@ -80,37 +92,15 @@ class ClientAgent implements Agent {
       fsm,
       onFollowed: (index) => this.#node.onFollowed(index),
       onUnreadable: (reason) => {
-        logger.warn("This release cannot read what the servers send: they answer all requests", { reason });
-        this.#tellTrouble("machine_too_old", reason);
+        logger.warn("This release cannot decode the servers' catalog, and forwards all requests to them", { reason });
+        this.#reportProblem({ machine_too_old: reason });
       },
     });
-    this.#link = new Link({
-      clock,
-      random: Math.random,
-      connections,
-      addresses: () => [...config.raft.joinAddresses, ...this.#node.addresses],
-      hello: ({ localAddress }) => ({
-        protocol: STREAM_PROTOCOL,
-        version: VERSION,
-        address: config.httpAdvertiseAddress === "" ? localAddress : config.httpAdvertiseAddress,
-        meta: Object.entries(config.nodeMeta),
-        ...this.#cache.position,
-      }),
-      onMessage: (message) => this.#onMessage(message),
-      onAlone: () => this.#node.forgetLeader(),
-      onServerLost: () => files.metrics.increase("konsul_server_changes_total"),
-      logger,
-    });
-    this.#services = new ServiceHost({
-      options,
-      metrics: files.metrics,
-      self,
-      link: this.#link,
-      replica: this.#replica,
-      onTrouble: (why) => this.#tellTrouble(why === "" ? "" : "machine_not_synced", why),
-    });
+    this.#addresses = new ServerAddresses(options);
+    this.#link = this.#createLink(connections);
+    this.#services = this.#createServices(self);
     const file = new StateFile(options.isDev ? undefined : join(config.dataDir, "rights.json"), (why) =>
-      logger.warn("This machine cannot remember the rights of its clients over a restart", { why }),
+      logger.warn("Cannot persist the cached permissions", { why }),
     );
     this.#acl = new AclCache({ states: [fsm, this.#services.own.fsm], link: this.#link, file });
     this.#router = new RequestRouter({
@@ -126,16 +116,22 @@ class ClientAgent implements Agent {
     this.#requests = new RequestMetrics(files.metrics);
     this.#audit = config.auditFile === "" ? undefined : new AuditFile(config.auditFile, logger);
     this.#process = observeProcess(files.metrics, clock, clock.wall() - performance.now());
-    this.#observeCopy();
+    this.#observeCache();
     this.#serve();
+    this.#stopDns = this.#startDns();
+    if (config.raft.nodeId !== "")
+      logger.warn("raft.node_id has no effect on a client agent: its ID is derived from its key", { id });
+    if (this.#addresses.all.length === 0) logger.warn("This client agent knows no server, and waits for a join");
   }
 
   get port(): number {
     return this.#server.port;
   }
 
+  /** An agent that waits for a join has started: the command that joins it may come from a unit that waits for it. */
   notReady(): string | undefined {
-    return this.#link.server === undefined ? "no server has taken this machine in" : undefined;
+    const isConnecting = this.#link.server === undefined && this.#link.addressCount > 0;
+    return isConnecting ? "it is not connected to a server" : undefined;
   }
 
   reload(): void {
@@ -146,21 +142,74 @@ class ClientAgent implements Agent {
   }
 
   async stop(deadline: number): Promise<void> {
-    const { clock } = this.#options;
-    this.#endDns?.();
+    const { clock, config, logger } = this.#options;
+    this.#stopDns();
     this.#replica.stop();
     this.#services.stop();
     const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
     await Promise.race([this.#server.stop(false), late]);
     await this.#server.stop(true);
     await this.#audit?.settle();
-    const isLeaving = this.#isAskedToLeave || (await leavesCluster(this.#options.config.machine));
-    await this.#link.sayGoodbye(isLeaving ? 0 : AWAY_MS);
+    this.#services.close();
+    const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine));
+    if (isLeaving) this.#addresses.forget();
+    // A node that this agent was refused is not its own to remove.
+    if (this.#cluster.clusterId !== "" && (this.#refusal ?? "") === "") {
+      const departure = { awayMs: isLeaving ? 0 : AWAY_MS, end: Math.min(deadline, clock.now() + DEPARTURE_MS_MAX) };
+      if (!(await depart(clock, this.#link, departure)))
+        logger.warn("No server has confirmed that this agent stops: its node will turn critical after agents.ttl");
+    }
     this.#link.stop();
     this.#process.stop();
   }
 
-  #observeCopy(): void {
+  #createLink(connections: Connections): Link {
+    const { config, clock, logger } = this.#options;
+    return new Link({
+      clock,
+      random: Math.random,
+      connections,
+      addresses: () => this.#addresses.all,
+      hello: (server) => {
+        this.#services.own.sync.sendFailures(server);
+        return {
+          protocol: STREAM_PROTOCOL,
+          version: VERSION,
+          address: nodeAddress(config, server.localAddress),
+          meta: Object.entries(config.nodeMeta),
+          ...this.#cache.position,
+          ...(config.datacenter.isWritten ? { datacenter: config.datacenter.value } : {}),
+        };
+      },
+      onMessage: (message) => this.#onMessage(message),
+      onAlone: () => this.#node.forgetLeader(),
+      onServerLost: () => this.#files.metrics.increase("konsul_server_changes_total"),
+      logger,
+    });
+  }
+
+  #createServices(self: MemberKey): ServiceHost {
+    return new ServiceHost({
+      options: this.#options,
+      metrics: this.#files.metrics,
+      self,
+      link: this.#link,
+      cache: this.#cache,
+      catalog: this.#replica.fsm,
+      onProblem: (why) => this.#reportProblem({ machine_not_synced: why }),
+    });
+  }
+
+  #startDns(): () => void {
+    const { config, clock, logger } = this.#options;
+    const parts = { config, clock, logger, replica: this.#replica, metrics: this.#files.metrics };
+    return startDns(
+      { ...parts, cluster: this.#cluster, hasPermissions: () => this.#acl.hasAnonymous },
+      this.#halt.emit,
+    );
+  }
+
+  #observeCache(): void {
     const { metrics } = this.#files;
     metrics.onScrape(() => {
       const ageMs = this.#cache.isReady ? this.#replica.freshness().lastContactMs : Infinity;
@@ -175,9 +224,17 @@ class ClientAgent implements Agent {
       this.#isAskedToLeave = true;
       this.#stopRequest.emit(undefined);
     };
+    const clientAgent: ClientAgentParts = {
+      node: () => {
+        const address = nodeAddress(config, this.#link.connection?.localAddress);
+        return { name: config.raft.nodeName, id: this.#id, ...agentNodeFields(address, config.nodeMeta) };
+      },
+      serverAddress: () => this.#addresses.all[0],
+      join: async (address) => this.#join(address),
+    };
     const { metrics } = this.#files;
-    const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services, stopNode };
-    const context = clientContext(parts, this.#cluster);
+    const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services };
+    const context = clientContext({ ...parts, stopNode, clientAgent }, this.#cluster);
     const apis = apisOf(config);
     const app = createApp(context, {
       table: new RouteTable(apis, this.#requests),
@@ -189,65 +246,93 @@ class ClientAgent implements Agent {
     this.#server.serve(forOwnHosts(app, apis, config));
   }
 
+  /** Connects to this server, and waits until the cache shows this machine. Returns why that failed. */
+  async #join(address: string): Promise<string | undefined> {
+    const { clock, config } = this.#options;
+    const link = this.#link;
+    const [end, failures] = [clock.now() + JOIN_MS_MAX, link.failures];
+    this.#addresses.add(address);
+    this.#refusal = undefined;
+    link.connectTo(address);
+    const isListed = (): boolean => this.#replica.fsm.registry.node(config.raft.nodeName)?.id === this.#id;
+    const isSettled = (): boolean =>
+      link.server === undefined ? link.failures > failures : isListed() || (this.#refusal ?? "") !== "";
+    while (!isSettled() && clock.now() < end) await pause(clock, JOIN_POLL_MS);
+    if (link.server !== undefined) return this.#refusal === "" ? undefined : this.#refusal;
+    this.#addresses.delete(address);
+    return link.lastFailure === "" ? "it does not respond" : link.lastFailure;
+  }
+
   #onMessage(message: StreamMessage): void {
     if (message.kind === "welcome") this.#onWelcome(message);
-    else if (message.kind === "members") this.#node.learn(message);
+    else if (message.kind === "members") this.#onMembers(message);
     else if (message.kind === "pong") this.#onPong(message);
-    else if (message.kind === "rights") this.#learnRights();
+    else if (message.kind === "rights") this.#refreshAcl();
     else if (message.kind === "listed") this.#onListed(message);
-    else if (message.kind === "rows" && !this.#cache.take(message)) this.#link.sayHello();
-  }
-
-  #onPong({ silenceMs }: MessageOf<"pong">): void {
-    // The next server may have heard the leader less recently than the last one, or never.
-    this.#heardAt = Math.max(this.#heardAt, this.#options.clock.now() - silenceMs);
-    // A busy server may have left the last question unanswered.
-    this.#knowAnonymous();
-  }
-
-  #onListed({ refusal }: MessageOf<"listed">): void {
-    const { logger } = this.#options;
-    this.#services.own.onListed(refusal === "");
-    if (refusal === "") logger.info("This machine is in the registry", { name: this.#options.config.raft.nodeName });
-    else logger.warn("This machine is not in the registry", { reason: refusal });
-  }
-
-  #tellTrouble(problem: string, text: string): void {
-    this.#trouble = { problem, text };
-    this.#link.server?.send({ kind: "trouble", problem, text });
+    else if (message.kind === "rows") this.#onRows(message);
   }
 
   #onWelcome(welcome: MessageOf<"welcome">): void {
-    if (this.#cache.begin(welcome)) this.#router.forgetWrites();
-    const isOther = updateClusterInfo(this.#cluster, welcome);
+    const isNewLineage = this.#cache.begin(welcome);
+    if (isNewLineage) this.#router.forgetWrites();
+    this.#services.own.sync.onConnected(isNewLineage);
+    const hasChanged = updateClusterInfo(this.#cluster, welcome);
     this.#aclMarker.set(welcome.hasAccessControl);
-    this.#learnRights();
-    if (this.#trouble.problem !== "") this.#tellTrouble(this.#trouble.problem, this.#trouble.text);
-    if (isOther) this.#serve();
-    if (this.#endDns !== undefined) return;
-    const { config, clock, logger } = this.#options;
-    const { datacenter, access } = this.#cluster;
-    const { metrics } = this.#files;
-    const hasRights = (): boolean => this.#acl.hasAnonymous;
-    const parts = {
-      config: { ...config, datacenter },
-      replica: this.#replica,
-      clock,
-      metrics,
-      logger,
-      access,
-      hasRights,
-    };
-    this.#endDns = startDns(parts, this.#halt.emit);
+    this.#refreshAcl();
+    this.#reportProblem({});
+    if (hasChanged) this.#serve();
   }
 
-  #learnRights(): void {
+  #onMembers(message: MessageOf<"members">): void {
+    this.#node.learn(message);
+    this.#addresses.setMembers(this.#node.addresses);
+  }
+
+  #onPong({ silenceMs }: MessageOf<"pong">): void {
+    // The next server may have heard from the leader less recently than the last one, or never.
+    this.#heardAt = Math.max(this.#heardAt, this.#options.clock.now() - silenceMs);
+    // A busy server may have left the last request without a response.
+    this.#resolveAnonymous();
+  }
+
+  #onListed({ refusal }: MessageOf<"listed">): void {
+    const { logger, config } = this.#options;
+    this.#refusal = refusal;
+    this.#services.own.sync.onListed(refusal === "");
+    if (refusal === "") logger.info("This machine is in the catalog", { name: config.raft.nodeName });
+    else logger.warn("This machine is not in the catalog", { reason: refusal });
+  }
+
+  #onRows(message: MessageOf<"rows">): void {
+    if (!this.#cache.take(message)) this.#link.sayHello();
+    else if (message.from === 0 && !message.hasMore) this.#services.own.sync.onFullSync();
+  }
+
+  /** A server takes one problem at a time. Missing services matter most. */
+  #reportProblem(changed: Partial<Record<"machine_not_synced" | "machine_too_old", string>>): void {
+    const problems = Object.entries(Object.assign(this.#problems, changed));
+    const [problem = "", text = ""] = problems.find(([, why]) => why !== "") ?? [];
+    this.#link.server?.send({ kind: "trouble", problem, text });
+  }
+
+  #refreshAcl(): void {
     this.#acl.invalidate();
-    this.#knowAnonymous();
+    this.#resolveAnonymous();
   }
 
-  /** DNS needs the anonymous token's rights at any time. The server is asked only if they are unknown or outdated. */
-  #knowAnonymous(): void {
+  /** DNS always needs the anonymous token's permissions. They are fetched only if they are unknown or outdated. */
+  #resolveAnonymous(): void {
     if (this.#cluster.access.isEnabled) void this.#acl.resolve("");
   }
+}
+
+/**
+ * The address of this machine's node: by default, the one from which it reaches its server. If that is a loopback
+ * address or not known yet, it says less than a specific address in `host`.
+ */
+function nodeAddress({ httpAdvertiseAddress, hosts }: Config, localAddress: string | undefined): string {
+  if (httpAdvertiseAddress !== "") return httpAdvertiseAddress;
+  if (localAddress !== undefined && !isLoopback(localAddress)) return localAddress;
+  const specific = hosts.find((host) => isIP(host) !== 0 && !["0.0.0.0", "::", "127.0.0.1", "::1"].includes(host));
+  return specific ?? localAddress ?? "127.0.0.1";
 }

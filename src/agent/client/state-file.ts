@@ -1,4 +1,5 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { decodeCheckedRecord, encodeCheckedRecord, messageOf } from "../../base/index.ts";
 
 /** A checksummed file in the data directory, which only its owner can read. */
@@ -10,6 +11,11 @@ export class StateFile {
   /** Without a path, nothing is stored. `warn` receives the reason why the file cannot be read or written. */
   constructor(path: string | undefined, warn: (why: string) => void) {
     [this.#path, this.#warn] = [path, warn];
+  }
+
+  /** The size of the last write. */
+  get bytes(): number {
+    return this.#text.length;
   }
 
   /** Returns the result of `take`; undefined: the file is missing or corrupt. */
@@ -25,16 +31,30 @@ export class StateFile {
     }
   }
 
-  write(fields: Readonly<Record<string, unknown>>): void {
-    if (this.#path === undefined) return;
+  /** Replaces the file atomically, and returns whether that worked. `isDurable`: it also survives a power loss. */
+  write(fields: Readonly<Record<string, unknown>>, isDurable = false): boolean {
+    if (this.#path === undefined) return true;
     const text = encodeCheckedRecord(fields);
-    if (text === this.#text) return;
-    this.#text = text;
+    if (text === this.#text) return true;
     try {
       writeFileSync(`${this.#path}.new`, text, { mode: 0o600 });
+      if (isDurable) syncToDisk(`${this.#path}.new`);
       renameSync(`${this.#path}.new`, this.#path);
+      if (isDurable) syncToDisk(dirname(this.#path));
+      this.#text = text;
+      return true;
     } catch (cause) {
       this.#warn(messageOf(cause));
+      return false;
     }
+  }
+}
+
+export function syncToDisk(path: string): void {
+  const file = openSync(path, "r");
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
   }
 }

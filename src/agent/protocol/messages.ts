@@ -9,6 +9,15 @@ export const STREAM_PROTOCOL = 1;
 const headers = list(pair(text(), text()), 1000);
 const numbered = record({ number: u53 });
 
+/** A last field that release 0.3.0 does not send. */
+function added<T>(field: format.Format<T>): format.Format<T | undefined> {
+  const present = format.optional(field);
+  return {
+    write: (out, value) => present.write(out, value),
+    read: (from) => (from.remaining === 0 ? undefined : present.read(from)),
+  };
+}
+
 /**
  * All messages between a client agent and its server. The names of the kinds are sent as text. Older releases ignore
  * fields that are added at the end of a message.
@@ -24,6 +33,8 @@ export const messageFormat = union({
     /** The lineage and the index of its cache; 0: it has none. */
     lineage: text(),
     index: u53,
+    /** The datacenter that its configuration names; missing: it joins any. */
+    datacenter: added(text()),
   }),
   /** Server: the cluster's identity and ACL configuration. */
   welcome: record({
@@ -52,6 +63,8 @@ export const messageFormat = union({
   pong: record({
     /** The time since this server's last contact with a leader. */
     silenceMs: u53,
+    /** The index that this server has applied. */
+    stateIndex: added(u53),
   }),
   /** Server: all members of the cluster, after the welcome and whenever they change. */
   members: record({ membership: bytes(), leader: text(), term: u53 }),
@@ -74,6 +87,8 @@ export const messageFormat = union({
     hasMore: flag,
     /** A cache at this index contains what the request changed in the catalog. */
     index: u53,
+    /** The index that this server had applied when it responded. */
+    stateIndex: added(u53),
   }),
   /** The next part of a body, in either direction. */
   part: record({ number: u53, body: bytes(), hasMore: flag }),
@@ -89,6 +104,22 @@ export const messageFormat = union({
 export type StreamMessage = format.ValueOf<typeof messageFormat>;
 export type StreamHeaders = format.ValueOf<typeof headers>;
 export type MessageOf<Kind> = Extract<StreamMessage, { readonly kind: Kind }>;
+
+/** The body of the call `depart`, which replaces `bye`. The response is 1 once the cluster has recorded it, or else 0. */
+export const departureFormat = record({ awayMs: u32 });
+
+/**
+ * Why an agent must not join this cluster; undefined: it may. The name guards against the wrong cluster, so an agent
+ * that has a cache of this one follows when its datacenter is renamed.
+ */
+export function datacenterMismatch(
+  { datacenter, lineage }: Pick<MessageOf<"hello">, "datacenter" | "lineage">,
+  cluster: Pick<MessageOf<"welcome">, "datacenter" | "clusterId">,
+): string | undefined {
+  if (datacenter === undefined || datacenter.toLowerCase() === cluster.datacenter.toLowerCase()) return undefined;
+  if (lineage.startsWith(`${cluster.clusterId}.`)) return undefined;
+  return `the server is in datacenter "${cluster.datacenter}", and this agent is configured for "${datacenter}"`;
+}
 
 /** @throws MalformedBytes */
 export function readMessage(body: Uint8Array): StreamMessage {

@@ -17,6 +17,8 @@ export const nodeWritesFormat = list(
   u32,
 );
 
+export type NodeWrite = format.ValueOf<typeof nodeWritesFormat>[number];
+
 export const writtenFormat = record({
   /** False: some writes may not have been applied, and all must be sent again. */
   isDone: flag,

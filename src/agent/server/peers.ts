@@ -1,5 +1,6 @@
 import type { Joining } from "../../api/http/index.ts";
 import {
+  pause,
   EMPTY_BYTES,
   format,
   memberKey,
@@ -34,6 +35,9 @@ import type { TracedEntry } from "../../telemetry/index.ts";
 import type { Introduction, TcpTransport } from "../../transport/index.ts";
 import { createPeerPort, listenForPeers, type OwnCluster, type PeerPortOptions } from "../peer-port.ts";
 import { Forwarding } from "./forwarding.ts";
+
+const JOIN_MS_MAX = 10_000;
+const JOIN_POLL_MS = 20;
 
 const CONFESSION_MS_MAX = 1000;
 const TRACE_TIMEOUT_MS = 5000;
@@ -205,14 +209,26 @@ export class Peers implements OwnCluster {
 
   /** For join requests to a node that has no cluster yet. */
   get joining(): Joining {
+    const { self, config, clock } = this.#options;
     return {
-      ownAddress: this.#options.self.address,
+      name: self.name,
+      id: self.id,
+      datacenter: config.datacenter.value,
+      ownAddress: self.address,
       askAt: async (address) => {
         const { outcome, standing } = await askJoinState(this.#calls(), address);
         if (standing === undefined)
           return outcome.kind === "not-sent" ? outcome.reason : "it is not a node of a cluster";
         this.#named.add(address);
-        return undefined;
+        // Servers that all wait form a cluster only when as many as expected have met.
+        if (standing.standing !== "member") return undefined;
+        const end = clock.now() + JOIN_MS_MAX;
+        const isMember = (): boolean => {
+          const status = this.#node?.status();
+          return status?.core.committedMembership.members.has(status.self) === true;
+        };
+        while (!isMember() && clock.now() < end) await pause(clock, JOIN_POLL_MS);
+        return isMember() ? undefined : "its cluster has not admitted this server yet, which goes on trying";
       },
     };
   }

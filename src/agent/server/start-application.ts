@@ -276,7 +276,7 @@ function serverContext(
     dnsPort: config.dns.port.value,
     random: Math.random,
     clusterId: identity.clusterId,
-    datacenter: config.datacenter,
+    datacenter: config.datacenter.value,
     epoch: identity.epoch,
   };
 }

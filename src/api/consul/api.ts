@@ -4,6 +4,7 @@ import { secretOf } from "./access.ts";
 import { describe } from "./describe.ts";
 import { errorResponse } from "./error-response.ts";
 import { keyFields } from "./key-fields.ts";
+import { whileWaiting } from "./members.ts";
 import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Route } from "./route.ts";
@@ -34,6 +35,7 @@ export const CONSUL_API: Api = {
     const [, host] = (method === "PUT" ? JOIN.exec(pathname) : undefined) ?? [];
     return host === undefined ? undefined : joinAddress(unescaped(host), ownAddress);
   },
+  whileWaiting: (pathname, joining) => whileWaiting(pathname.slice(PREFIX.length), joining),
   keys: {
     path: `${PREFIX}kv/{key}`,
     matches: (pathname) => pathname.startsWith(`${PREFIX}kv/`),

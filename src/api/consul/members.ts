@@ -1,6 +1,7 @@
 import { COMMIT, CONSUL_VERSION, listText, type Rows } from "../../base/index.ts";
 import { registryScope, SERF_HEALTH, type NodeRow } from "../../fsm/index.ts";
 import { serverNodeNames } from "../../replica/index.ts";
+import type { Joining } from "../http/index.ts";
 import { filterOf } from "./filter/filter.ts";
 import { map, number, object, string } from "./filter/shape.ts";
 import { localList, type Allows } from "./lists.ts";
@@ -33,8 +34,12 @@ export async function members(call: Call): Promise<Reply> {
       withSnapshot(call, (snapshot) => {
         const rows = function* (): Rows<object> {
           for (const server of servers(call)) yield show(allows, server);
-          for (const node of snapshot.nodes())
+          let own = call.context.clientAgent?.node();
+          for (const node of snapshot.nodes()) {
+            if (node.id === own?.id && node.name === own.name) own = undefined;
             yield node.kind === "machine" ? show(allows, memberOf(call, node)) : undefined;
+          }
+          if (own !== undefined) yield show(allows, memberOf(call, own));
         };
         return listText(rows());
       }),
@@ -45,8 +50,29 @@ export async function members(call: Call): Promise<Reply> {
 export function memberNamed(call: Call, wanted: string): Member | undefined {
   const found = servers(call).find(({ name, server }) => name === wanted || server?.id === wanted);
   if (found !== undefined) return found;
-  const node = call.context.replica.fsm.registry.node(wanted);
+  const node = nodeNamed(call, wanted);
   return node?.kind === "machine" && node.name === wanted ? memberOf(call, node) : undefined;
+}
+
+/** A client agent knows its own node before its cache does, and also if another machine has its name. */
+export function nodeNamed(
+  { context }: Call,
+  name: string,
+): Pick<NodeRow, "name" | "id" | "address" | "meta" | "kind"> | undefined {
+  const [node, own] = [context.replica.fsm.registry.node(name), context.clientAgent?.node()];
+  return own?.name === name && node?.id !== own.id ? { ...own, kind: "machine" } : node;
+}
+
+/** The responses of a server that waits for a cluster, and so knows only itself. Undefined: it has none for this path. */
+export function whileWaiting(path: string, { ownAddress, name, id, datacenter }: Joining): object | undefined {
+  const node = { name, id, address: hostOf(ownAddress) };
+  const member = memberFields(node, { datacenter, hasAcls: false, isAlive: true, peerAddress: ownAddress });
+  if (path === "agent/members") return [member];
+  if (path !== "agent/self") return undefined;
+  const ids = { Datacenter: datacenter, PrimaryDatacenter: datacenter, NodeName: name, NodeID: id };
+  const Config = { ...ids, Server: true, Revision: COMMIT, Version: CONSUL_VERSION };
+  const Stats = { consul: { server: "true", leader: "false", leader_addr: "" } };
+  return { Config, DebugConfig: {}, Coord: null, Member: member, Stats, Meta: {}, xDS: null };
 }
 
 function servers(call: Call): readonly Member[] {
@@ -56,7 +82,7 @@ function servers(call: Call): readonly Member[] {
     const name = names.get(key) ?? server.id;
     return memberOf(
       call,
-      call.context.replica.fsm.registry.node(name) ?? { name, id: "", address: hostOf(server) },
+      call.context.replica.fsm.registry.node(name) ?? { name, id: "", address: hostOf(peerAddress(server)) },
       server,
     );
   });
@@ -71,31 +97,46 @@ const VERSIONS = { ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2, DelegateMin: 
 /** Consul's gossip port. */
 const GOSSIP_PORT = 8301;
 
-function memberOf({ context }: Call, node: Pick<NodeRow, "name" | "id" | "address">, server?: Server): Member {
-  const { name, id, address } = node;
+type MemberNode = Pick<NodeRow, "name" | "id" | "address">;
+
+function memberOf({ context }: Call, node: MemberNode, server?: Server): Member {
+  const { name } = node;
   const isAlive = context.replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status !== "critical";
-  const ofServers = { port: "8300", acls: context.access.isEnabled ? "1" : "0", raft_vsn: "3" };
+  const { datacenter, access } = context;
+  const fields = memberFields(node, { datacenter, hasAcls: access.isEnabled, isAlive, peerAddress: server?.address });
+  return { name, isAlive, fields, ...(server === undefined ? {} : { server }) };
+}
+
+interface MemberState {
+  readonly datacenter: string;
+  readonly hasAcls: boolean;
+  readonly isAlive: boolean;
+  /** Undefined: it is a client agent. */
+  readonly peerAddress: string | undefined;
+}
+
+function memberFields({ name, id, address }: MemberNode, state: MemberState): Member["fields"] {
+  const ofServers = { port: "8300", acls: state.hasAcls ? "1" : "0", raft_vsn: "3" };
   const tags = {
-    role: server === undefined ? "node" : "consul",
-    dc: context.datacenter,
+    role: state.peerAddress === undefined ? "node" : "consul",
+    dc: state.datacenter,
     id,
     build: `${CONSUL_VERSION}:${COMMIT}`,
     segment: "",
     vsn: "2",
-    ...(server === undefined ? {} : ofServers),
+    ...(state.peerAddress === undefined ? {} : ofServers),
   };
-  const fields = {
+  return {
     Name: name,
     Addr: address,
-    Port: server === undefined ? GOSSIP_PORT : joinPort(server.address),
+    Port: state.peerAddress === undefined ? GOSSIP_PORT : joinPort(state.peerAddress),
     Tags: tags,
-    Status: isAlive ? STATUS.alive : STATUS.failed,
+    Status: state.isAlive ? STATUS.alive : STATUS.failed,
     ...VERSIONS,
   };
-  return { name, isAlive, fields, ...(server === undefined ? {} : { server }) };
 }
 
-function hostOf(server: Server): string {
-  const [, found = ""] = /^\[?([^\]]*?)\]?:\d+$/.exec(peerAddress(server)) ?? [];
+function hostOf(address: string): string {
+  const [, found = ""] = /^\[?([^\]]*?)\]?:\d+$/.exec(address) ?? [];
   return found;
 }

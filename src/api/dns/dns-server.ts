@@ -22,7 +22,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   try {
     for (const hostname of hosts) {
       const handlers = TcpQueries.handlers((bytes) => responder.overTcp(bytes));
-      const tcp = Bun.listen({ hostname, port, socket: handlers });
+      const tcp = Bun.listen({ hostname, port, allowHalfOpen: true, socket: handlers });
       closers.push(() => tcp.stop(true));
       const answer = (bytes: Uint8Array, client: string): ReturnType<DnsResponder["overUdp"]> =>
         responder.overUdp(bytes, client);

@@ -78,10 +78,10 @@ export class DnsResponder {
   }
 
   overUdp(bytes: Uint8Array, client: string): Reply {
-    const { clock, isReadable, aclVersion } = this.#options;
+    const { clock, isReadable, aclVersion, datacenter } = this.#options;
     const startedAt = clock.now();
     const isOverLimit = this.#limit.isReached(client);
-    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, aclVersion());
+    const known = isOverLimit || !isReadable() ? undefined : this.#known.find(bytes, aclVersion(), datacenter());
     if (known === undefined) return this.#reply(bytes, "udp", isOverLimit);
     this.#count(RCODE.noError, startedAt);
     return known;

@@ -9,12 +9,13 @@ const ANSWERS_MAX = 50_000;
 export class ResponseCache {
   readonly #answers = new Map<string, Uint8Array>();
   #version = -1;
+  #datacenter = "";
 
-  /** The cached response, with this query's ID. The cache is cleared whenever `version` changes. */
-  find(question: Uint8Array, version: number): Uint8Array | undefined {
-    if (version !== this.#version) {
+  /** The cached response, with this query's ID. The cache is cleared whenever the other arguments change. */
+  find(question: Uint8Array, version: number, datacenter: string): Uint8Array | undefined {
+    if (version !== this.#version || datacenter !== this.#datacenter) {
       this.forget();
-      this.#version = version;
+      [this.#version, this.#datacenter] = [version, datacenter];
     }
     const answer = this.#answers.get(keyOf(question));
     answer?.set(question.subarray(0, 2));

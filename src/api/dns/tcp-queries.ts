@@ -14,6 +14,10 @@ export class TcpQueries {
   readonly #answer: Answer;
   #received = Buffer.alloc(0);
   #unsent = Buffer.alloc(0);
+  /** Queries that wait for a recursor. */
+  #pending = 0;
+  /** The client has closed its sending side, and still reads. */
+  #hasEnded = false;
 
   private constructor(socket: Socket<TcpQueries | undefined>, answer: Answer) {
     this.#socket = socket;
@@ -27,6 +31,7 @@ export class TcpQueries {
         socket.timeout(IDLE_SECONDS);
       },
       data: (socket, bytes) => socket.data?.onBytes(bytes),
+      end: (socket) => socket.data?.onEnd(),
       drain: (socket) => socket.data?.onDrain(),
       timeout: (socket) => void socket.end(),
       // The client has gone, so no answer is needed.
@@ -42,7 +47,7 @@ export class TcpQueries {
       if (this.#received.length < end) return;
       const answer = this.#answer(this.#received.subarray(2, end));
       this.#received = this.#received.subarray(end);
-      if (answer instanceof Promise) void answer.then((late) => this.#send(late));
+      if (answer instanceof Promise) void this.#sendLater(answer);
       else if (answer !== undefined) this.#send(answer);
     }
   }
@@ -51,6 +56,23 @@ export class TcpQueries {
     const rest = this.#unsent;
     this.#unsent = Buffer.alloc(0);
     this.#write(rest);
+    this.#endIfDone();
+  }
+
+  onEnd(): void {
+    this.#hasEnded = true;
+    this.#endIfDone();
+  }
+
+  async #sendLater(answer: Promise<Uint8Array>): Promise<void> {
+    this.#pending += 1;
+    this.#send(await answer);
+    this.#pending -= 1;
+    this.#endIfDone();
+  }
+
+  #endIfDone(): void {
+    if (this.#hasEnded && this.#pending === 0 && this.#unsent.length === 0) this.#socket.end();
   }
 
   #send(answer: Uint8Array): void {

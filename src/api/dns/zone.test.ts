@@ -79,7 +79,7 @@ function zoneOf(fsm: KonsulFsm, options: Partial<ZoneOptions> = {}): Zone {
   return new Zone({
     registry: fsm.registry,
     domains: [["consul"], ["konsul"]],
-    datacenter: "dc1",
+    datacenter: () => "dc1",
     ttlOf: () => 0,
     isReadable: () => true,
     onlyPassing: false,

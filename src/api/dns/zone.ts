@@ -25,7 +25,8 @@ export interface ZoneOptions extends DnsPermissions {
   readonly isReadable: () => boolean;
   /** The domains, each as labels in lower case. The first one is used for names that are not from the question. */
   readonly domains: readonly Name[];
-  readonly datacenter: string;
+  readonly datacenter: () => string;
+  readonly hasRecursors: boolean;
   /** The TTL of a service's records, in seconds. */
   readonly ttlOf: (service: string) => number;
   /** Leaves out instances with a warning. */
@@ -86,11 +87,12 @@ export class Zone {
   #find(query: Query): ZoneAnswer {
     if (query.type === TYPE.axfr || query.type === TYPE.ixfr) return plain(RCODE.notImplemented);
     if (query.class !== 1 && query.class !== 255) return plain(RCODE.refused);
-    const { domains, isReadable } = this.#options;
+    const { domains, isReadable, hasRecursors } = this.#options;
     const labels = query.name.map(lower);
     const domain = domains.find((one) => one.every((label, at) => label === labels.at(at - one.length)));
     if (domain === undefined && labels.at(-1) !== "arpa") return "elsewhere";
-    if (!isReadable()) return plain(RCODE.serverFailure);
+    // Without the catalog, reverse lookups still work for the addresses that the recursors know.
+    if (!isReadable()) return domain === undefined && hasRecursors ? "elsewhere" : plain(RCODE.serverFailure);
     if (domain === undefined) return this.#reverse(labels, query);
     const question = this.#questionOf(query, domain.length);
     const path = labels.slice(0, labels.length - domain.length);
@@ -107,7 +109,7 @@ export class Zone {
 
   #questionOf(query: Query, domainLabels: number): ZoneQuestion {
     const domain = query.name.slice(query.name.length - domainLabels);
-    return { query, domain, home: [this.#options.datacenter, ...domain] };
+    return { query, domain, home: [this.#options.datacenter(), ...domain] };
   }
 
   /**
@@ -116,7 +118,7 @@ export class Zone {
    */
   #inDatacenter(path: readonly string[]): readonly [kind: string, rest: readonly string[]] | undefined {
     let rest = path.at(-1) === "dc" ? path.slice(0, -1) : path;
-    if (rest.at(-1) === lower(this.#options.datacenter)) rest = rest.slice(0, -1);
+    if (rest.at(-1) === lower(this.#options.datacenter())) rest = rest.slice(0, -1);
     else if (rest !== path && rest.length > 0) return undefined;
     if (rest.length === 0) return ["dc", []];
     // The short form of RFC 2782 has no kind: _web._tcp.consul
@@ -219,7 +221,7 @@ export class Zone {
     const address = reversedAddress(labels.slice(0, -2), labels.at(-2) ?? "");
     if (address === undefined) return "elsewhere";
     const { registry, domains, datacenter, mayReadNode, mayReadInstance, gate } = this.#options;
-    const home = [datacenter, ...(domains[0] ?? [])];
+    const home = [datacenter(), ...(domains[0] ?? [])];
     const text = addressText(address);
     const nodes = registry.nodesAt(text);
     const node = nodes.find(({ name, kind }) => kind !== "derived" && mayReadNode(name));

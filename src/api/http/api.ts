@@ -17,6 +17,17 @@ import type { Listener } from "./listener.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics, RouteMetrics } from "./request-metrics.ts";
 
+/** A server that waits for a cluster, and can be told where a member is. */
+export interface Joining {
+  readonly name: string;
+  readonly id: string;
+  readonly datacenter: string;
+  /** Its peer address. */
+  readonly ownAddress: string;
+  /** Also tries this address from now on. If a member is there, it waits for the join. Returns why that failed. */
+  readonly askAt: (address: string) => Promise<string | undefined>;
+}
+
 /**
  * An API of the agent: its routes, and how it speaks. All else is the same for every API: guards, the caller's
  * identity, the log of denials and of operators' actions, metrics and traces.
@@ -33,6 +44,8 @@ export interface Api {
   readonly refuse: (failure: Failure, refused: Refused) => Response;
   /** The address of a member that a request names, for this node to join it; undefined: the request wants something else. */
   readonly memberNamedBy?: (request: ApiRequest, pathname: string, ownAddress: string) => string | undefined;
+  /** The JSON body for a GET that a node can serve about itself before it has a cluster; undefined: it cannot. */
+  readonly whileWaiting?: (pathname: string, joining: Joining) => object | undefined;
   /** The route of single keys, for which nearly all requests ask. */
   readonly keys?: KeyRoute;
   /** Accepts paths without parameters with and without a trailing slash. */

@@ -7,11 +7,12 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  * Where a client agent handles a route. Without it, the request is forwarded to a server.
  *
  * - `process`: in the agent's process, which the request is about.
+ * - `process-until-joined`: the same while the agent has no server, and otherwise on a server.
  * - `local`: against the services that are registered on this agent.
  * - `local-or-server`: the same, or on a server if the agent does not have the service.
  * - `cache`: from the agent's cache of the registry.
  */
-export type AtClient = "process" | "local" | "local-or-server" | "cache";
+export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "cache";
 
 /** What a route declares about itself. Audit, limits, timeouts and retries read this, and never a path. */
 export interface RouteTraits {
@@ -21,6 +22,8 @@ export interface RouteTraits {
   readonly waits?: true | readonly string[] | undefined;
   /** Messages flow in both directions until one side ends the call. */
   readonly isStream?: true | undefined;
+  /** A read of the server's own state. Through a client agent it does not go back in time when the server changes. */
+  readonly isMonotonic?: true | undefined;
   /** It may take minutes without blocking, as a backup does. */
   readonly takesLong?: true | undefined;
   /** The rate limit does not apply. It never applies to heartbeats. */

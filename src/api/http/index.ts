@@ -1,4 +1,13 @@
-export { bearerOf, type Api, type DescribedRoute, type Refused, type Routed, type Routes, type Shown } from "./api.ts";
+export {
+  bearerOf,
+  type Api,
+  type Joining,
+  type DescribedRoute,
+  type Refused,
+  type Routed,
+  type Routes,
+  type Shown,
+} from "./api.ts";
 export { createApp, type NodeApp } from "./app.ts";
 export type { AuditLine } from "./audit.ts";
 export { bodyOf, isJson, parseJson, readBytes } from "./body.ts";
@@ -12,7 +21,15 @@ export {
   type RequestBody,
 } from "./describe-route.ts";
 export { errorResponse, type Execute } from "./dispatch.ts";
-export type { AtClient, Endpoint, Handler, Method, Placement, RouteTraits } from "./endpoint.ts";
+export {
+  mayWait,
+  type AtClient,
+  type Endpoint,
+  type Handler,
+  type Method,
+  type Placement,
+  type RouteTraits,
+} from "./endpoint.ts";
 export { Cors } from "./guard/cors.ts";
 export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { refuseForeignHosts } from "./guard/known-hosts.ts";
@@ -26,4 +43,4 @@ export { requestId } from "./request-id.ts";
 export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
 export { startHttpServer, type HttpServer, type Listening } from "./server.ts";
-export { createStartingApp, STARTING, WAITING_FOR_CLUSTER, type Joining, type Waiting } from "./starting.ts";
+export { createStartingApp, STARTING, WAITING_FOR_CLUSTER, type Waiting } from "./starting.ts";

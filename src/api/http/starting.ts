@@ -1,5 +1,5 @@
 import { ApiError, type RequestUrl } from "../../app/index.ts";
-import { apiOf, refuseEarly, type Api } from "./api.ts";
+import { apiOf, refuseEarly, type Api, type Joining } from "./api.ts";
 import { probeOf } from "./probe.ts";
 import { requestId } from "./request-id.ts";
 import { badHost, RequestUrls } from "./request-url.ts";
@@ -11,14 +11,6 @@ export interface Waiting {
   readonly reason: string;
   /** Missing: this node joins no other at a client's wish. */
   readonly joining?: Joining;
-}
-
-/** How a client gives a waiting node the address of a member. */
-export interface Joining {
-  /** The peer address of this node. */
-  readonly ownAddress: string;
-  /** From now on, this node also tries to join there. Returns why nobody responds; undefined: a node does. */
-  readonly askAt: (address: string) => Promise<string | undefined>;
 }
 
 export const WAITING_FOR_CLUSTER: Waiting = {
@@ -45,6 +37,11 @@ export function createStartingApp(
       if (probe === "ready") return probed(request, 503, { status: "not ready", reason });
       const member = joining && apiOf(apis, url.pathname).memberNamedBy?.(request, url.pathname, joining.ownAddress);
       if (joining !== undefined && member !== undefined) return join(joining, member, { apis, request, url });
+      const own =
+        joining && request.method === "GET"
+          ? apiOf(apis, url.pathname).whileWaiting?.(url.pathname, joining)
+          : undefined;
+      if (own !== undefined) return probed(request, 200, own);
       const headers = { "Retry-After": "1" };
       const failure = new ApiError(code, `Nothing was done, because ${reason}: use another one`, { headers });
       return refuseEarly(apis, { request, url }, failure);
@@ -62,7 +59,7 @@ async function join(
   return refuseEarly(apis, { request, url }, new ApiError("conflict", `No node responds at ${address}: ${problem}`));
 }
 
-function probed(request: Request, status: number, body: Readonly<Record<string, string>>): Response {
+function probed(request: Request, status: number, body: object): Response {
   const headers = { "X-Request-Id": requestId(request), "Cache-Control": "no-store" };
   return Response.json(body, { status, headers: { ...headers, ...(status === 503 ? { "Retry-After": "1" } : {}) } });
 }

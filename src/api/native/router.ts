@@ -47,7 +47,8 @@ export class Router {
     // A route that takes `index` is a blocking query.
     const waits = options.waits ?? (parameters?.includes("index") === true ? ["index"] : undefined);
     const traits: RouteTraits = options;
-    const endpoint = { ...traits, ...placement, waits, isOperatorAction: isOperatorAction(needs) };
+    const isMonotonic = parameters?.includes("consistent") === true ? (true as const) : undefined;
+    const endpoint = { ...traits, ...placement, waits, isMonotonic, isOperatorAction: isOperatorAction(needs) };
     this.#routes.add(method, path, endpoint, isHidden === true ? undefined : describeRoute(options));
     return this;
   }

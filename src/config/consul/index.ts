@@ -5,7 +5,7 @@ export { parseConfig, readHclFile, readPlainFile, findConfigFiles } from "./file
 export { loadSettings, rejectUnenforceable } from "./load.ts";
 export { warningsOf } from "./warnings.ts";
 export { interfaceAddresses } from "./interface-addresses.ts";
-export { clientProblem, isServerIn } from "./role.ts";
+export { isServerIn } from "./role.ts";
 export { SettingsError } from "./settings-error.ts";
 export { Settings, type Definition } from "./settings.ts";
 export { applyShape, type ObjectShape } from "./shapes.ts";

@@ -43,6 +43,8 @@ export interface Translated {
 export interface Role {
   readonly isDev: boolean;
   readonly isServer: boolean;
+  /** Other files may still make it a server, so the settings of neither role are checked. */
+  readonly isOpen?: boolean;
 }
 
 /** @throws SettingsError that names the unsupported Consul setting */
@@ -136,7 +138,7 @@ function listeningOf(settings: Settings, own: readonly InterfaceAddress[]): Valu
 }
 
 /** The peer port and bootstrap settings. @throws SettingsError */
-function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly InterfaceAddress[]): Translated {
+function raftOf(settings: Settings, { isDev, isServer, isOpen }: Role, own: readonly InterfaceAddress[]): Translated {
   const factor = settings.number("performance.raft_multiplier") ?? 0;
   if (factor < 0 || factor > 10) throw settings.error("performance.raft_multiplier", "must be from 1 to 10");
   const timing =
@@ -148,6 +150,7 @@ function raftOf(settings: Settings, { isDev, isServer }: Role, own: readonly Int
           "raft.leader_lease_timeout": `${factor * 500}ms`,
         };
   // Several agents with -dev may run on one machine, so a peer port is only opened where it is named.
+  if (isOpen === true) return { values: timing, peers: undefined };
   if (!isServer) return { values: { ...timing, ...clientOf(settings, own) }, peers: undefined };
   if (isDev && !settings.has("ports.server")) return { values: timing, peers: undefined };
   const expected = settings.number("bootstrap_expect") ?? 0;
@@ -178,10 +181,9 @@ function joinTokens(settings: Settings): readonly string[] {
   return [settings.text("encrypt") ?? "consul"];
 }
 
-/** A machine that is no server. Without servers to join, only a part of the settings is known. @throws SettingsError */
+/** A client agent. Without servers to join, it waits for `consul join`. @throws SettingsError */
 function clientOf(settings: Settings, own: readonly InterfaceAddress[]): Values {
   const joins = joinsIn(settings, own);
-  if (joins.length === 0) return {};
   const address = clientAddress(settings, own);
   const leaves = settings.boolean("leave_on_terminate");
   const stays = leaves === undefined && settings.boolean("skip_leave_on_interrupt") === true;

@@ -45,7 +45,7 @@ export function differences(
   };
   for (const service of wanted.instances) {
     const before = known.get(service.id);
-    if (before !== undefined && isSameInstance(service, before)) continue;
+    if (before !== undefined && format.isSame(instanceFormat, service, before)) continue;
     whole.add(service.id);
     register(service.id, { service, checks: checksOf.get(service.id) ?? [], replaceChecks: true });
   }
@@ -72,12 +72,6 @@ export function differences(
 const instanceFormat = format.record(instanceFields);
 const { definition: _, runner: __, ...namedFields } = checkFields;
 const checkFormat = format.record(namedFields);
-
-function isSameInstance(a: InstanceRow, b: InstanceRow): boolean {
-  // Others may change these tags, and the service takes them over.
-  const tags = a.enableTagOverride && b.enableTagOverride ? b.tags : a.tags;
-  return format.isSame(instanceFormat, { ...a, tags }, b);
-}
 
 function isSameCheck(a: CheckRow, b: CheckRow, isCopy: boolean): boolean {
   // The cache of an earlier release's server has the secrets of catalog checks.

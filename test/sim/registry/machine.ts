@@ -39,6 +39,7 @@ export function connectMachine(process: Process, name: string): () => void {
       clock: { defer: ignore },
       send: () => false,
       fetch: () => new Response(),
+      stateIndex: () => 0,
       registryIndex: () => 0,
     }),
     send: ignore,

@@ -47,7 +47,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   });
   const { isEnabled: hasAccessControl, isAllowedByDefault } = config.acl;
   const { clusterId, epoch } = identity;
-  const cluster = { clusterId, epoch, datacenter: config.datacenter, hasAccessControl, isAllowedByDefault };
+  const cluster = { clusterId, epoch, datacenter: config.datacenter.value, hasAccessControl, isAllowedByDefault };
   const reportToLeader = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
     const { core, self } = node.status();
     if (core.leader === self) return keeper.take(self, report);

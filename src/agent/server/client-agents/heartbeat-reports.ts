@@ -8,12 +8,13 @@ import {
   type MachineAnswer,
   type MachineReport,
   type Replica,
+  type WriteOutcome,
 } from "../../../replica/index.ts";
 import type { Problem, Session } from "./session.ts";
 
 export interface HeartbeatReportsOptions {
   readonly clock: Clock;
-  readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp">;
+  readonly replica: Pick<Replica, "fsm" | "status" | "write" | "clusterVersion" | "hasCaughtUp" | "prepareRead">;
   /** The client agents whose active connection is to this server. */
   readonly sessions: () => readonly Session[];
   /** Whether the client agent may take over the node of its name, which has no agent. Undefined: not known now. */
@@ -31,7 +32,9 @@ const TROUBLES_MAX = 100;
 /** The number of client agents that are rebalanced in one round. */
 const MOVES_MAX = 20;
 /** A restarted agent may connect before its previous server has noticed that the old process exited. */
-const DUPLICATE_ROUNDS = 3;
+const DUPLICATE_MS = 2_000;
+/** The reports of a term that leave out unconfirmed agents. With a slow leader, none may ever get a response. */
+const FIRST_REPORTS = 3;
 /** A heartbeat is due every 3 s. */
 const QUIET_MS = 4_500;
 const LISTED: Problem = { kind: "", text: "" };
@@ -53,7 +56,7 @@ export class HeartbeatReports {
   /** What the leader knows, by lowercase node name. */
   #reported: ReadonlyMap<string, Session> = new Map();
   #reportedIn: Term | undefined;
-  /** Machines that connected since the last report. They may disconnect before the next. */
+  /** Machines that connected or announced a restart since the last report. They may disconnect before the next. */
   readonly #connected = new Map<string, Session>();
   /**
    * The `hello` of each machine whose node is in sync, by lowercase name. It avoids comparing all nodes again and
@@ -61,11 +64,15 @@ export class HeartbeatReports {
    */
   readonly #synced = new Map<string, Session["hello"]>();
   readonly #steps: StepQueue;
-  /** Client agents whose identity another process also uses, and for how many rounds. */
+  /** Client agents whose identity another process also uses, and since when. */
   #duplicates: ReadonlyMap<Session, number> = new Map();
   /** Client agents that were asked to move to another server. */
   readonly #moved = new WeakSet<Session>();
   #round = 0;
+  /** The number of reports that were sent in this term. */
+  #term = { term: 0, reports: 0 };
+  #lastReport: Promise<void> = Promise.resolve();
+  #nextReport: Promise<void> | undefined;
   #isListing = false;
   readonly stop: () => void;
 
@@ -77,7 +84,7 @@ export class HeartbeatReports {
       if (change.isReset) this.#synced.clear();
       for (const node of changedNodes(change)) this.#synced.delete(asciiLower(node));
     });
-    const endCalls = repeat(clock, ROUND_MS, async () => this.#sendReport());
+    const endCalls = repeat(clock, ROUND_MS, async () => this.#runRound());
     this.stop = () => {
       endChanges();
       endCalls();
@@ -124,14 +131,43 @@ export class HeartbeatReports {
     return [...this.#duplicates.keys()].some((session) => session.id === id && session.boot === boot);
   }
 
-  /** Deregisters a machine that leaves the cluster. */
-  async remove(session: Session): Promise<void> {
+  /** Records that an agent restarts within this time; 0: that it leaves. Returns whether the cluster has it. */
+  async depart(session: Session, awayMs: number): Promise<boolean> {
+    [session.hello, session.isLive, session.awayMs] = [undefined, false, awayMs];
+    if (this.isDuplicate(session)) return true;
+    if (awayMs === 0) return this.#deregister(session, () => true);
+    if (!isNodeOf(this.#options.replica.fsm.registry.node(session.name), session)) return true;
+    const name = asciiLower(session.name);
+    this.#connected.set(name, session);
+    await this.#reportSoon();
+    return this.#connected.get(name) !== session;
+  }
+
+  /**
+   * Deregisters the node that a renamed machine had. Returns whether it is gone. The same key at another address may
+   * be a running machine whose disk was cloned, so that node stays until it is critical.
+   */
+  async dropFormerNode({ id, name }: Pick<Session, "id" | "name">, former: string): Promise<boolean> {
+    const { replica, sessions } = this.#options;
+    const { registry } = replica.fsm;
+    const isDead = ({ address }: NodeRow): boolean =>
+      !sessions().some((session) => asciiLower(session.name) === asciiLower(former)) &&
+      (address === registry.node(name)?.address || registry.checkOn(former, SERF_HEALTH)?.status === "critical");
+    return this.#deregister({ id, name: former }, isDead);
+  }
+
+  /** Returns whether the machine has no node of this name any more. */
+  async #deregister(machine: Pick<Session, "id" | "name">, mayRemove: (node: NodeRow) => boolean): Promise<boolean> {
     const { replica } = this.#options;
-    const { name } = session;
-    if (!isNodeOf(replica.fsm.registry.node(name), session) || this.isDuplicate(session)) return;
-    const write = async (command: Command): Promise<unknown> => replica.write(command, { forwards: true });
+    const { name } = machine;
+    // This server may not have applied the node's registration yet.
+    if ((await replica.prepareRead({ isConsistent: true })) !== undefined) return false;
+    const node = replica.fsm.registry.node(name);
+    if (node === undefined || !isNodeOf(node, machine)) return true;
+    if (!mayRemove(node)) return false;
+    const write = async (command: Command): Promise<WriteOutcome> => replica.write(command, { forwards: true });
     await drainLargeNode(replica.fsm, name, write);
-    await write({ kind: "registry-deregister", node: name });
+    return (await write({ kind: "registry-deregister", node: name })).kind === "done";
   }
 
   #isSynced({ name, hello }: Session): boolean {
@@ -143,21 +179,39 @@ export class HeartbeatReports {
     settle(session, LISTED);
   }
 
-  async #sendReport(): Promise<void> {
-    const { replica, sessions, reportToLeader } = this.#options;
+  /** Reports go out one at a time, since each says what has changed since the last. */
+  async #reportSoon(): Promise<void> {
+    this.#nextReport ??= this.#lastReport.then(async () => {
+      this.#nextReport = undefined;
+      return this.#sendReport();
+    });
+    this.#lastReport = this.#nextReport;
+    return this.#nextReport;
+  }
+
+  async #runRound(): Promise<void> {
+    const { replica, sessions } = this.#options;
     if (!replica.hasCaughtUp()) return;
     this.#round += 1;
+    if (this.#round % LIST_ROUNDS === 0) void this.#listAll(sessions());
+    await this.#reportSoon();
+  }
+
+  async #sendReport(): Promise<void> {
+    const { replica, sessions, reportToLeader, awakeNow } = this.#options;
     const all = sessions();
-    if (this.#round % LIST_ROUNDS === 0) void this.#listAll(all);
     const { term } = replica.status().core;
     const isWhole = this.#reportedIn !== term;
-    const { here, duplicates } = this.#listed(all, isWhole);
+    if (this.#term.term !== term) this.#term = { term, reports: 0 };
+    const { here, duplicates } = this.#listed(all, isWhole && this.#term.reports < FIRST_REPORTS);
     // The others are still connected, and the next report names them.
     const connected = [...this.#connected].filter(([name, { hello }]) => here.has(name) || hello === undefined);
     const answer = await reportToLeader(this.#report(all, { here, connected, isWhole }));
-    if (answer === undefined) return;
-    this.#reportedIn = answer.isKnown ? term : undefined;
-    if (!answer.isKnown) return;
+    this.#term.reports += 1;
+    // Without a response it is unknown what the leader has. An overloaded one may have dropped this server's machines,
+    // and its request for a full report may always come too late.
+    this.#reportedIn = answer?.isKnown === true ? term : undefined;
+    if (answer?.isKnown !== true) return;
     for (const [name, session] of connected) if (this.#connected.get(name) === session) this.#connected.delete(name);
     for (const name of answer.taken ?? []) {
       const session = here.get(name);
@@ -167,9 +221,10 @@ export class HeartbeatReports {
     this.#reported = here;
     void this.#listAll([...here.values()].filter(({ refusal }) => refusal !== LISTED));
     this.#duplicates = new Map(
-      Array.from(duplicates, (session) => [session, (this.#duplicates.get(session) ?? 0) + 1]),
+      Array.from(duplicates, (session) => [session, this.#duplicates.get(session) ?? awakeNow()]),
     );
-    for (const [session, rounds] of this.#duplicates) if (rounds >= DUPLICATE_ROUNDS) settle(session, copied(session));
+    for (const [session, since] of this.#duplicates)
+      if (awakeNow() - since >= DUPLICATE_MS) settle(session, copied(session));
     if (answer.moveTo !== "") this.#move(all, answer.moveTo);
   }
 
@@ -191,7 +246,7 @@ export class HeartbeatReports {
    */
   #listed(
     all: readonly Session[],
-    isWhole: boolean,
+    isFirstReport: boolean,
   ): { readonly here: Map<string, Session>; readonly duplicates: Set<Session> } {
     const { registry } = this.#options.replica.fsm;
     const [here, duplicates] = [new Map<string, Session>(), new Set<Session>()];
@@ -202,7 +257,7 @@ export class HeartbeatReports {
       const first = this.#reported.get(name);
       // A new leader accepts the first process that is reported. That must not be a duplicate, which no leader has
       // accepted so far.
-      if (isWhole && !isSynced && first === undefined) continue;
+      if (isFirstReport && !isSynced && first === undefined) continue;
       if (first?.hello !== undefined && first.boot !== session.boot) duplicates.add(session);
       else here.set(name, session);
     }

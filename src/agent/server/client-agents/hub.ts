@@ -1,11 +1,22 @@
-import { ByteWriter, EMPTY_BYTES, pause, repeat, type Clock, type Timer } from "../../../base/index.ts";
-import { asciiLower, type RegistryChange } from "../../../fsm/index.ts";
+import {
+  ByteWriter,
+  EMPTY_BYTES,
+  format,
+  fromUtf8,
+  pause,
+  repeat,
+  type Clock,
+  type Timer,
+} from "../../../base/index.ts";
+import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
 import { encodeMembership } from "../../../raft/index.ts";
 import { AwakeClock, type Replica } from "../../../replica/index.ts";
 import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
 import { aclStateFor, isKnownToken } from "../../protocol/acl-state.ts";
 import {
+  datacenterMismatch,
+  departureFormat,
   prepareMessage,
   readMessage,
   sendMessage,
@@ -47,11 +58,14 @@ const QUEUE_POLL_MS = 20;
 /** The request that removes a machine may have come through its connection, and gets its response first. */
 const REMOVED_MS = 250;
 const SECRETS_MAX = 100;
+/** An agent of release 0.3.0 says `bye` once, so its server retries for it. */
+const BYE_TRIES = 25;
+const BYE_RETRY_MS = 200;
 
 export interface HubOptions {
   readonly clock: Clock;
   readonly node: Pick<RaftNode, "status" | "observe">;
-  readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness" | "prepareRead">;
+  readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness">;
   readonly transport: Pick<TcpTransport, "serveAgents">;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
   readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
@@ -166,6 +180,7 @@ export class ClientAgentHub {
         return session.fetch(request);
       },
       registryIndex: () => registryIndex(replica.fsm),
+      stateIndex: () => replica.fsm.stateIndex,
     });
     const session: Session = {
       name,
@@ -189,15 +204,20 @@ export class ClientAgentHub {
   async #handle(method: string, body: Uint8Array, agent: Introduction): Promise<Uint8Array> {
     const { fsm } = this.#options.replica;
     if (method === "rights") return this.#aclState(body);
+    if (method === "depart") return confirmation(this.#depart(agent, format.decode(departureFormat, body).awayMs));
     // It would change the services of the machine whose data directory was copied.
     if (this.#reports.isDuplicate(agent)) return method === "write" ? NOT_WRITTEN : EMPTY_BYTES;
+    if (method === "drop-former-node") return confirmation(this.#reports.dropFormerNode(agent, fromUtf8(body)));
     if (method === "services") {
       // A stale read could miss services, which would then be lost permanently.
       const failure = await this.#options.replica.prepareRead({ isConsistent: true });
       return failure === undefined ? servicesOf(fsm, agent, this.#options.cluster.hasAccessControl) : EMPTY_BYTES;
     }
     const authorize = this.#authorize;
-    if (method !== "write" || authorize === undefined) return EMPTY_BYTES;
+    // It comes before `hello`, when a duplicate is not detected yet. A critical machine has no running agent to disturb.
+    const isReturning =
+      method === "write-if-critical" && fsm.registry.checkOn(agent.name, SERF_HEALTH)?.status === "critical";
+    if ((method !== "write" && !isReturning) || authorize === undefined) return EMPTY_BYTES;
     if (fsm.registry.node(agent.name)?.kind !== "machine") await this.#claim(agent, secretsIn(body));
     return writeForMachine(this.#options.replica, { agent, body, authorize });
   }
@@ -242,7 +262,7 @@ export class ClientAgentHub {
   }
 
   #onMessage(connection: Connection, session: Session, message: StreamMessage): void {
-    if (message.kind === "ping") sendMessage(connection, { kind: "pong", silenceMs: this.#silenceMs() });
+    if (message.kind === "ping") sendMessage(connection, this.#pong());
     else if (message.kind === "hello") this.#onHello(connection, session, message);
     else if (message.kind === "left") [session.hello, session.isLive] = [undefined, false];
     else if (message.kind === "bye") void this.#onBye(connection, session, message);
@@ -255,19 +275,28 @@ export class ClientAgentHub {
     const { replica, cluster } = this.#options;
     // The client agent would take an old state for the current one.
     if (!replica.hasCaughtUp()) return connection.close();
-    session.hello = hello;
     const { lineage } = replica.freshness();
     sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, ...cluster });
+    // The agent sees the same in the welcome, and disconnects.
+    if (datacenterMismatch(hello, cluster) !== undefined) return;
+    [session.hello, session.awayMs] = [hello, 0];
+    // An agent that says `hello` again needs the state of its node again.
+    if (session.refusal !== undefined) session.send({ kind: "listed", refusal: session.refusal.text });
     sendMessage(connection, this.#members());
     this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
     void this.#reports.list(session);
   }
 
   async #onBye(connection: Connection, session: Session, { awayMs }: MessageOf<"bye">): Promise<void> {
-    session.hello = undefined;
-    session.awayMs = awayMs;
-    if (awayMs === 0) await this.#reports.remove(session);
+    for (let tries = 0; tries < BYE_TRIES && !(await this.#reports.depart(session, awayMs)); tries += 1)
+      await pause(this.#options.clock, BYE_RETRY_MS);
     connection.close();
+  }
+
+  async #depart({ id, boot }: Introduction, awayMs: number): Promise<boolean> {
+    const own = [...this.#sessions.values()].filter((session) => session.id === id && session.boot === boot);
+    const session = own.find(({ hello }) => hello !== undefined) ?? own[0];
+    return session !== undefined && this.#reports.depart(session, awayMs);
   }
 
   #catchUp(connection: Connection, session: Session, index: number): void {
@@ -313,10 +342,11 @@ export class ClientAgentHub {
     return { kind: "members", membership, leader: core.leader ?? "", term: core.term };
   }
 
-  /** The time since this server's last contact with a leader. */
-  #silenceMs(): number {
-    const { core, now } = this.#options.node.status();
-    return Math.min(Math.max(0, Math.round(now - core.leaderContact)), SILENT_FOR_EVER_MS);
+  #pong(): StreamMessage {
+    const { node, replica } = this.#options;
+    const { core, now } = node.status();
+    const silenceMs = Math.min(Math.max(0, Math.round(now - core.leaderContact)), SILENT_FOR_EVER_MS);
+    return { kind: "pong", silenceMs, stateIndex: replica.fsm.stateIndex };
   }
 
   #broadcast(message: StreamMessage): void {
@@ -345,4 +375,9 @@ export class ClientAgentHub {
     for (const [connection, { hello, heardAt }] of this.#sessions)
       if (now - heardAt > (hello === undefined ? IDLE_MS_MAX : SILENCE_MS_MAX)) connection.close();
   }
+}
+
+/** Never empty, which would mean that this release does not know the call. */
+async function confirmation(isDone: Promise<boolean>): Promise<Uint8Array> {
+  return Uint8Array.of((await isDone.catch(() => false)) ? 1 : 0);
 }

@@ -16,14 +16,18 @@ import {
   type RegistryRegister,
 } from "../../../fsm/index.ts";
 import type { Replica, WriteRefusal } from "../../../replica/index.ts";
-import { commandsFormat, indexOfService, nodeWritesFormat, writtenFormat } from "../../protocol/node-writes.ts";
+import {
+  commandsFormat,
+  indexOfService,
+  nodeWritesFormat,
+  writtenFormat,
+  type NodeWrite,
+} from "../../protocol/node-writes.ts";
 import type { Session } from "./session.ts";
 
 const { decode, encode } = format;
 
 const NOT_OWN = "A client agent may write only to its own node";
-
-type NodeWrite = format.ValueOf<typeof nodeWritesFormat>[number];
 
 export const NOT_WRITTEN = encode(writtenFormat, { isDone: false, index: 0, services: [], denied: [], obstacle: "" });
 

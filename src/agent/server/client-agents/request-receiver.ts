@@ -12,6 +12,7 @@ export interface RequestReceiverOptions {
   readonly fetch: (request: Request) => Response | Promise<Response>;
   /** The index of the catalog's last change. */
   readonly registryIndex: () => number;
+  readonly stateIndex: () => number;
 }
 
 interface RunningRequest {
@@ -68,9 +69,10 @@ export class RequestReceiver {
   }
 
   async #reply(number: number, answered: RunningRequest, response: Response): Promise<void> {
-    const { send, clock, registryIndex } = this.#options;
+    const { send, clock, registryIndex, stateIndex } = this.#options;
     const { status, headers } = response;
-    const head = { kind: "answer", number, status, headers: [...headers], index: registryIndex() } as const;
+    const indexes = { index: registryIndex(), stateIndex: stateIndex() };
+    const head = { kind: "answer", number, status, headers: [...headers], ...indexes } as const;
     const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
     const begun = await beginning(body, clock);
     if (begun.isWhole) return void send({ ...head, body: begun.bytes, hasMore: false });

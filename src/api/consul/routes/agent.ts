@@ -5,7 +5,7 @@ import { drainLargeNode } from "../../../replica/index.ts";
 import { atLeader, operatorAction } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
-import { memberNamed, members } from "../members.ts";
+import { memberNamed, members, nodeNamed } from "../members.ts";
 import { FILTER } from "../parameters.ts";
 import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
@@ -25,7 +25,7 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "agent/members",
-    atClient: "cache",
+    atClient: "process",
     isAboutServers: true,
     needs: "checked-by-handler",
     summary: "All servers and client agents",
@@ -35,15 +35,11 @@ export const AGENT_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/join/{address}",
+    atClient: "process-until-joined",
+    isAboutServers: true,
     needs: ["agent", "write"],
-    summary: "Lets the server at this address join the cluster",
-    handle: async (call) => {
-      const join = async (): Promise<Reply> => {
-        await admitMember(call.context, call, { address: joinAddress(call.name, ownAddress(call)) });
-        return EMPTY;
-      };
-      return atLeader(call, join);
-    },
+    summary: "Joins the server at this address and this agent into one cluster",
+    handle: join,
   },
   {
     method: "PUT",
@@ -143,6 +139,19 @@ async function setToken({ name, context, request }: Call): Promise<Reply> {
   return EMPTY;
 }
 
+async function join(call: Call): Promise<Reply> {
+  const { context, name } = call;
+  if (isServer(context))
+    return atLeader({ ...call, context }, async () => {
+      await admitMember(context, call, { address: joinAddress(name, ownAddress(call)) });
+      return EMPTY;
+    });
+  const address = joinAddress(name, context.clientAgent?.serverAddress() ?? "");
+  const problem = await context.clientAgent?.join(address);
+  if (problem !== undefined) throw serverError(`Failed to join ${address}: ${problem}`);
+  return EMPTY;
+}
+
 function ownAddress({ context }: Call): string {
   const { core, self: own } = context.replica.status();
   return core.membership.members.get(own)?.address ?? "";
@@ -156,7 +165,7 @@ function self(call: Call): Reply {
   const nodeName = localNode(call.context, call);
   call.access.authorize({ resource: "agent", level: "read", name: nodeName });
   const member = memberNamed(call, nodeName)?.fields;
-  const node = call.context.replica.fsm.registry.node(nodeName);
+  const node = nodeNamed(call, nodeName);
   return json({
     Config: {
       Datacenter: datacenter,

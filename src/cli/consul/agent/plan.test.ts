@@ -30,8 +30,8 @@ describe("roles and defaults of Consul", () => {
     expect(plan(SERVER, "leave_on_terminate = true").warnings.join()).toContain("no effect: leave_on_terminate");
   });
 
-  test("without server = true the agent is a client, which needs servers", () => {
-    for (const flags of ["", "-server=false -dev"]) expect(() => plan(flags)).toThrow("name them in retry_join");
+  test("without server = true the agent is a client, which may wait for a join", () => {
+    for (const flags of ["", "-server=false -dev"]) expect(plan(flags).config.isClient).toBe(true);
     const { config, peers } = plan("-retry-join=10.0.0.1 -encrypt=key -advertise=10.0.0.9 -http-port=9");
     expect([config.isClient, peers, config.raft.isEnabled]).toEqual([true, undefined, false]);
     expect(config.raft).toMatchObject({ joinAddresses: ["10.0.0.1:8300"], joinTokens: ["key"] });
@@ -116,7 +116,7 @@ describe("roles and defaults of Consul", () => {
       "-hcl line 1: alt_domain has no effect: DNS serves a and consul",
     ]);
     expect(dns("dns_config { allow_stale = false }").staleMsMax).toBe(0);
-    expect(plan("-dev", 'datacenter = "DC1"').config.datacenter).toBe("dc1");
+    expect(plan("-dev", 'datacenter = "DC1"').config.datacenter.value).toBe("dc1");
   });
 
   test("every form of enabling ACLs works", () => {

@@ -1,5 +1,4 @@
 import {
-  clientProblem,
   findConfigFiles,
   ignoredSettings,
   isServerIn,
@@ -48,11 +47,11 @@ export function planOf(args: Args, { problemOf, isPart = false }: PlanOptions): 
   const { settings, warnings } = readConfiguration(args);
   const registrations = registrationsOf(settings, problemOf);
   const watches = watchesOf(settings);
-  const client = clientProblem(settings, isDev);
-  const lacks = [client, scriptProblem(settings, registrations)].filter((one) => one !== undefined);
+  const lacks = [scriptProblem(settings, registrations)].filter((one) => one !== undefined);
   const [first] = lacks;
   if (first !== undefined && (!isPart || settings.has("server"))) throw new SettingsError(first);
-  const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev) });
+  const isOpen = isPart && !["server", "retry_join", "start_join"].some((name) => settings.has(name));
+  const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev), isOpen });
   const more = warningsOf(settings, loaded.config, registrations);
   return { settings, ...loaded, registrations, watches, warnings: [...warnings, ...lacks, ...more] };
 }

@@ -1,0 +1,312 @@
+import { format, repeat, type Clock, type LogIndex } from "../../base/index.ts";
+import {
+  differences,
+  encodeCommand,
+  rowsOn,
+  SERF_HEALTH,
+  type Command,
+  type KonsulFsm,
+  type NodeRows,
+} from "../../fsm/index.ts";
+import { nodeWritesFormat, type NodeWrite } from "../protocol/node-writes.ts";
+import { isEmpty, keysOf, NO_ROWS, nodeCheckOf, rowsOfEntry, type EntryKey } from "./entries.ts";
+import type { Link } from "./link.ts";
+import type { CatalogEntry } from "./reconcile.ts";
+import type { RegistryCache } from "./registry-cache.ts";
+import { partsOf, RESPONSE_MS_MAX, sendWrites } from "./send-writes.ts";
+import type { ServerConnection } from "./server-connection.ts";
+
+/** The agent's state, as the sync sees it. */
+export interface LocalEntries {
+  readonly keys: () => Iterable<EntryKey>;
+  readonly rows: (key: EntryKey) => NodeRows;
+  readonly token: (key: EntryKey) => string;
+  readonly hasCheck: (id: string) => boolean;
+  /** Applies what others may change in the catalog. */
+  readonly adopt: (key: EntryKey, catalog: CatalogEntry) => void;
+  /** The servers have these rows. `isCurrent`: the entry has not changed since. */
+  readonly onSynced: (key: EntryKey, synced: { rows: NodeRows; isCurrent: boolean; generation: number }) => void;
+  /** Runs before anti-entropy. False: the agent does not know all of its services yet, so it must remove none. */
+  readonly prepare: () => Promise<boolean>;
+}
+
+export interface CatalogSyncOptions {
+  readonly clock: Clock;
+  /** The name of this machine's node. */
+  readonly name: string;
+  readonly link: Pick<Link, "server" | "serverUntil" | "watch" | "isLongDisconnected">;
+  readonly cache: Pick<RegistryCache, "isReady" | "isUnreadable" | "index">;
+  /** The state machine that holds the cache. */
+  readonly catalog: Pick<KonsulFsm, "registry" | "services">;
+  /** What the servers reject, and why; empty: nothing. */
+  readonly onProblem: (why: string) => void;
+}
+
+interface Synced {
+  /** `isCopy`: they were read from the cache, which lacks secrets and long outputs. */
+  readonly rows: NodeRows & { readonly isCopy?: boolean };
+  /** A cache at this index contains them. */
+  readonly index: LogIndex;
+  /** The service's modify index in the native API, as its last write returned it. */
+  readonly modifyIndex?: LogIndex | undefined;
+}
+
+interface Registration {
+  /** Authorises the change in place of the entry's own token. */
+  readonly secret: string | undefined;
+}
+
+/** A request that waits until the servers have its change. */
+interface Waiter {
+  readonly keys: ReadonlySet<EntryKey>;
+  /** Missing: it only reports results or deregisters, and is not rolled back if its entry is denied. */
+  readonly registration: Registration | undefined;
+  readonly done: (denial: string | undefined) => void;
+}
+
+const RETRY_MS = 1_000;
+const ANTI_ENTROPY_MS = 5_000;
+/** How long a request waits for a responsive server before its change counts as pending. */
+const SERVER_MS_MAX = 1_500;
+
+/**
+ * Keeps the catalog equal to the agent's state. Changed entries are sent at once, and again until a server confirms
+ * them. Anti-entropy compares all entries with the cache, and so repairs what others or a restore have changed.
+ */
+export class CatalogSync {
+  /** A cache at this index contains everything that was synced. */
+  writtenTo: LogIndex = 0;
+  /** The last sync failed. Requests do not wait for the retries. */
+  isPending = false;
+  readonly stop: () => void;
+  readonly #options: CatalogSyncOptions;
+  readonly #local: LocalEntries;
+  /** What the servers have. An entry that is missing here is sent in full. */
+  readonly #synced = new Map<EntryKey, Synced>();
+  readonly #unsynced = new Set<EntryKey>();
+  /** Entries that the servers denied, with the reason. Anti-entropy retries them. */
+  readonly #denied = new Map<EntryKey, string>();
+  readonly #waiters = new Set<Waiter>();
+  /** Whether the node is in the catalog; undefined: the current server has not said yet. */
+  #isListed: boolean | undefined;
+  /** The node may have been registered again since the last anti-entropy. */
+  #isNewListing = false;
+  #antiEntropyAt = 0;
+  #obstacle = "";
+  #isRunning = false;
+  #isDue = false;
+
+  constructor(options: CatalogSyncOptions, local: LocalEntries) {
+    [this.#options, this.#local] = [options, local];
+    this.stop = repeat(options.clock, RETRY_MS, () => this.start());
+  }
+
+  /** Records what the servers had confirmed before a restart. */
+  restore(key: EntryKey, rows: NodeRows): void {
+    this.#synced.set(key, { rows, index: 0 });
+  }
+
+  markChanged(key: EntryKey): void {
+    this.#unsynced.add(key);
+    // Compared with the cache, a new header or body of a check would not show.
+    if (this.#synced.get(key)?.rows.isCopy === true) this.#synced.delete(key);
+  }
+
+  modifyIndexOf(key: EntryKey): LogIndex | undefined {
+    return this.#synced.get(key)?.modifyIndex;
+  }
+
+  /** Waits until the servers have these entries, or the sync is pending. Returns why they deny a registration. */
+  async confirm(keys: ReadonlySet<EntryKey>, registration: Registration | undefined): Promise<string | undefined> {
+    const { clock, link } = this.#options;
+    if (keys.size === 0) return undefined;
+    this.isPending ||= link.isLongDisconnected;
+    if (this.isPending) return undefined;
+    return new Promise((resolve) => {
+      const done = (denial: string | undefined): void => {
+        timer.cancel();
+        this.#waiters.delete(waiter);
+        resolve(denial);
+      };
+      const waiter = { keys, registration, done };
+      const timer = clock.at(clock.now() + SERVER_MS_MAX, () => {
+        if (link.server?.isSilent !== false) this.#fail();
+      });
+      this.#waiters.add(waiter);
+      this.start();
+    });
+  }
+
+  /** Call this just before `hello`, so that a machine that returns is not passing on its old results for a moment. */
+  sendFailures(server: Pick<ServerConnection, "call">): void {
+    const node = this.#options.name;
+    const writes = [...this.#unsynced]
+      .flatMap((key) => this.#local.rows(key).checks)
+      .filter(({ status }) => status !== "passing")
+      .map(({ id: checkId, status, output, isExpired: isExpiry }) => ({
+        token: "",
+        command: encodeCommand({ kind: "registry-report", results: [{ node, checkId, status, output, isExpiry }] }),
+      }));
+    for (const [from, to] of partsOf(writes))
+      void server.call("write-if-critical", format.encode(nodeWritesFormat, writes.slice(from, to)), RESPONSE_MS_MAX);
+  }
+
+  /** `isNewLineage`: the indexes of earlier writes mean nothing to this server. */
+  onConnected(isNewLineage: boolean): void {
+    [this.#isListed, this.isPending] = [undefined, false];
+    if (!isNewLineage) return;
+    this.writtenTo = 0;
+    for (const [key, { rows }] of this.#synced) this.restore(key, rows);
+  }
+
+  onListed(isListed: boolean): void {
+    [this.#isListed, this.#isNewListing, this.#antiEntropyAt] = [isListed, true, 0];
+    this.start();
+  }
+
+  /** Call this when the whole cache was replaced, as after a restore. */
+  onFullSync(): void {
+    this.#antiEntropyAt = 0;
+    this.start();
+  }
+
+  /** Syncs in the background. One sync runs at a time, and takes all changes that have accumulated. */
+  start(): void {
+    this.#isDue = true;
+    if (!this.#isRunning) void this.#run();
+  }
+
+  async #run(): Promise<void> {
+    const { clock, link, onProblem } = this.#options;
+    this.#isRunning = true;
+    while (this.#isDue) {
+      this.#isDue = false;
+      const isConnected = link.server !== undefined && this.#isListed !== undefined;
+      if (isConnected && clock.now() >= this.#antiEntropyAt) await this.#antiEntropy();
+      // Until anti-entropy has seen this server's catalog, a full registration could undo an operator's maintenance.
+      const isInformed = isConnected && !this.#isNewListing;
+      const awaited = [...this.#waiters].flatMap(({ keys }) => [...keys]);
+      await this.#sync(new Set([...(isInformed ? this.#unsynced : []), ...awaited]));
+      const denials = Array.from(this.#denied, ([key, reason]) => `${nodeCheckOf(key) ?? key}: ${reason}`);
+      onProblem(this.#obstacle === "" ? denials.join("; ") : this.#obstacle);
+    }
+    this.#isRunning = false;
+  }
+
+  async #antiEntropy(): Promise<void> {
+    const { clock, cache, catalog, name } = this.#options;
+    // An unlisted agent goes on sending: the tokens of its services may allow it to take over the node of its name.
+    const mayCompare = this.#isListed === true && (await this.#local.prepare());
+    if (mayCompare && cache.isReady) {
+      const keys = new Set([...this.#local.keys(), ...this.#synced.keys(), ...keysOf(rowsOn(catalog.registry, name))]);
+      for (const key of keys) this.#compare(key);
+    } else if (mayCompare && !cache.isUnreadable) return;
+    else {
+      // Without a cache, nothing shows whether the node has kept its services.
+      if (this.#isNewListing) this.#synced.clear();
+      for (const key of this.#isNewListing ? this.#local.keys() : this.#denied.keys()) this.#unsynced.add(key);
+    }
+    [this.#isNewListing, this.#antiEntropyAt] = [false, clock.now() + ANTI_ENTROPY_MS];
+  }
+
+  #compare(key: EntryKey): void {
+    const { name, cache } = this.#options;
+    const [hasChanged, synced] = [this.#unsynced.has(key), this.#synced.get(key)];
+    const known = this.#adopt(key);
+    if (known === undefined) return;
+    const [listed, rows] = [{ ...known, isCopy: true }, this.#local.rows(key)];
+    if (hasChanged) {
+      if (synced !== undefined && differences(name, synced.rows, listed).length > 0) this.#synced.delete(key);
+    } else if (differences(name, rows, listed).length > 0) {
+      this.#unsynced.add(key);
+      this.#synced.set(key, { rows: listed, index: cache.index });
+    } else {
+      this.#unsynced.delete(key);
+      this.#onSynced(key, { rows, index: cache.index });
+      if (isEmpty(rows)) this.#synced.delete(key);
+    }
+  }
+
+  /** Takes over what others have changed. Returns the entry in the cache; undefined: the cache is behind. */
+  #adopt(key: EntryKey): NodeRows | undefined {
+    const { cache, catalog, name } = this.#options;
+    const synced = this.#synced.get(key);
+    if (!cache.isReady || cache.index < (synced?.index ?? 0)) return undefined;
+    const rows = rowsOfEntry(catalog.registry, name, key);
+    this.#local.adopt(key, { rows, synced: synced?.rows, generation: this.#generation() });
+    return rows;
+  }
+
+  #generation(): number {
+    return this.#options.catalog.registry.checkOn(this.#options.name, SERF_HEALTH)?.createIndex ?? 0;
+  }
+
+  async #sync(keys: ReadonlySet<EntryKey>): Promise<void> {
+    const { clock, link } = this.#options;
+    const waiters = [...this.#waiters];
+    if (keys.size === 0) return;
+    for (const key of keys) this.#adopt(key);
+    const secrets = new Map(
+      waiters.flatMap(({ keys: own, registration }) =>
+        registration === undefined ? [] : Array.from(own, (key) => [key, registration.secret]),
+      ),
+    );
+    const sent = new Map(Array.from(keys, (key) => [key, this.#local.rows(key)]));
+    const writes = [...sent].flatMap(([key, rows]) =>
+      this.#commandsFor(key, rows).map((command): NodeWrite & { readonly key: EntryKey } => ({
+        key,
+        token: secrets.get(key) ?? this.#local.token(key),
+        command: encodeCommand(command),
+      })),
+    );
+    for (const key of keys) this.#unsynced.delete(key);
+    const written = await sendWrites(writes, { clock, link, end: clock.now() + (this.isPending ? 0 : SERVER_MS_MAX) });
+    this.#obstacle = written.obstacle;
+    if (!written.isDone) {
+      for (const key of keys) this.#unsynced.add(key);
+      return this.#fail();
+    }
+    this.isPending = false;
+    this.writtenTo = Math.max(this.writtenTo, written.index);
+    const denied = new Map(written.denied.map(({ at, reason }) => [writes[at]?.key ?? "", reason]));
+    const indexes = new Map(written.services.map(({ id, index }) => [id, index]));
+    for (const [key, reason] of denied) if (!secrets.has(key)) this.#denied.set(key, reason);
+    for (const [key, rows] of sent)
+      if (!denied.has(key))
+        this.#onSynced(key, { rows, index: this.writtenTo, modifyIndex: indexes.get(key) ?? this.modifyIndexOf(key) });
+    // Newest first, also those that came meanwhile: each rolls its own change back.
+    for (const waiter of [...this.#waiters].toReversed()) {
+      const denial = waiter.registration && [...waiter.keys].map((key) => denied.get(key)).find(Boolean);
+      if (denial !== undefined || waiters.includes(waiter)) waiter.done(denial);
+    }
+  }
+
+  #commandsFor(key: EntryKey, rows: NodeRows): readonly Command[] {
+    const node = this.#options.name;
+    const synced = this.#synced.get(key)?.rows;
+    const checkId = nodeCheckOf(key);
+    const commands: readonly Command[] =
+      synced === undefined && isEmpty(rows)
+        ? [{ kind: "registry-deregister", node, ...(checkId === undefined ? { serviceId: key } : { checkId }) }]
+        : differences(node, rows, synced ?? NO_ROWS).map(({ command }) => command);
+    // A check that has moved to another entry is moved in the catalog by that entry's registration.
+    return commands.filter(
+      (one) => one.kind !== "registry-deregister" || one.checkId === undefined || !this.#local.hasCheck(one.checkId),
+    );
+  }
+
+  #onSynced(key: EntryKey, synced: Synced): void {
+    this.#synced.set(key, synced);
+    this.#denied.delete(key);
+    this.#local.onSynced(key, {
+      rows: synced.rows,
+      isCurrent: !this.#unsynced.has(key),
+      generation: this.#generation(),
+    });
+  }
+
+  #fail(): void {
+    this.isPending = true;
+    for (const waiter of Array.from(this.#waiters)) waiter.done(undefined);
+  }
+}

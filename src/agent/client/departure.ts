@@ -1,0 +1,63 @@
+import { format, pause, type Clock } from "../../base/index.ts";
+import type { Config } from "../../config/index.ts";
+import { departureFormat } from "../protocol/messages.ts";
+import type { Link } from "./link.ts";
+import type { ServerConnection } from "./server-connection.ts";
+
+/** How long one server gets to confirm, before the next is tried. */
+const SERVER_MS_MAX = 2_000;
+const RETRY_MS = 50;
+/** systemd responds at once, unless it is about to exit. */
+const SYSTEMD_MS_MAX = 500;
+
+export interface Departure {
+  /** The agent restarts within this time; 0: the machine leaves the cluster. */
+  readonly awayMs: number;
+  /** When to give up. A connected server is always tried once. */
+  readonly end: number;
+}
+
+/** Announces that this agent stops, to one server after the other. Returns whether the cluster has confirmed it. */
+export async function depart(clock: Clock, link: Link, { awayMs, end }: Departure): Promise<boolean> {
+  link.beginDeparture();
+  let tried = { server: link.connection, since: clock.now() };
+  for (;;) {
+    const server = link.connection;
+    if (server !== tried.server) tried = { server, since: clock.now() };
+    if (server !== undefined && (await announce(clock, server, awayMs))) return true;
+    // Waiting for servers that are all down would only delay a restart.
+    if (clock.now() >= end || (awayMs > 0 && link.failures > link.addressCount)) return false;
+    if (server !== undefined && clock.now() - tried.since >= SERVER_MS_MAX)
+      link.leave(server, "it does not confirm the departure");
+    await pause(clock, RETRY_MS);
+  }
+}
+
+async function announce(clock: Clock, server: ServerConnection, awayMs: number): Promise<boolean> {
+  const outcome = await server.call("depart", format.encode(departureFormat, { awayMs }), SERVER_MS_MAX);
+  if (outcome.kind !== "answer") return false;
+  if (outcome.body.length > 0) return outcome.body[0] === 1;
+  // A server of release 0.3.0 knows only this message. It confirms nothing, so it must at least have a leader.
+  if ((server.silenceMs ?? 0) >= SERVER_MS_MAX) return false;
+  server.send({ kind: "bye", awayMs });
+  const end = clock.now() + SERVER_MS_MAX;
+  while (!server.isClosed && clock.now() < end) await pause(clock, RETRY_MS / 5);
+  return server.isClosed;
+}
+
+/** Whether the machine leaves the cluster when its agent stops. Otherwise the servers wait for its restart. */
+export async function leavesCluster({ leave }: Config["machine"]): Promise<boolean> {
+  return leave === "auto" ? isShuttingDown() : leave === "yes";
+}
+
+/** Whether the host is shutting down, not only the agent. Only systemd can tell. */
+async function isShuttingDown(): Promise<boolean> {
+  if (Bun.which("systemctl") === null) return false;
+  const child = Bun.spawn(["systemctl", "is-system-running"], {
+    stdin: "ignore",
+    stdout: "pipe",
+    stderr: "ignore",
+    timeout: SYSTEMD_MS_MAX,
+  });
+  return (await new Response(child.stdout).text()).trim() === "stopping";
+}

@@ -1,0 +1,120 @@
+// The rules by which a client agent's services follow its files, the catalog and the time. They are Consul's.
+import { isDeepStrictEqual } from "node:util";
+import {
+  isMaintenance,
+  UNCHECKED,
+  type CheckRow,
+  type CheckStatus,
+  type InstanceRow,
+  type NodeRows,
+} from "../../fsm/index.ts";
+import { expiryOutput } from "../../replica/index.ts";
+import type { StoredEntry } from "./service-store.ts";
+
+/** A graceful restart that is this short keeps the results of checks: no TTL of a machine is shorter. */
+const RESTART_MS_MAX = 5_000;
+
+export interface Outdated {
+  readonly status: CheckStatus;
+  readonly output: string;
+  readonly isExpiry: boolean;
+}
+
+/** The result that replaces a stored one that is too old to be trusted at a start; undefined: it stays. */
+export function outdatedResult(
+  check: CheckRow,
+  { now, stoppedAt, renewedAt }: { now: number; stoppedAt: number | undefined; renewedAt: number | undefined },
+): Outdated | undefined {
+  const { kind, ttlMs } = check.definition;
+  if (check.status === "critical" || kind === "none") return undefined;
+  // A time in the future means that the clock was set back, so the age is unknown.
+  const isWithin = (at = -Infinity, ms = 0): boolean => at <= now && now - at < ms;
+  if (kind === "ttl")
+    return isWithin(renewedAt, ttlMs) ? undefined : { status: "critical", output: expiryOutput(check), isExpiry: true };
+  return isWithin(stoppedAt, RESTART_MS_MAX) ? undefined : { status: "critical", output: UNCHECKED, isExpiry: false };
+}
+
+export interface Sources {
+  /** The rows that the files declare now, and at their last reading; undefined: this is the first. */
+  readonly declared: NodeRows;
+  readonly previous: NodeRows | undefined;
+  readonly isFileCheck: (check: CheckRow) => boolean;
+  /** Whether the check has no result that is worth keeping. */
+  readonly isOutdated: (check: CheckRow) => boolean;
+}
+
+/**
+ * The rows after the files were read. The files replace what has the same ID, and what they no longer declare is
+ * removed. Everything from the API stays, also a maintenance or another check on a service from a file.
+ */
+export function withDeclared(own: NodeRows, { declared, previous, isFileCheck, isOutdated }: Sources): NodeRows {
+  const [known, before] = [byId(own.instances), byId(previous?.instances ?? declared.instances)];
+  const instances = byId(own.instances.filter(({ origin }) => origin !== "file"));
+  for (const row of declared.instances) {
+    const current = known.get(row.id);
+    const keepsTags = overridesTags(row, current) && isDeepStrictEqual(row.tags, before.get(row.id)?.tags);
+    instances.set(row.id, keepsTags ? { ...row, tags: current.tags } : row);
+  }
+  const results = byId(own.checks.filter((check) => !isOutdated(check)));
+  const hasOwner = ({ serviceId }: CheckRow): boolean => serviceId === "" || instances.has(serviceId);
+  const checks = byId(own.checks.filter((check) => !isFileCheck(check) && hasOwner(check)));
+  for (const row of declared.checks) checks.set(row.id, withResult(row, results.get(row.id)));
+  return { instances: [...instances.values()], checks: [...checks.values()] };
+}
+
+/** A check keeps its result while it checks the same thing, even if its interval or thresholds change. */
+function withResult(check: CheckRow, known: CheckRow | undefined): CheckRow {
+  const [now, before] = [check, known].map((row) => [
+    row?.definition.kind,
+    row?.definition.target,
+    row?.definition.args,
+  ]);
+  if (known === undefined || !isDeepStrictEqual(now, before)) return check;
+  const { status, output, isExpired } = known;
+  return { ...check, status, output, isExpired };
+}
+
+export interface CatalogEntry {
+  readonly rows: NodeRows;
+  /** What the servers last confirmed; undefined: not known. */
+  readonly synced: NodeRows | undefined;
+  /**
+   * The create index of the node's `serfHealth` check; 0: it has none. It changes when the node is registered again or
+   * restored from a backup, and then a difference in the catalog is no operator's doing.
+   */
+  readonly generation: number;
+}
+
+/**
+ * One entry with the changes that others may make in the catalog: the start or end of a maintenance, and the tags of a
+ * service with `EnableTagOverride`. In everything else the agent is the source of truth.
+ */
+export function withCatalogChanges(
+  own: NodeRows,
+  { rows, synced, generation }: CatalogEntry,
+  { agreed, agreedIn }: Pick<StoredEntry, "agreed" | "agreedIn">,
+): NodeRows {
+  const [[instance], [listed]] = [own.instances, rows.instances];
+  if (generation === 0 || (instance === undefined) !== (listed === undefined)) return own;
+  const [here, there] = [byId(own.checks), byId(rows.checks)];
+  const hasEnded = ({ id }: CheckRow): boolean => agreed.includes(id) && agreedIn === generation && !there.has(id);
+  const hasBegun = (check: CheckRow): boolean =>
+    isMaintenance(check) && check.createIndex > generation && !here.has(check.id) && !agreed.includes(check.id);
+  const takesTags =
+    instance !== undefined &&
+    overridesTags(instance, listed) &&
+    isDeepStrictEqual(instance.tags, synced?.instances[0]?.tags);
+  return {
+    instances: takesTags ? [{ ...instance, tags: listed.tags }] : own.instances,
+    checks: [...own.checks.filter((check) => !hasEnded(check)), ...rows.checks.filter(hasBegun)],
+  };
+}
+
+/** As in Consul, the agent's own flag decides. */
+function overridesTags(own: InstanceRow, other: InstanceRow | undefined): other is InstanceRow {
+  return own.enableTagOverride && other?.service === own.service;
+}
+
+function byId<Row extends { readonly id: string }>(rows: readonly Row[]): Map<string, Row> {
+  return new Map(rows.map((row) => [row.id, row]));
+}
