@@ -117,7 +117,7 @@ test("an agent whose join token is revoked loses its connections, and the others
   expect((await thief.call("GET /health/ready")).status).toBe(503);
   expect((await leader.call("DELETE /machines/stolen")).status).toBe(200);
   expect(await names()).toBe("kept");
-  expect(kept.log()).not.toContain("has lost its server");
+  expect(kept.log()).not.toContain("Lost the connection to the server");
 });
 
 test("a removal disconnects the machine, also through its own agent, and it returns with a valid token", async () => {
@@ -128,6 +128,6 @@ test("a removal disconnects the machine, also through its own agent, and it retu
   await until("it is removed", async () => (await machine.call("DELETE /machines/m1")).status, {
     is: (status) => status !== 404,
   }).then((status) => expect(status).toBe(200));
-  await until("it is disconnected", () => machine.log().includes("has lost its server"));
+  await until("it is disconnected", () => machine.log().includes("Lost the connection to the server"));
   await until("it is listed again", isListed);
 });

@@ -19,6 +19,7 @@ const AT_CLIENT = {
     GET /metrics
     POST /leave
     GET /v1/agent/self
+    GET /v1/agent/members
     PUT /v1/agent/leave
     PUT /v1/agent/reload
     GET /v1/agent/metrics
@@ -28,6 +29,7 @@ const AT_CLIENT = {
     GET /v1/agent/monitor
     GET /ui/*
   `,
+  "process-until-joined": "PUT /v1/agent/join/{address}",
   local: `
     PUT /register
     PUT /v1/agent/service/register
@@ -69,7 +71,6 @@ const AT_CLIENT = {
     GET /v1/health/node/{name}
     GET /v1/health/checks/{name}
     GET /v1/health/state/{name}
-    GET /v1/agent/members
     GET /v1/status/leader
     GET /v1/status/peers
     GET /v1/catalog/datacenters

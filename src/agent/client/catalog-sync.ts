@@ -13,7 +13,7 @@ import { isEmpty, keysOf, NO_ROWS, nodeCheckOf, rowsOfEntry, type EntryKey } fro
 import type { Link } from "./link.ts";
 import type { CatalogEntry } from "./reconcile.ts";
 import type { RegistryCache } from "./registry-cache.ts";
-import { partsOf, RESPONSE_MS_MAX, sendWrites } from "./send-writes.ts";
+import { partsOf, RESPONSE_MS_MAX, sendWrites, SERVER_MS_MAX } from "./send-writes.ts";
 import type { ServerConnection } from "./server-connection.ts";
 
 /** The agent's state, as the sync sees it. */
@@ -66,8 +66,6 @@ interface Waiter {
 
 const RETRY_MS = 1_000;
 const ANTI_ENTROPY_MS = 5_000;
-/** How long a request waits for a responsive server before its change counts as pending. */
-const SERVER_MS_MAX = 1_500;
 
 /**
  * Keeps the catalog equal to the agent's state. Changed entries are sent at once, and again until a server confirms
@@ -76,7 +74,7 @@ const SERVER_MS_MAX = 1_500;
 export class CatalogSync {
   /** A cache at this index contains everything that was synced. */
   writtenTo: LogIndex = 0;
-  /** The last sync failed. Requests do not wait for the retries. */
+  /** The last sync failed. */
   isPending = false;
   readonly stop: () => void;
   readonly #options: CatalogSyncOptions;
@@ -91,6 +89,9 @@ export class CatalogSync {
   #isListed: boolean | undefined;
   /** The node may have been registered again since the last anti-entropy. */
   #isNewListing = false;
+  /** The servers did not respond in time. Requests do not wait for them until they do again. */
+  #isUnreachable = false;
+  #retryAt = 0;
   #antiEntropyAt = 0;
   #obstacle = "";
   #isRunning = false;
@@ -120,8 +121,8 @@ export class CatalogSync {
   async confirm(keys: ReadonlySet<EntryKey>, registration: Registration | undefined): Promise<string | undefined> {
     const { clock, link } = this.#options;
     if (keys.size === 0) return undefined;
-    this.isPending ||= link.isLongDisconnected;
-    if (this.isPending) return undefined;
+    if (link.isLongDisconnected) this.#fail(true);
+    if (this.#isUnreachable) return undefined;
     return new Promise((resolve) => {
       const done = (denial: string | undefined): void => {
         timer.cancel();
@@ -130,7 +131,7 @@ export class CatalogSync {
       };
       const waiter = { keys, registration, done };
       const timer = clock.at(clock.now() + SERVER_MS_MAX, () => {
-        if (link.server?.isSilent !== false) this.#fail();
+        if (link.server?.isSilent !== false) this.#fail(true);
       });
       this.#waiters.add(waiter);
       this.start();
@@ -153,7 +154,7 @@ export class CatalogSync {
 
   /** `isNewLineage`: the indexes of earlier writes mean nothing to this server. */
   onConnected(isNewLineage: boolean): void {
-    [this.#isListed, this.isPending] = [undefined, false];
+    [this.#isListed, this.isPending, this.#isUnreachable] = [undefined, false, false];
     if (!isNewLineage) return;
     this.writtenTo = 0;
     for (const [key, { rows }] of this.#synced) this.restore(key, rows);
@@ -161,6 +162,7 @@ export class CatalogSync {
 
   onListed(isListed: boolean): void {
     [this.#isListed, this.#isNewListing, this.#antiEntropyAt] = [isListed, true, 0];
+    this.#retryAt = 0;
     this.start();
   }
 
@@ -186,7 +188,9 @@ export class CatalogSync {
       // Until anti-entropy has seen this server's catalog, a full registration could undo an operator's maintenance.
       const isInformed = isConnected && !this.#isNewListing;
       const awaited = [...this.#waiters].flatMap(({ keys }) => [...keys]);
-      await this.#sync(new Set([...(isInformed ? this.#unsynced : []), ...awaited]));
+      // After a failure, a request must not pay for all that is pending.
+      const isAllDue = isInformed && (!this.isPending || clock.now() >= this.#retryAt);
+      await this.#sync(new Set([...(isAllDue ? this.#unsynced : []), ...awaited]));
       const denials = Array.from(this.#denied, ([key, reason]) => `${nodeCheckOf(key) ?? key}: ${reason}`);
       onProblem(this.#obstacle === "" ? denials.join("; ") : this.#obstacle);
     }
@@ -264,9 +268,10 @@ export class CatalogSync {
     this.#obstacle = written.obstacle;
     if (!written.isDone) {
       for (const key of keys) this.#unsynced.add(key);
-      return this.#fail();
+      this.#retryAt = clock.now() + RETRY_MS / 2;
+      return this.#fail(!written.isPrompt);
     }
-    this.isPending = false;
+    [this.isPending, this.#isUnreachable] = [false, false];
     this.writtenTo = Math.max(this.writtenTo, written.index);
     const denied = new Map(written.denied.map(({ at, reason }) => [writes[at]?.key ?? "", reason]));
     const indexes = new Map(written.services.map(({ id, index }) => [id, index]));
@@ -305,8 +310,8 @@ export class CatalogSync {
     });
   }
 
-  #fail(): void {
-    this.isPending = true;
+  #fail(isUnreachable: boolean): void {
+    [this.isPending, this.#isUnreachable] = [true, isUnreachable];
     for (const waiter of Array.from(this.#waiters)) waiter.done(undefined);
   }
 }

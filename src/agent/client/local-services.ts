@@ -251,14 +251,13 @@ export class LocalServices extends Replica {
     return { ...command, cas: isSame ? this.fsm.services.get(command.name, command.id)?.modifyIndex : 1 };
   }
 
-  /** After a rename, asks the servers to deregister the old node, until they confirm it. */
+  /** Has the servers deregister the nodes of this machine's earlier names. A restore may bring one back at any time. */
   async #dropFormerNodes(): Promise<void> {
-    const { link, store } = this.#options;
-    for (const name of store.formerNames) {
-      const outcome = await link.server?.call("drop-former-node", utf8(name), RESPONSE_MS_MAX);
-      if (outcome?.kind !== "answer" || outcome.body[0] !== 1) continue;
-      store.formerNames.delete(name);
-      store.compact();
+    const { link, store, cache, catalog, name } = this.#options;
+    for (const former of store.formerNames) {
+      const [node, own] = [catalog.registry.node(former), catalog.registry.node(name)];
+      const isGone = cache.isReady && (node === undefined || (own !== undefined && node.id !== own.id));
+      if (!isGone) await link.server?.call("drop-former-node", utf8(former), RESPONSE_MS_MAX);
     }
   }
 

@@ -3,6 +3,8 @@ import { nodeWritesFormat, writtenFormat, type NodeWrite, type Written } from ".
 import type { Link } from "./link.ts";
 
 export const RESPONSE_MS_MAX = 5_000;
+/** How long a request waits for a responsive server before its change counts as pending. */
+export const SERVER_MS_MAX = 1_500;
 const RETRY_MS = 200;
 /** The size of one call. With one more command it still fits into a frame. */
 const PART_BYTES = 1024 * 1024;
@@ -14,11 +16,16 @@ export interface SendOptions {
   readonly end: number;
 }
 
-const NOT_WRITTEN: Written = { isDone: false, index: 0, services: [], denied: [], obstacle: "" };
+export interface SendResult extends Written {
+  /** The last attempt got a response in time, even if that was a failure. */
+  readonly isPrompt: boolean;
+}
+
+const NOT_WRITTEN: SendResult = { isDone: false, index: 0, services: [], denied: [], obstacle: "", isPrompt: false };
 
 /** Sends an agent's writes to its server, in as many calls as their size needs. */
-export async function sendWrites(writes: readonly NodeWrite[], options: SendOptions): Promise<Written> {
-  let all: Written = { ...NOT_WRITTEN, isDone: true };
+export async function sendWrites(writes: readonly NodeWrite[], options: SendOptions): Promise<SendResult> {
+  let all: SendResult = { ...NOT_WRITTEN, isDone: true };
   for (const [from, to] of partsOf(writes)) {
     const part = await sendPart(format.encode(nodeWritesFormat, writes.slice(from, to)), options);
     if (!part.isDone) return part;
@@ -38,16 +45,17 @@ export function* partsOf(writes: readonly NodeWrite[]): Generator<readonly [from
   }
 }
 
-async function sendPart(body: Uint8Array, { clock, link, end }: SendOptions): Promise<Written> {
+async function sendPart(body: Uint8Array, { clock, link, end }: SendOptions): Promise<SendResult> {
   for (;;) {
     const server = await link.serverUntil(end);
     if (server === undefined) return NOT_WRITTEN;
-    const unwatch = link.watch(server);
+    const [unwatch, sentAt] = [link.watch(server), clock.now()];
     const outcome = await server.call("write", body, RESPONSE_MS_MAX);
     unwatch();
     const hasResult = outcome.kind === "answer" && outcome.body.length > 0;
     const written = hasResult ? format.decode(writtenFormat, outcome.body) : NOT_WRITTEN;
-    if (written.isDone || written.obstacle !== "" || clock.now() >= end) return written;
+    if (written.isDone || written.obstacle !== "" || clock.now() >= end)
+      return { ...written, isPrompt: hasResult && clock.now() - sentAt < SERVER_MS_MAX };
     await pause(clock, RETRY_MS);
   }
 }

@@ -39,7 +39,8 @@ export class ServiceHost {
     const warn = (why: string): void =>
       logger.warn("Cannot persist this machine's services", { file: "services.json", why });
     this.#store = new ServiceStore({ directory: isDev ? undefined : config.dataDir, clock, name, warn });
-    for (const former of this.#store.formerNames) logger.info("This machine has a new node name", { former, name });
+    const former = this.#store.renamedFrom;
+    if (former !== undefined) logger.info("This machine has a new node name, and keeps its services", { former, name });
     const own = new LocalServices({
       ...parts,
       clock,

@@ -43,6 +43,7 @@ export interface ServiceStoreOptions {
 
 const SNAPSHOT = "services.json";
 const JOURNAL = "services.log";
+const FORMER_NAMES_MAX = 8;
 const JOURNAL_BYTES_MIN = 256 * 1024;
 
 /**
@@ -53,6 +54,8 @@ export class ServiceStore {
   readonly entries = new Map<EntryKey, StoredEntry>();
   /** Earlier names of this machine, under which the catalog may still have a node. */
   readonly formerNames = new Set<string>();
+  /** The name that the previous process had, if that was another. */
+  renamedFrom: string | undefined;
   /** Whether the entries are all of this machine's services. Otherwise the servers may know more. */
   isComplete = false;
   /** When the previous process stopped; undefined: it crashed, or the machine has rebooted since. */
@@ -99,7 +102,7 @@ export class ServiceStore {
       ...toVersion3(entries),
       generation,
       name,
-      formerNames: [...this.formerNames],
+      formerNames: [...this.formerNames].slice(-FORMER_NAMES_MAX),
       isComplete: this.isComplete,
       stoppedAt: isStopping ? clock.wall() : null,
       entries: entries.map(toText),
@@ -122,8 +125,10 @@ export class ServiceStore {
     const read = isVersion3 ? fromVersion3(fields, this.stoppedAt ?? 0) : undefined;
     for (const entry of read?.entries ?? textsOf(fields.get("entries")).map(fromText)) this.#set(entry);
     this.#replay(fields.get("generation"));
-    for (const former of [...textsOf(fields.get("formerNames")), read?.name ?? fields.get("name")])
-      if (typeof former === "string" && former.toLowerCase() !== name.toLowerCase()) this.formerNames.add(former);
+    const isOther = (one: unknown): one is string => typeof one === "string" && one.toLowerCase() !== name.toLowerCase();
+    const previous = read?.name ?? fields.get("name");
+    if (isOther(previous)) this.renamedFrom = previous;
+    for (const former of [...textsOf(fields.get("formerNames")), previous].filter(isOther)) this.formerNames.add(former);
     // Throws if another release wrote a command that this one cannot read.
     for (const { commands } of this.entries.values()) for (const command of commands) decodeCommand(command);
     this.isComplete = fields.get("isComplete") !== false;
