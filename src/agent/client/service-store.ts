@@ -125,10 +125,12 @@ export class ServiceStore {
     const read = isVersion3 ? fromVersion3(fields, this.stoppedAt ?? 0) : undefined;
     for (const entry of read?.entries ?? textsOf(fields.get("entries")).map(fromText)) this.#set(entry);
     this.#replay(fields.get("generation"));
-    const isOther = (one: unknown): one is string => typeof one === "string" && one.toLowerCase() !== name.toLowerCase();
+    const isOther = (one: unknown): one is string =>
+      typeof one === "string" && one.toLowerCase() !== name.toLowerCase();
     const previous = read?.name ?? fields.get("name");
     if (isOther(previous)) this.renamedFrom = previous;
-    for (const former of [...textsOf(fields.get("formerNames")), previous].filter(isOther)) this.formerNames.add(former);
+    for (const former of [...textsOf(fields.get("formerNames")), previous].filter(isOther))
+      this.formerNames.add(former);
     // Throws if another release wrote a command that this one cannot read.
     for (const { commands } of this.entries.values()) for (const command of commands) decodeCommand(command);
     this.isComplete = fields.get("isComplete") !== false;
