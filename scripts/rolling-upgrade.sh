@@ -114,7 +114,7 @@ rollback_problem() {
   version=$(field cluster_version "$versions")
   [ -n "$version" ] || { echo "${ids[0]} does not report its cluster version" && return; }
   # If a member supports a higher version than the cluster uses, the upgrade is not finalized, so the old release still fits.
-  for supported in $(grep -o '"max":[0-9]*' <<<"$versions" | cut -d: -f2); do [ "$understood" -le "$version" ] || known=$version; done
+  for supported in $(grep -o '"max":[0-9]*' <<<"$versions" | cut -d: -f2); do [ "$supported" -le "$version" ] || known=$version; done
   [ -z "$build" ] || known=$("$build" version --json | tr -d ' \n' | sed -n 's/.*"cluster":{[^}]*"max":\([0-9]*\).*/\1/p')
   [ "$version" -gt "${known:-1}" ] || return 0
   echo "the upgrade was finalized, and the cluster is at version $version. You can roll back only to a release that supports this version: name its executable with --rollback-build FILE"
@@ -161,7 +161,7 @@ warn_if_unchanged() { # id url before
 transfer_leadership() { # id url
   local deadline=$((SECONDS + 15)) output
   until output=$("$konsul" cluster transfer --http-addr "$2" 2>&1) || [ "$(leader)" != "$1" ]; do
-    [ $SECONDS -lt $deadline ] || { echo "$told" && return 1; }
+    [ $SECONDS -lt $deadline ] || { echo "$output" && return 1; }
     sleep 0.5
   done
 }
@@ -200,7 +200,7 @@ for at in "${order[@]}"; do
   id=${ids[$at]} url=${urls[$at]}
   if [ ${#ids[@]} -gt 1 ] && [ "$(leader)" = "$id" ]; then
     say "$id: transfers leadership"
-    output=$(transfer_leadership "$id" "$url") || stop "$id could not transfer leadership, and was not changed: $told"
+    output=$(transfer_leadership "$id" "$url") || stop "$id could not transfer leadership, and was not changed: $output"
   fi
   before=$(health_of "$url") || true
   [ -n "$before" ] || stop "$id does not respond to konsul health, and was not changed. The servers before it are done"

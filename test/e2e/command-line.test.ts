@@ -171,7 +171,7 @@ describe("konsul", () => {
     };
     expect(completed()).toContain("cluster");
     expect(completed("kv")).toEqual(
-      "get put delete list history revert erase diff copy move watch export import".split(" "),
+      "get put delete list txn history revert erase diff copy move watch export import".split(" "),
     );
     expect(completed("acl", "token")).toEqual(["create", "list", "get", "update", "delete"]);
     expect(completed("acl", "--json", "policy")).toEqual(["set", "list", "get", "delete"]);
