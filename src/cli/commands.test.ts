@@ -55,7 +55,7 @@ describe("the command table", () => {
     }
   });
 
-  test("answers a wrong word with the command that was meant", async () => {
+  test("suggests for a wrong word the command that was meant", async () => {
     for (const [words, wanted] of [
       [["kv", "gte"], 'Unknown command "kv gte" (did you mean kv get?): see konsul kv --help'],
       [["kv", "set", "a", "b"], 'Unknown command "kv set" (did you mean kv put?): see konsul kv --help'],
@@ -131,7 +131,7 @@ describe("the command table", () => {
     expect(parseArguments(agent, ["--raft=false"]).flags).toEqual(new Map([["raft", ["false"]]]));
   });
 
-  test("keeps repeated flags, values that begin with a dash, and all words behind --", () => {
+  test("keeps repeated flags, values that begin with a dash, and all words after --", () => {
     const register = parseArguments(commandOf("service register"), ["web", "--tag", "a", "--tag=-b"]);
     expect([register.all("tag"), register.positionals]).toEqual([["a", "-b"], ["web"]]);
     expect(parseArguments(commandOf("kv put"), ["n", "-5"]).positionals).toEqual(["n", "-5"]);

@@ -47,7 +47,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "session list": { lines: ["konsul session list"] },
   "session create": {
     lines: [
-      "SESSION=$(konsul session create --ttl 10m --name deploy)",
+      "export SESSION=$(konsul session create --ttl 10m --name deploy)",
       "konsul kv put locks/deploy host-1 --acquire $SESSION",
     ],
   },

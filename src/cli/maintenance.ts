@@ -2,7 +2,7 @@ import { Client, failure, warnIfPending } from "./agent-api/client.ts";
 import { listIn, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
-import { printResult, text } from "./terminal/output.ts";
+import { plural, printResult, text } from "./terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };
@@ -20,6 +20,7 @@ interface Target {
 export async function serviceMaintenance(args: ParsedArgs): Promise<number> {
   const isEnabling = readMode(args);
   const [name = ""] = args.positionals;
+  if (name === "") throw new UsageError("NAME is empty");
   const id = args.one("id") ?? name;
   const client = new Client(args);
   const path = `/services/${encodeURIComponent(name)}`;
@@ -65,7 +66,8 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
   const check = { ...NODE_CHECK, Status: "critical", Notes: args.one("reason") ?? "" };
   return apply(args, {
-    label: `machine ${node}`,
+    // An instance that was registered through a server is on the node of its address, which the count makes apparent.
+    label: `machine ${node} (${plural(listIn(machine, "instances").length, "service instance")})`,
     fields: { name: node },
     // Servers before 0.4.0 do not report it.
     lastInstanceOf: Array.isArray(services) ? services.map(text) : null,
@@ -95,7 +97,7 @@ async function apply(args: ParsedArgs, { label, fields, lastInstanceOf, write }:
   const isDryRun = args.has("dry-run");
   const services = (lastInstanceOf ?? []).join(", ");
   if (services !== "" && shouldPrompt(args))
-    await confirmOrCancel(`This leaves no healthy instance of: ${services}. Continue?`);
+    await confirmOrCancel(`This leaves no healthy instance of ${services}. Continue?`);
   if (!isDryRun) await write();
   const result = isDryRun
     ? `Would put ${label} into maintenance. Nothing was changed`
@@ -107,5 +109,5 @@ async function apply(args: ParsedArgs, { label, fields, lastInstanceOf, write }:
 function impactText(services: Target["lastInstanceOf"]): string {
   if (services === null) return "Cannot tell whether a service loses its last healthy instance";
   if (services.length === 0) return "No service loses its last healthy instance";
-  return `Warning: this leaves no healthy instance of: ${services.join(", ")}`;
+  return `Warning: this leaves no healthy instance of ${services.join(", ")}`;
 }

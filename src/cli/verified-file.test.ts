@@ -36,7 +36,7 @@ test("a file is replaced behind its link, and stays as it was if the new one is 
   expect(readdirSync(folder).toSorted()).toEqual(["link", "old"]);
 });
 
-test("a link whose file is missing gets it, and a circle of links is refused by name", async () => {
+test("a link whose file is missing gets it, and a circle of links is rejected by name", async () => {
   const [file, link, circle] = [join(folder, "sub", "later"), join(folder, "to-later"), join(folder, "circle")];
   mkdirSync(join(folder, "sub"));
   symlinkSync("sub/later", link);

@@ -62,7 +62,7 @@ describe("a value is taken as it was written", () => {
     expect([logLevel, hosts]).toEqual(["debug", ["127.0.0.1"]]);
   });
 
-  test("quotes, blanks, control characters and letters of another encoding make no other folder", () => {
+  test("quotes, blanks, control characters and letters of another encoding make no other directory", () => {
     for (const value of [
       '"/var/lib/konsul"',
       "'a'",
@@ -86,7 +86,7 @@ describe("a value is taken as it was written", () => {
     expect(origins.ok).toBe(false);
   });
 
-  test("a folder that release 0.1.0 made by such a path is pointed out, as the data are there", () => {
+  test("a directory that release 0.1.0 made by such a path is pointed out, as the data are there", () => {
     const folder = mkdtempSync(join(tmpdir(), "konsul-quoted-"));
     const quoted = `${folder}/data `;
     mkdirSync(quoted);
@@ -101,7 +101,7 @@ describe("a value is taken as it was written", () => {
   });
 });
 
-test("a file of join tokens that cannot be used is a mistake, as without a token the node never joins", () => {
+test("a file of join tokens that cannot be used is an error, as without a token the node never joins", () => {
   const folder = mkdtempSync(join(tmpdir(), "konsul-join-"));
   const file = join(folder, "tokens");
   const environment = { KONSUL_RAFT_ENABLED: "true", KONSUL_RAFT_JOIN_TOKEN_FILE: file };

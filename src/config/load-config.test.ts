@@ -176,7 +176,7 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
 };
 
 describe("loadConfig()", () => {
-  test("a misspelt variable of any section is a mistake: it would leave something unguarded", () => {
+  test("a misspelt variable of any section is an error: it would leave something unguarded", () => {
     for (const name of ["KONSUL_ACL_ENABLD", "KONSUL_AUTOPILOT_ZONES", "KONSUL_TLS_ENABLD", "KONSUL_SNAPSHOTS_MAX"])
       expect(mistakes({ environment: { [name]: "true" } }).map(({ source }) => source)).toEqual([name]);
     // Variables of other programs, and of client commands, are no mistake.
@@ -213,7 +213,7 @@ describe("loadConfig()", () => {
     expect(new Set(SETTINGS.map(variableOf)).size).toBe(SETTINGS.length);
   });
 
-  test("lists every mistake at once, each with its source", () => {
+  test("lists every error at once, each with its source", () => {
     const found = mistakes({
       flags: new Map([["port", ["99999"]]]),
       environment: { KONSUL_RAFT_HEARTBEAT_TIMEOUT: "50ms", KONSUL_RAFT_ELECTION_TIMOUT: "1s" },
@@ -229,7 +229,7 @@ describe("loadConfig()", () => {
     expect(found.find(({ source }) => source === "k.yaml: log_levle")?.message).toContain("log_level");
   });
 
-  test("lists contradictions beside other mistakes, but none that a value nobody can read might excuse", () => {
+  test("lists conflicts beside other errors, but none that a value nobody can read might excuse", () => {
     const cases: readonly (readonly [string, readonly string[]])[] = [
       ["prot: 1\nraft:\n  heartbeat_timeout: 2s\n", ["prot", "raft.heartbeat_timeout"]],
       ["log_level: loud\nhost: 0.0.0.0\n", ["log_level", "host"]],
@@ -258,7 +258,7 @@ describe("loadConfig()", () => {
     expect(mistakes({ file, flags: flags({ host: "0.0.0.0" }) }).map(({ source }) => source)).toEqual(["k.yaml"]);
   });
 
-  test("a setting without a value, or with a list where it takes one value, is a mistake; a section may be empty", () => {
+  test("a setting without a value, or with a list where it takes one value, is an error; a section may be empty", () => {
     const text = "raft:\ntls: {}\ndata_dir:\nhost: ~\nacl:\n  enabled: {}\nport: [1]\nlog_format: {}\n";
     expect(mistakes({ file: { name: "k.yaml", text } })).toEqual([
       ...["data_dir", "host", "acl.enabled"].map((key) => ({
@@ -274,13 +274,13 @@ describe("loadConfig()", () => {
     ]);
   });
 
-  test("a setting that stands twice is a mistake, in whichever form", () => {
+  test("a setting that appears twice is an error, in whichever form", () => {
     const twice = [{ source: "k.yaml: acl.enabled", message: "is set twice: keep one" }];
     for (const text of ["acl.enabled: true\nacl:\n  enabled: false\n", "acl: {enabled: true}\nacl.enabled: false\n"])
       expect(mistakes({ file: { name: "k.yaml", text } })).toEqual(twice);
   });
 
-  test("a name that stands twice in one setting is a mistake", () => {
+  test("a name that appears twice in one setting is an error", () => {
     for (const [name, given] of [
       ["node-meta", ["a=1", "b=2", "a=3"]],
       ["dns-ttl", ["a=1s", "a=3s"]],
@@ -290,7 +290,7 @@ describe("loadConfig()", () => {
       ]);
   });
 
-  test("a setting of no section that stands in one is recognised, and so is a misspelt section", () => {
+  test("a setting of no section that is put in one is recognised, and so is a misspelt section", () => {
     for (const [section, meant] of [
       ["http", "port"],
       ["dsn", "dns.port"],
@@ -300,7 +300,7 @@ describe("loadConfig()", () => {
       ]);
   });
 
-  test("a section that is no mapping, or that holds itself, is a mistake", () => {
+  test("a section that is not a mapping, or that holds itself, is an error", () => {
     const cases: readonly (readonly [string, string, string])[] = [
       ["acl: yes\nhost: 0.0.0.0\n", "acl", "is a section and takes no value: set a key in it, such as acl."],
       ["raft: [a]\n", "raft", "is a section and takes no value: set a key in it, such as raft."],
@@ -314,7 +314,7 @@ describe("loadConfig()", () => {
     }
   });
 
-  test("refuses settings that contradict each other", () => {
+  test("rejects settings that contradict each other", () => {
     const cases: readonly (readonly [Record<string, string>, string])[] = [
       [{ "leader-lease-timeout": "2s" }, "--leader-lease-timeout"],
       [{ "heartbeat-timeout": "2s" }, "--heartbeat-timeout"],
@@ -331,7 +331,7 @@ describe("loadConfig()", () => {
     expect(mistakes({ flags: flags({ host: "0.0.0.0", insecure: "true" }) })).toEqual([]);
   });
 
-  test("refuses a peer address of a node that has no peer port, unless it is told to have none", () => {
+  test("rejects a peer address of a node that has no peer port, unless it is told to have none", () => {
     const address = { KONSUL_RAFT_BIND_ADDR: "127.0.0.1:7001" };
     const refused = { source: "KONSUL_RAFT_BIND_ADDR", message: expect.stringContaining("set raft.enabled (--raft)") };
     expect(mistakes({ environment: address })).toEqual([refused]);
@@ -358,7 +358,7 @@ describe("loadConfig()", () => {
     expect(load({})).toEqual(standard);
   });
 
-  test("a folder for the log that could not be moved aside is refused", () => {
+  test("a directory for the log that could not be moved aside is rejected", () => {
     for (const folder of ["./data", ".", "/"])
       expect(mistakes({ environment: { KONSUL_RAFT_DATA_DIR: folder } })).toEqual([
         { source: "KONSUL_RAFT_DATA_DIR", message: expect.stringContaining("must not be data_dir (./data)") },
@@ -370,7 +370,7 @@ describe("loadConfig()", () => {
     expect(mistakes({ environment: { KONSUL_RAFT_DATA_DIR: "./data/raft" } })).toEqual([]);
   });
 
-  test("a name that no peer would take is refused", () => {
+  test("a name that no peer would take is rejected", () => {
     for (const name of ["NODE_NAME", "ZONE"]) {
       const environment = { KONSUL_RAFT_ENABLED: "true", [`KONSUL_RAFT_${name}`]: "é".repeat(128) };
       expect(mistakes({ environment })).toEqual([]);
@@ -381,7 +381,7 @@ describe("loadConfig()", () => {
     }
   });
 
-  test("a rate at which no snapshot would ever arrive is refused", () => {
+  test("a rate at which no snapshot would ever arrive is rejected", () => {
     expect(mistakes({ environment: { KONSUL_SNAPSHOTS_MAX_BYTES_PER_SECOND: "1KiB" } })).toEqual([
       { source: "KONSUL_SNAPSHOTS_MAX_BYTES_PER_SECOND", message: expect.stringContaining("at least 16384 bytes") },
     ]);

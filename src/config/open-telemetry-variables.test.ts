@@ -55,7 +55,7 @@ describe("OpenTelemetry's variables", () => {
     expect(tracing({ OTEL_TRACES_SAMPLER: "jaeger_remote" })).toMatchObject({ isEnabled: false });
   });
 
-  test("an endpoint that is no URL is a mistake, and its password is never shown", () => {
+  test("an endpoint that is not a URL is an error, and its password is never shown", () => {
     const wrong = tracing({}, { "tracing-enabled": "true", "tracing-endpoint": "collector:4317" });
     expect(wrong).toContain("--tracing-endpoint: must be an OTLP/HTTP URL");
     const shown = (endpoint: string): string => {

@@ -27,7 +27,7 @@ test("a key is read however its PEM was saved", () => {
   }
 });
 
-test("a file that is no PEM is named, with its form", () => {
+test("a file that is not PEM is named, with its form", () => {
   const encrypted = privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "a" });
   const pkcs12 = Uint8Array.from([0x30, 0x82, 0x00, 0x04, 0x02, 0x01, 0x03, 0x30]);
   const refused = [

@@ -25,7 +25,7 @@ test("readTextFile() gives the same text for every encoding with a mark, and eve
     expect(readTextFile(fileOf(content))).toEqual({ ok: true, value: text });
 });
 
-test("readTextFile() refuses every other encoding, and names the file and the cause", () => {
+test("readTextFile() rejects every other encoding, and names the file and the cause", () => {
   const refused = [
     [Buffer.from("für", "latin1"), "it is not UTF-8"],
     [Buffer.from("für", "utf16le"), "it is not UTF-8"],
@@ -41,7 +41,7 @@ test("readTextFile() refuses every other encoding, and names the file and the ca
   expect(readTextFile(missing)).toEqual({ ok: false, error: `Cannot read ${missing}: there is no such file` });
 });
 
-test("a comment is no token", () => {
+test("a comment is not a token", () => {
   const path = fileOf("# join token of production\nREALSECRET\n");
   expect(readTokenFile(path)).toEqual({ ok: false, error: expect.stringContaining("join token of production") });
   expect(readTokenFile(fileOf("\uFEFF new \r\n\r\n#old\r\n"))).toEqual({ ok: true, value: ["new", "#old"] });

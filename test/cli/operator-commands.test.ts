@@ -58,7 +58,7 @@ describe("maintenance", () => {
     const impact = async () => (await json(`${line} --id b --enable --dry-run`, at)).last_instance_of;
     await until("the last instance is named", impact, { equals: [name] });
     await untilPassing(name, ["b"]);
-    expect(await konsul(`${line} --id b --enable`, at)).toMatchObject(failed(0, `no healthy instance of: ${name}`));
+    expect(await konsul(`${line} --id b --enable`, at)).toMatchObject(failed(0, `no healthy instance of ${name}`));
     await untilPassing(name, []);
     for (const id of ["a", "b"]) await json(`${line} --id ${id} --disable`, at);
     await untilPassing(name, ["a", "b"]);
@@ -73,7 +73,7 @@ describe("maintenance", () => {
     expect(await json("machine maintenance m1 --enable --dry-run")).toMatchObject({ last_instance_of: ["only"] });
     await untilPassing("only", ["only"]);
     expect(await konsul("machine maintenance m1 --enable --reason kernel", machine)).toMatchObject(
-      failed(0, "instance of: only"),
+      failed(0, "m1 (2 service instances) into maintenance\nWarning: this leaves no healthy instance of only"),
     );
     await untilPassing("shared", ["other"]);
     expect((await json("machine list")).machines).toMatchObject([{ name: "m1", maintenance: "kernel" }]);

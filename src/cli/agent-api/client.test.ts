@@ -42,7 +42,7 @@ test("a write whose connection breaks is sent once, and not again behind the com
   stop();
 });
 
-test("an answer that breaks off in its middle is the command's failure, and says that nothing is known", async () => {
+test("a response that breaks off in its middle is the command's failure, and says that nothing is known", async () => {
   const { client, stop } = breakingServer([WHOLE, HALF, HALF, HALF]);
   await client.json("GET", "/first");
   const asks = [
@@ -55,7 +55,7 @@ test("an answer that breaks off in its middle is the command's failure, and says
   stop();
 });
 
-test("a download waits no longer than it was told to, for the answer and for each part of it", async () => {
+test("a download waits no longer than it was told to, for the response and for each part of it", async () => {
   for (const begun of ["", HALF]) {
     const server = Bun.listen({
       hostname: "127.0.0.1",
@@ -108,7 +108,7 @@ test("a write that the agent does once is repeated with the same key until its o
   await server.stop(true);
 });
 
-test("an answer that ends with its connection is not whole without its last bracket", async () => {
+test("a response that ends with its connection is incomplete without its last bracket", async () => {
   const cut = 'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n{"a":1,"b';
   const socket = { data: (one: Bun.Socket) => void one.end(cut) };
   const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });

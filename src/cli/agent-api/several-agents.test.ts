@@ -70,7 +70,7 @@ test("no leader within --timeout is a failure, in the agent's words", async () =
   expect(await clientOf([address], "300ms").json("PUT", "/kv/a", "{}").catch(String)).toContain("none (no_leader)");
 });
 
-test("an agent that serves nothing is asked once if it is the only one, else the next one answers", async () => {
+test("an agent that serves nothing is asked once if it is the only one, else the next one responds", async () => {
   const removed = agent(() => Response.json({ error: "untrusted_node", message: "removed" }, { status: 503 }));
   const other = agent(() => Response.json({ from: "second" }));
   expect(await clientOf([removed.address]).json("GET", "/kv/a").catch(String)).toContain("removed (untrusted_node)");
@@ -88,12 +88,12 @@ test("changes are followed on the next agent where one has none to tell any more
   await events.return(undefined);
 });
 
-test("where no agent answers, all of them are named", async () => {
+test("where no agent responds, all of them are named", async () => {
   const failed = await clientOf([NOBODY, "127.0.0.1:11"]).json("GET", "/kv/a").catch(String);
   expect(failed).toContain("None of http://127.0.0.1:9, http://127.0.0.1:11 is reachable. Cannot reach the agent");
 });
 
-test("an address is taken as people write it", () => {
+test("an address is taken as users write it", () => {
   expect(addressesOf("")).toEqual(["http://127.0.0.1:8888"]);
   expect(addressesOf(" 127.0.0.1:8881 , https://b.example/,\r")).toEqual([
     "http://127.0.0.1:8881",

@@ -42,7 +42,7 @@ test("the leader's own address is needed only if the agent cannot pass the quest
   expect(asked.slice(1)).toEqual(["/cluster/status", "/cluster/leader", "/cluster/status"]);
 });
 
-test("cluster status guesses no lag of a node that does not answer", async () => {
+test("cluster status guesses no lag of a node that is unreachable", async () => {
   const node = {
     id: "a",
     state: "unreachable",

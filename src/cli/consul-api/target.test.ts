@@ -8,7 +8,7 @@ import { targetOf } from "./target.ts";
 const targetFor = (flags: Readonly<Record<string, string>>, environment: NodeJS.ProcessEnv) =>
   targetOf({ one: (flag) => flags[flag], has: () => false }, environment);
 
-test("certificate authorities come from one file, or from all files of a folder", () => {
+test("certificate authorities come from one file, or from all files of a directory", () => {
   const folder = mkdtempSync(join(tmpdir(), "konsul-authorities-"));
   for (const body of ["AAAA", "BBBB"]) {
     writeFileSync(join(folder, `${body}.pem`), `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`);
@@ -24,7 +24,7 @@ test("certificate authorities come from one file, or from all files of a folder"
   rmSync(folder, { recursive: true });
 });
 
-test("a variable that is no truth value is refused: it decides about TLS", () => {
+test("a variable that is not a boolean is rejected: it decides about TLS", () => {
   const target = (environment: NodeJS.ProcessEnv) => targetFor({}, environment);
   for (const yes of ["1", "t", "TRUE", "True"]) {
     const { address, tls } = target({ CONSUL_HTTP_ADDR: "host:1", CONSUL_HTTP_SSL: yes, CONSUL_HTTP_SSL_VERIFY: yes });

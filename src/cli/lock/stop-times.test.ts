@@ -13,7 +13,7 @@ test("a command is killed before the next holder can begin, whatever TTL and loc
   }
 });
 
-test("with the standard delay a command has its whole TTL and five seconds to end", () => {
+test("with the default delay a command has its whole TTL and five seconds to end", () => {
   expect(stopTimes({ ttlMs: 15_000, lockDelayMs: 15_000 })).toEqual({
     lostAfterMs: 15_000,
     silentGraceMs: 5000,

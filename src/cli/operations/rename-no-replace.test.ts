@@ -29,7 +29,7 @@ describe("renameNoReplace()", () => {
   });
 
   for (const code of ["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK", "EACCES", "EINVAL", "EIO"]) {
-    test(`does so where a link is refused with ${code}, and overwrites nothing there`, () => {
+    test(`does so where a link is rejected with ${code}, and overwrites nothing there`, () => {
       renameNoReplace(part, file, refusing(code));
       expect([readFileSync(file, "utf8"), existsSync(part)]).toEqual(["new", false]);
       writeFileSync(part, "newer");

@@ -24,7 +24,7 @@ test("a name with .zip gives a zip that only its user may read", async () => {
   expect(statSync(out).mode & 0o777).toBe(0o600);
 });
 
-test("a name with .tar.gz gives a tar archive, and any other name a folder", async () => {
+test("a name with .tar.gz gives a tar archive, and any other name a directory", async () => {
   const out = join(folder, "bundle.tar.gz");
   await writeBundle(out, FILES);
   expect(Bun.spawnSync(["tar", "-xzf", out, "-C", folder]).exitCode).toBe(0);

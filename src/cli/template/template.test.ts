@@ -9,7 +9,7 @@ function render(template: string): string {
   return evaluate(parseTemplate(template, unsupportedFunctionError), { state: () => undefined, wait: () => undefined });
 }
 
-test("a mistake in a template is named with its line", () => {
+test("an error in a template is named with its line", () => {
   for (const [template, wanted] of [
     ["\n{{ if true }}", "line 2: {{ if }} has no {{ end }}"],
     ["{{ end }}", "line 1: unexpected {{ end }}"],

@@ -8,7 +8,7 @@ const SCRIPT = `
   process.stderr.write("done");
 `;
 
-test("how far a command is stands on a terminal only, and is gone at its end", () => {
+test("progress is shown on a terminal only, and is gone at its end", () => {
   const command = [process.execPath, "-e", SCRIPT];
   expect(Bun.spawnSync(command).stderr.toString()).toBe("done");
   if (Bun.which("script") === null) return;
@@ -17,6 +17,6 @@ test("how far a command is stands on a terminal only, and is gone at its end", (
   expect(shown.stdout.toString()).toMatch(/half of it \(\d+ s\)\r.\[Kdone$/);
 });
 
-test("a size is shown in the unit that people would choose", () => {
+test("a size is shown in the unit that users would choose", () => {
   expect([0, 999, 1500, 2_200_174_890].map(sizeText)).toEqual(["0 bytes", "999 bytes", "1.5 kB", "2.2 GB"]);
 });
