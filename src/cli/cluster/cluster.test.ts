@@ -1,9 +1,10 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { ParsedArgs } from "../command.ts";
+import { stderr, stdout } from "../terminal/standard-output.ts";
 import { clusterHealth, status } from "./cluster.ts";
 import { demote } from "./membership.ts";
 
-const printed = spyOn(process.stdout, "write").mockReturnValue(true);
+const printed = spyOn(stdout, "write").mockReturnValue(undefined);
 afterEach(() => printed.mockClear());
 
 /** An agent that names itself as the leader, and says this of the cluster. */
@@ -60,7 +61,7 @@ test("cluster status guesses no lag of a node that is unreachable", async () => 
 });
 
 test("a demoted voter is told with the tolerance that is left", async () => {
-  const told = spyOn(process.stderr, "write").mockReturnValue(true);
+  const told = spyOn(stderr, "write").mockReturnValue(undefined);
   const server = Bun.serve({
     hostname: "127.0.0.1",
     port: 0,
