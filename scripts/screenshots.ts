@@ -95,6 +95,8 @@ const SCENES: Readonly<Record<string, () => Promise<Scene>>> = {
     const nodes = await startNodes(3);
     await fill(nodes.url);
     await nodes.killOther();
+    while (!(await (await fetch(`${nodes.url}/cluster/attention`)).text()).includes("server_gone"))
+      await Bun.sleep(500);
     return { nodes, views: VIEWS };
   },
   access: async () => {

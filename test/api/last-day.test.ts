@@ -55,7 +55,7 @@ test("every server knows the elections of before its start", async () => {
   const electionsOf = async (node) => (await node.call("GET /cluster/servers?own")).body.elections;
   const [first] = await electionsOf(leader);
   const name = (node) => `node-${nodes.indexOf(node)}`;
-  expect(first.title).toBe(`${name(leader)} leads`);
+  expect(first.title).toBe(`${name(leader)} became the leader`);
   const [other] = followers;
   let found;
   // A busy machine may refuse a transfer.

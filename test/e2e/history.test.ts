@@ -49,7 +49,7 @@ test("all servers tell the same history, after kill -9, a new leader, an install
   await leader.end("SIGKILL");
   const others = urls.filter((_, at) => at !== killed);
   // Until a new leader has written the time of day, which it does before this note, each server uses its own clock.
-  const elected = `node-${await nextLeader(others[0] ?? "", killed)} leads`;
+  const elected = `node-${await nextLeader(others[0] ?? "", killed)} became the leader`;
   await until("the election is noted", async () =>
     JSON.stringify(await json(others[0] ?? "", "/cluster/servers")).includes(elected),
   );

@@ -28,7 +28,7 @@ describe.if(requires(BROWSER))("an operator in the browser", () => {
     await sees(page, "a/old");
     expect(await page.locator("tbody [data-row]").allTextContents()).toEqual(["a/old"]);
     await node.call("DELETE /kv/a/old");
-    await page.getByRole("cell", { name: "delete" }).waitFor();
+    await page.getByRole("cell", { name: "delete", exact: true }).waitFor();
     await page.getByRole("searchbox").fill("");
     await sees(page, "b/new");
   });

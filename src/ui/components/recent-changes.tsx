@@ -30,6 +30,7 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);
+  const count = `${others.length}${isTruncated === true ? "+" : ""}`;
   const more = isTruncated === true && since !== null && (
     <p>
       There are more.{" "}
@@ -46,8 +47,8 @@ export function RecentChanges({ title, changes, since, isTruncated }: RecentChan
         <details>
           <summary>
             {shown.length > 0
-              ? plural(others.length, "other change")
-              : `${title}: ${others.length}${others.every(({ service }) => service === "") ? ", all to other keys" : ""}`}
+              ? `${count} other change${count === "1" ? "" : "s"}`
+              : `${title}: ${count}${others.every(({ service }) => service === "") ? ", of other keys" : ""}`}
           </summary>
           {rows(others)}
           {more}

@@ -46,7 +46,14 @@ function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
   const isDenied = tokens.error instanceof RequestError && tokens.error.status === 403;
   // A user who followed a "Why?" link sees the permission check first.
   const [isWhy] = useState(() => query.value.get("resource") !== null);
-  const permissionCheck = <PermissionCheck tokens={isDenied ? [] : (tokens.data ?? [])} />;
+  const permissionCheck = (
+    <section>
+      <header>
+        <h2>Check permissions</h2>
+      </header>
+      <PermissionCheck tokens={isDenied ? [] : (tokens.data ?? [])} />
+    </section>
+  );
   return (
     <>
       <p class="description">

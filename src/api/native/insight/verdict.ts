@@ -33,7 +33,7 @@ export function verdictOf(context: ServerContext, services: HealthReport): Verdi
   const machines = machinesVerdict(context);
   if (machines !== undefined) return { ...machines, text: `${machines.text} ${all}. ${withoutSince(rest)}`.trim() };
   return servers.level === "ok"
-    ? { ...servers, title: all, short: `Services ${state}`, text: rest }
+    ? { ...servers, title: all, short: `All ${state}`, text: rest }
     : { ...servers, text: `${rest} ${all}.` };
 }
 

@@ -122,7 +122,7 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   };
   return {
     // Without a time of its own, `since` is that of the leader's election.
-    verdict: { ...verdict, since: iso(since ?? leadingSince(context)) },
+    verdict: { names: [], ...verdict, since: iso(since ?? leadingSince(context)) },
     counts: Object.fromEntries(Object.entries(servicesByState(report)).map(([state, { length }]) => [state, length])),
     items: await Promise.all(items.map(itemFields)),
     incidents: await Promise.all(report.incidents.map(async (one) => incidentFields(context, caller, report, one))),
