@@ -8,6 +8,7 @@ import {
   frame,
   OK,
   open,
+  ping,
   request,
   reset,
   settings,
@@ -169,4 +170,18 @@ test("a withheld preface is sent with the first response, or when the server is 
   server.server.withholdPreface(false);
   await server.clock.settle();
   expect(waiting.frames[0].type).toBe(FRAME.settings);
+});
+
+test("a ping is acknowledged with the next response, or soon without one", async () => {
+  const server = new TestServer(testHandler);
+  const peer = server.connect();
+  await server.clock.settle();
+  peer.send(windowUpdate(0, 9), ping(), open(1, "/echo"));
+  await server.clock.settle();
+  peer.send(data(1, Buffer.from("x"), true));
+  await server.clock.settle();
+  expect([peer.writeCount, peer.of(FRAME.ping).length]).toEqual([2, 1]);
+  peer.send(ping());
+  await server.clock.pass(10);
+  expect(peer.of(FRAME.ping)).toHaveLength(2);
 });

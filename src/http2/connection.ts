@@ -28,6 +28,8 @@ export interface ConnectionOptions {
   readonly isPrefaceWithheld: () => boolean;
   /** Asks for a call of `flush` at the end of this turn of the event loop. */
   readonly requestFlush: (connection: Connection) => void;
+  /** The same within a few milliseconds. */
+  readonly requestLateFlush: (connection: Connection) => void;
   readonly onClosed: (connection: Connection) => void;
 }
 
@@ -131,7 +133,8 @@ export class Connection {
     if (isAck) return;
     this.#pings.permit(this.#writer.takeResponseFrameCount());
     this.#pings.count();
-    this.#writer.ping(payload, true);
+    this.#writer.pingAck(payload);
+    this.#options.requestLateFlush(this);
   }
 
   #keepAlive(): void {
@@ -139,7 +142,7 @@ export class Connection {
     const receivedAt = this.#receivedAt;
     const unlessReceived = (task: () => void) => () => (this.#receivedAt === receivedAt ? task() : this.#keepAlive());
     const ping = (): void => {
-      this.#writer.ping(KEEP_ALIVE_PING, false);
+      this.#writer.ping(KEEP_ALIVE_PING);
       this.#after(
         limits.keepAliveMs,
         unlessReceived(() => this.#timeOut("no response to a ping")),

@@ -45,7 +45,7 @@ test("damaged frames end at most their connection, and leave no handler or timer
     await server.clock.settle();
     peer.destroy();
     other.destroy();
-    await server.clock.settle();
+    await server.clock.pass(100);
     expect([other.isComplete(1), running, failures, server.clock.timers.size]).toEqual([true, 0, [], 0]);
   });
 });

@@ -1,6 +1,12 @@
-import type { Clock } from "../base/index.ts";
+import type { Clock, Timer } from "../base/index.ts";
 import { Connection, type ConnectionOptions, type Http2Socket } from "./connection.ts";
 import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
+
+/**
+ * How long the acknowledgement of a ping may wait for other frames. gRPC clients send a ping after most responses, so
+ * immediate acknowledgements would double the writes.
+ */
+const LATE_FLUSH_MS = 10;
 
 /** Serves HTTP/2 on sockets that its caller has accepted. Each connection is written to once per turn of the event loop. */
 export class Http2Server {
@@ -8,6 +14,8 @@ export class Http2Server {
   readonly #limits: Http2Limits;
   readonly #connections = new Set<Connection>();
   #unflushed: Connection[] = [];
+  readonly #late = new Set<Connection>();
+  #lateTimer: Timer | undefined;
   #isPrefaceWithheld = false;
   #shutdown: PromiseWithResolvers<void> | undefined;
 
@@ -25,6 +33,7 @@ export class Http2Server {
       onError,
       isPrefaceWithheld: () => this.#isPrefaceWithheld,
       requestFlush: this.#requestFlush,
+      requestLateFlush: this.#requestLateFlush,
       onClosed: this.#onClosed,
     });
     this.#connections.add(connection);
@@ -51,10 +60,22 @@ export class Http2Server {
     if (this.#unflushed.push(connection) === 1) this.#clock.defer(this.#flush);
   };
 
+  readonly #requestLateFlush = (connection: Connection): void => {
+    this.#late.add(connection);
+    this.#lateTimer ??= this.#clock.at(this.#clock.now() + LATE_FLUSH_MS, () => {
+      this.#lateTimer = undefined;
+      for (const late of this.#late) late.flush();
+      this.#late.clear();
+    });
+  };
+
   readonly #flush = (): void => {
     const connections = this.#unflushed;
     this.#unflushed = [];
-    for (const connection of connections) connection.flush();
+    for (const connection of connections) {
+      this.#late.delete(connection);
+      connection.flush();
+    }
   };
 
   readonly #onClosed = (connection: Connection): void => {

@@ -81,7 +81,8 @@ export class Streams implements StreamOwner {
     if (id === 0) {
       check(increment > 0, "a WINDOW_UPDATE is 0");
       this.outflow.widen(increment);
-      return this.scheduleFlush();
+      if (this.outflow.canSendQueued) this.scheduleFlush();
+      return;
     }
     const stream = this.#find(id);
     if (stream === undefined) return;

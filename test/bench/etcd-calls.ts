@@ -21,7 +21,10 @@ export const etcdCalls: Bench = {
   summary: "Put and linearizable Range by etcd's Go client 3.7 beside etcd, also with TLS and ACLs; needs Go",
   run: async () => {
     const help = ETCD === null ? undefined : Bun.spawnSync([ETCD, "--help"]);
-    if (Bun.which("go") === null || !`${help?.stdout.toString()}${help?.stderr.toString()}`.includes("listen-client-http-urls"))
+    if (
+      Bun.which("go") === null ||
+      !`${help?.stdout.toString()}${help?.stderr.toString()}`.includes("listen-client-http-urls")
+    )
       return say("etcd-calls: SKIPPED, it needs Go, and etcd 3.5.8 or later on the PATH or in ETCD");
     const [etcdVersion] = Bun.spawnSync([ETCD, "--version"]).stdout.toString().split("\n");
     say(etcdVersion);

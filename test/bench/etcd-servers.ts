@@ -44,7 +44,8 @@ export async function startKonsulServers(isSecure: boolean): Promise<EtcdServers
         ]),
   ]);
   const urls = NODES.map((at) => `http://127.0.0.1:${ports[at]}`);
-  const ask = async (method: string, path: string, body?: object) => json(method, `${urls[0]}${path}`, body, ROOT_TOKEN);
+  const ask = async (method: string, path: string, body?: object) =>
+    json(method, `${urls[0]}${path}`, body, ROOT_TOKEN);
   const leaderAt = async (): Promise<number | undefined> => {
     const { state, voters, leader } = await ask("GET", "/cluster/status");
     return state === "healthy" && voters === 3 ? Number(leader.id.split("-")[1]) : undefined;
@@ -53,7 +54,9 @@ export async function startKonsulServers(isSecure: boolean): Promise<EtcdServers
   const running = await runNodes({ folder, commands, urls, readyPath: "/health/ready", leaderAt, term });
   let access = {};
   if (tls !== undefined) {
-    await ask("PUT", "/acl/policies/app", { rules: [{ resource: "kv", prefix: "k", capabilities: ["read", "write"] }] });
+    await ask("PUT", "/acl/policies/app", {
+      rules: [{ resource: "kv", prefix: "k", capabilities: ["read", "write"] }],
+    });
     access = { ca: tls.ca, user: `app:${(await ask("POST", "/acl/tokens", { policies: ["app"] })).secret}` };
   }
   const clientFlags = async () => ({ endpoints: urlOf(isSecure, ports[3 + (await running.leaderAt())]), ...access });
@@ -99,7 +102,11 @@ function urlOf(isSecure: boolean, port: number): string {
 }
 
 function createCertificates(folder: string) {
-  for (const words of [["ca", "create"], ["cert", "create", "--node", "n"]]) Bun.spawnSync([KONSUL, "tls", ...words], { cwd: folder });
+  for (const words of [
+    ["ca", "create"],
+    ["cert", "create", "--node", "n"],
+  ])
+    Bun.spawnSync([KONSUL, "tls", ...words], { cwd: folder });
   return { ca: join(folder, "konsul-ca.pem"), cert: join(folder, "n.pem"), key: join(folder, "n-key.pem") };
 }
 

@@ -43,7 +43,8 @@ export class RouteTable implements Routes {
   find(request: ApiRequest, pathname: string): Target {
     for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
     const literal = this.#literals.get(pathname);
-    if (literal !== undefined) return literal;
+    // `/kv/#a` names a key that was not percent-encoded, and must not be taken for `/kv/`.
+    if (literal !== undefined && !request.url.includes("#")) return literal;
     // Elysia calls the function of the path before this returns.
     void this.#elysia.fetch(withLongHost(request));
     const found = this.#found;

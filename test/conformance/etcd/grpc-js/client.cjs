@@ -15,7 +15,12 @@ async function main([hosts, ca]) {
   await watched;
   const lease = client.lease(60, { autoKeepAlive: false });
   const renewed = (await lease.keepaliveOnce()).TTL;
-  const missing = await client.put("js/a").value("").lease("7").exec().catch((error) => error.constructor.name);
+  const missing = await client
+    .put("js/a")
+    .value("")
+    .lease("7")
+    .exec()
+    .catch((error) => error.constructor.name);
   console.log(JSON.stringify({ listed, events, renewed, missing }));
   process.exit(0);
 }
