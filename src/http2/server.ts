@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../base/index.ts";
+import type { Clock } from "../base/index.ts";
 import { Connection, type ConnectionOptions, type Http2Socket } from "./connection.ts";
 import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
 
@@ -15,7 +15,7 @@ export class Http2Server {
   readonly #connections = new Set<Connection>();
   #unflushed: Connection[] = [];
   readonly #late = new Set<Connection>();
-  #lateTimer: Timer | undefined;
+  #isLateFlushScheduled = false;
   #isPrefaceWithheld = false;
   #shutdown: PromiseWithResolvers<void> | undefined;
 
@@ -62,8 +62,10 @@ export class Http2Server {
 
   readonly #requestLateFlush = (connection: Connection): void => {
     this.#late.add(connection);
-    this.#lateTimer ??= this.#clock.at(this.#clock.now() + LATE_FLUSH_MS, () => {
-      this.#lateTimer = undefined;
+    if (this.#isLateFlushScheduled) return;
+    this.#isLateFlushScheduled = true;
+    this.#clock.at(this.#clock.now() + LATE_FLUSH_MS, () => {
+      this.#isLateFlushScheduled = false;
       for (const late of this.#late) late.flush();
       this.#late.clear();
     });

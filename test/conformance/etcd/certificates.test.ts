@@ -1,12 +1,12 @@
 import { afterEach, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../../api/agent.ts";
+import { openAgent, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "../../api/agent.ts";
 import { tlsSettings } from "../../api/tls-settings.ts";
 import { konsul } from "../../cli/command.ts";
 import { freePorts } from "../../e2e/free-ports.ts";
 import { requires } from "../../requires.ts";
-import { until } from "../../until.ts";
+import { until, untilLogged } from "../../until.ts";
 import { goCase } from "./go-client.ts";
 
 afterEach(stopAgents);
@@ -61,4 +61,16 @@ test.if(requires("go"))("a listed certificate has the permissions of its token, 
 test("the setting is rejected where no certificate is verified", async () => {
   const failure = await openAgent({ "etcd.port": 1, "etcd.certificate_tokens": ["a=b"] }).catch(String);
   expect(failure).toContain("tls.client_auth set to require");
+});
+
+test.if(requires("go"))("gRPC is still negotiated after the certificate was renewed", async () => {
+  const folder = temporaryFolder();
+  const agent = await startAgent({ ...(await tlsSettings(folder)), "etcd.port": freePorts(1)[0], log_level: "info" });
+  // From another CA, so that the client accepts only the new certificate.
+  const next = temporaryFolder();
+  await tlsSettings(next);
+  for (const name of ["n.pem", "n-key.pem"]) copyFileSync(join(next, name), join(folder, name));
+  await untilLogged(agent, "New certificates are in use");
+  const flags = { endpoints: agent.etcd.replace("http", "https"), ca: join(next, "konsul-ca.pem"), timeout: "30s" };
+  expect(await goCase("put", flags)).toEqual({ ok: 1 });
 });
