@@ -1,4 +1,4 @@
-// Builds the executable for every target, and what people install: bun scripts/release.ts [TARGET…]
+// Builds the executable for every target, and its packages: bun scripts/release.ts [TARGET…]
 // For each target: the plain executable, an archive, an npm package; for Linux with glibc a Debian package, too.
 // The target `client` is the npm package of the TypeScript client.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -15,12 +15,12 @@ interface Target {
   /** Package that holds Bun's executable for it, and where. */
   readonly holder: string;
   readonly file: string;
-  /** Node's names of system and processor, as npm asks for them. */
+  /** Node's names of the OS and CPU, as npm expects them. */
   readonly os: string;
   readonly cpu: string;
   /** As npm names it. */
   readonly libc?: string;
-  /** Debian's name of the processor, where there is a Debian package. */
+  /** Debian's name of the architecture, if there is a Debian package. */
   readonly debian?: string;
 }
 

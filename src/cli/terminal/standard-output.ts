@@ -59,7 +59,7 @@ export const stderr = new OutputChannel(2, () => undefined);
 
 /** The process ends when standard output takes no more: its reader has ended, or the disk is full. */
 export const stdout = new OutputChannel(1, (cause) => {
-  // A reader such as `head` closes the pipe when it has enough. That is no failure.
+  // A reader such as `head` closes the pipe when it has enough. That needs no message.
   if (cause instanceof Error && !("code" in cause && cause.code === "EPIPE"))
     stderr.write(`konsul: Cannot write to standard output: ${cause.message}\n`);
   process.exit(1);
