@@ -65,7 +65,7 @@ describe("roles and defaults of Consul", () => {
       "10.0.0.1:8301",
       "10.0.0.1:8300",
     ]);
-    expect(() => plan(SERVER, 'retry_join = ["provider=aws tag_key=a"]')).toThrow("name the servers");
+    expect(() => plan(SERVER, 'retry_join = ["provider=aws tag_key=a"]')).toThrow("cloud auto-join");
     expect(() => joins("-retry-join=a:b:c")).toThrow("must hold HOST or HOST:PORT");
   });
 
