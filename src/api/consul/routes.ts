@@ -9,6 +9,7 @@ import { CATALOG_ROUTES } from "./routes/catalog.ts";
 import { EVENT_ROUTES } from "./routes/events.ts";
 import { HEALTH_ROUTES } from "./routes/health.ts";
 import { KEY_ROUTES } from "./routes/keys.ts";
+import { MIGRATE_ROUTES } from "./routes/migrate.ts";
 import { MONITOR_ROUTES } from "./routes/monitor.ts";
 import { OPERATOR_ROUTES } from "./routes/operator.ts";
 import { SESSION_ROUTES } from "./routes/sessions.ts";
@@ -23,6 +24,7 @@ export const CONSUL_ROUTES: readonly Route[] = [
   ...TXN_ROUTES,
   ...SESSION_ROUTES,
   ...CATALOG_ROUTES,
+  ...MIGRATE_ROUTES,
   ...HEALTH_ROUTES,
   ...AGENT_SERVICE_ROUTES,
   ...AGENT_HEALTH_ROUTES,

@@ -72,6 +72,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "registry-deregister": ofDeregistration,
   "registry-report": ({ results }, state) => results.flatMap((one) => ofDeregistration(one, state)),
   "registry-rename": ({ from, to }) => [from, to].map((name) => ["nodes", name]),
+  "registry-copy": ({ node, service }) => [["nodes", node], ...ofInstance({ name: service.service, id: service.id })],
   "registry-machine": ({ name }) => [["nodes", name]],
   "registry-convert": nothing,
   "acl-policy-set": ofPolicy,

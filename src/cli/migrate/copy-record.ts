@@ -64,6 +64,11 @@ export class CopyRecord {
     return this.#overwrites || index <= (this.indexOf(identity) ?? UNKNOWN);
   }
 
+  /** Whether an earlier run may have written the row with this index, and it has not changed since. */
+  mayBeCopy(identity: Identity, index: number): boolean {
+    return index <= (this.indexOf(identity) ?? this.#stored.firstRun);
+  }
+
   forget(identity: Identity): void {
     this.#stored.entries.delete(hashOf(identity));
   }
@@ -101,6 +106,11 @@ export class CopyRecord {
   noteCopied(identity: Identity, written?: OwnRow): void {
     if (written?.ModifyIndex === undefined) this.#fresh.add(hashOf(identity));
     this.noteSame(identity, written?.ModifyIndex ?? UNKNOWN);
+  }
+
+  /** Konsul has the real item instead of a copy. */
+  noteReplaced(identity: Identity): void {
+    if (!this.has(identity)) this.noteSame(identity, this.#stored.firstRun || 1);
   }
 
   /** The outcome of its write is not known. */

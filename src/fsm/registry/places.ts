@@ -5,10 +5,11 @@ import { prefixEnd } from "../table/byte-keys.ts";
 import { checkKey, type CheckRow } from "./check-row.ts";
 import { asciiLower } from "./fields.ts";
 import { instanceKey, type InstanceRow } from "./instance-row.ts";
+import { copySourceOf } from "./migrated-row.ts";
 import type { NodeRow } from "./node-row.ts";
 
 type Checked = Pick<CheckRow, "node" | "service" | "instance" | "id" | "status">;
-type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address">;
+type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address" | "extra">;
 
 /**
  * Finds rows by node and id, by address, or by status, as the keys of the tables begin with other fields. It is derived
@@ -81,6 +82,11 @@ export class Places {
     return valuesUnder(this.#addresses, utf8(`${address}\0instance\0`));
   }
 
+  /** Keys of this service's migrated copies whose source node, address or ID is `place`, in any letter case. */
+  copiesAt(service: string, place: string): readonly Uint8Array[] {
+    return valuesUnder(this.#addresses, copyKey(service, place, ""));
+  }
+
   addNode({ name, address, id }: Pick<NodeRow, "name" | "address" | "id">): void {
     this.#addresses.set(utf8(`${address}\0node\0${asciiLower(name)}`), utf8(name));
     if (id !== "") this.#addresses.set(utf8(`${id}\0id\0${asciiLower(name)}`), utf8(name));
@@ -95,11 +101,13 @@ export class Places {
     const key = instanceKey(row);
     this.#instances.set(placeKey(row.node, row.id), key);
     if (hasOwnAddress(row)) this.#addresses.set(addressKey(row), key);
+    for (const place of copyKeys(row)) this.#addresses.set(place, key);
   }
 
   removeInstance(row: Placed): void {
     this.#instances.delete(placeKey(row.node, row.id));
     if (hasOwnAddress(row)) this.#addresses.delete(addressKey(row));
+    for (const place of copyKeys(row)) this.#addresses.delete(place);
   }
 
   addCheck(row: Checked): void {
@@ -159,6 +167,16 @@ function hasOwnAddress({ address, node }: Placed): boolean {
 
 function addressKey(row: Placed): Uint8Array {
   return utf8(`${row.address}\0instance\0${row.service}\0${row.instance}`);
+}
+
+function copyKey(service: string, place: string, instance: string): Uint8Array {
+  return utf8(`${asciiLower(place)}\0copy\0${service}\0${instance}`);
+}
+
+function copyKeys(row: Placed): readonly Uint8Array[] {
+  const source = copySourceOf(row);
+  const places = source === undefined ? [] : [source.node, row.address, row.id];
+  return places.map((place) => copyKey(row.service, place, row.instance));
 }
 
 function failingKey(row: Checked): Uint8Array {

@@ -1,4 +1,4 @@
-import { unreachable } from "../../base/index.ts";
+import { defined, unreachable } from "../../base/index.ts";
 import { isSameDefinition, type CheckRow } from "./check-row.ts";
 import { instanceKey, type InstanceRow } from "./instance-row.ts";
 import type {
@@ -6,6 +6,7 @@ import type {
   CheckResult,
   InstanceInput,
   NodeInput,
+  RegistryCopy,
   RegistryDeregister,
   RegistryMachine,
   RegistryRegister,
@@ -13,18 +14,22 @@ import type {
   RegistryResult,
   RegistryWrite,
 } from "./registry-command.ts";
+import { CHECK_MARK, COPIED_OUTPUT, copySourceOf, markedExtra } from "./migrated-row.ts";
 import { healthCheck, SERF_HEALTH } from "./node-health.ts";
 import { isOwnKeeper, type NodeRow } from "./node-row.ts";
-import { registration } from "./registry-input.ts";
+import { nodeInput, registration } from "./registry-input.ts";
 import type { Moment } from "../moment.ts";
 import type { RegistryTables } from "./registry-tables.ts";
 import { renameNode } from "./rename-node.ts";
+import { carryChecks, dropCopiesOf, hasSameId, hasSamePort, withCopiedStatus, type Endpoint } from "./replace-copies.ts";
 
 /** Applies one command. Deterministic; expected outcomes are results. */
 export function applyRegistry(tables: RegistryTables, moment: Moment, command: RegistryWrite): RegistryResult {
   switch (command.kind) {
     case "registry-register":
-      return register(tables, moment, command);
+      return registerReal(tables, moment, command);
+    case "registry-copy":
+      return registerCopy(tables, moment, command);
     case "registry-deregister":
       return deregister(tables, moment, command);
     case "registry-report":
@@ -39,13 +44,67 @@ export function applyRegistry(tables: RegistryTables, moment: Moment, command: R
   }
 }
 
-function register(tables: RegistryTables, moment: Moment, command: RegistryRegister): RegistryResult {
+/** Registers rows, in place of the migrated copy of the service if there is one. */
+function registerReal(tables: RegistryTables, moment: Moment, command: RegistryRegister): RegistryResult {
   const { node, service, checks } = command;
   const missing = checks.find(
     ({ serviceId }) =>
       serviceId !== "" && serviceId !== service?.id && tables.instanceOn(node.name, serviceId) === undefined,
   );
   if (missing !== undefined) return { kind: "registry-no-service", serviceId: missing.serviceId };
+  if (service === undefined) return register(tables, moment, command);
+  const address = service.address || node.address || (tables.node(node.name)?.address ?? "");
+  const copies = dropCopiesOf(tables, { ...service, node: node.name, address }, tables.instanceOn(node.name, service.id));
+  const [copy] = copies;
+  if (copy === undefined) return register(tables, moment, command);
+  const result = register(tables, moment, { ...command, checks: checks.map((check) => withCopiedStatus(check, copy)) });
+  const to = defined(tables.instanceOn(node.name, service.id), "the instance that was just registered");
+  // As in Consul, registering again on the same node keeps the checks that it does not name.
+  const keepsOthers = !command.replaceChecks && copy.instance.node === to.node;
+  carryChecks(tables, moment, { checks: copy.checks, to, keepsOthers });
+  tables.noteCritical(to, moment.time);
+  for (const { instance } of copies) dropIfDerived(tables, instance.node);
+  return result;
+}
+
+function registerCopy(tables: RegistryTables, moment: Moment, command: RegistryCopy): RegistryResult {
+  const { node, source, service } = command;
+  const before = tables.instanceOn(node, service.id);
+  if ((before?.modifyIndex ?? 0) !== command.index || hasRealInstance(tables, command, before))
+    return { kind: "registry-copied", isCopied: false };
+  const checks = command.checks.map((given): CheckInput => {
+    // Check IDs are unique on their node in the source, but here all copies share a node.
+    const isUsed = (id: string): boolean => (tables.checkOn(node, id)?.serviceId ?? service.id) !== service.id;
+    const id = freeName(given.id, source.node, isUsed);
+    const known = tables.checkOn(node, id);
+    const hasOwnResult = known?.extra === CHECK_MARK && known.output !== COPIED_OUTPUT && !known.isExpired;
+    const { status = "critical", output } = hasOwnResult ? known : { ...given, output: COPIED_OUTPUT };
+    return { ...given, id, serviceId: service.id, extra: CHECK_MARK, status, output };
+  });
+  for (const check of before === undefined ? [] : tables.checksOf(before))
+    if (check.extra === CHECK_MARK && !checks.some(({ id }) => id === check.id)) tables.dropCheck(check);
+  const marked = { ...service, extra: markedExtra(service.extra, source) };
+  const place = nodeInput(node, { kind: "derived" });
+  register(tables, moment, registration(place, { service: marked, checks, skipNodeUpdate: true }));
+  return { kind: "registry-copied", isCopied: true };
+}
+
+/** `before`: the row that the copy would overwrite. */
+function hasRealInstance(tables: RegistryTables, copy: RegistryCopy, before: InstanceRow | undefined): boolean {
+  const original = { ...copy.service, ...copy.source };
+  const rows = [
+    ...tables.places.instancesAt(original.address).flatMap((key) => tables.instances.get(key) ?? []),
+    ...[original.node, ...tables.places.nodesAt(original.address)].flatMap((node) => tables.instancesOn(node)),
+  ];
+  return rows.some((row) => {
+    if (copySourceOf(row) !== undefined || (row.node === before?.node && row.id === before.id)) return false;
+    const real: Endpoint = { ...row, address: row.address || (tables.node(row.node)?.address ?? "") };
+    return hasSameId(original, real) || (before === undefined && hasSamePort(original, real));
+  });
+}
+
+function register(tables: RegistryTables, moment: Moment, command: RegistryRegister): RegistryResult {
+  const { node, service, checks } = command;
   let isChanged = putNode(tables, moment, node, command.skipNodeUpdate);
   const nodeName = tables.node(node.name)?.name ?? node.name;
   if (service !== undefined) isChanged = placeInstance(tables, moment, nodeName, service) || isChanged;

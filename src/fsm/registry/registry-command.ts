@@ -37,6 +37,17 @@ const machineFields = {
   meta: pairs,
 };
 
+const copyFields = {
+  /** The server that gets the copy. */
+  node: nameText,
+  /** The node and ID of the instance in the source cluster. */
+  source: record({ node: nameText, id: nameText }),
+  /** The modify index of the instance that has the copy's ID now; 0: there is none. */
+  index: u53,
+  service: record(instanceFields),
+  checks: list(check, 256),
+};
+
 const deregisterFields = {
   node: nameText,
   /** One instance with its checks. */
@@ -76,6 +87,11 @@ export const registryCommands = commandFormat({
    * cluster version 3.
    */
   "registry-machine": [0x85, machineFields],
+  /**
+   * Registers a copy of another cluster's instance, which its real registration will replace. It changes nothing if
+   * that is there already, or if `index` is stale. Of cluster version 4.
+   */
+  "registry-copy": [0x86, copyFields],
 });
 
 export type RegistryCommand<Kind = unknown> = CommandOf<typeof registryCommands, Kind>;
@@ -84,7 +100,8 @@ export type RegistryDeregister = RegistryCommand<"registry-deregister">;
 export type RegistryReport = RegistryCommand<"registry-report">;
 export type RegistryRename = RegistryCommand<"registry-rename">;
 export type RegistryMachine = RegistryCommand<"registry-machine">;
-export type RegistryWrite = RegistryRegister | RegistryDeregister | RegistryReport | RegistryRename | RegistryMachine;
+export type RegistryCopy = RegistryCommand<"registry-copy">;
+export type RegistryWrite = RegistryCopy | RegistryRegister | RegistryDeregister | RegistryReport | RegistryRename | RegistryMachine;
 
 export type NodeInput = RegistryRegister["node"];
 export type InstanceInput = NonNullable<RegistryRegister["service"]>;
@@ -102,5 +119,7 @@ export type RegistryResult =
   | { readonly kind: "registry-reported"; readonly changed: number; readonly missing: number }
   | { readonly kind: "registry-converted"; readonly instances: number }
   | { readonly kind: "registry-renamed"; readonly isChanged: boolean }
+  /** `isCopied`: false if the real registration was there first. */
+  | { readonly kind: "registry-copied"; readonly isCopied: boolean }
   /** A server, or another machine that is there, has the name. Nothing was changed. */
   | { readonly kind: "registry-name-taken"; readonly address: string };

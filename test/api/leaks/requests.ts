@@ -236,6 +236,7 @@ export class Generator {
         SkipNodeUpdate: true,
         ...random.pick([{ Service }, { Check: { CheckID, Name: "c", ServiceID: ID } }]),
       }),
+      "/v1/catalog/copy": () => ({ Node, ServiceID: ID, Service: { Name: this.#service(), ID } }),
       "/v1/catalog/deregister": () => ({ Node, ...random.pick([{ ServiceID: ID }, { CheckID }]) }),
       "/v1/agent/service/register": () => ({ Name: this.#service(), ID }),
       "/v1/agent/check/register": () => ({ Name: "c", ID: CheckID, ServiceID: ID, TTL: "1h" }),

@@ -18,7 +18,7 @@ const META_VALUE_MAX = 512;
 const EXTRA = ["Kind", "Proxy", "Connect", "Ports", "SocketPath", "Locality"] as const;
 
 const FIELDS = `${EXTRA.join(" ")} ID Address Port Tags Meta TaggedAddresses Weights EnableTagOverride
-  PeerName Datacenter ContentHash`;
+  PeerName Datacenter ContentHash MigratedFrom`;
 
 /** @throws ConsulError */
 export function metaOf(fields: Fields, name: string): Readonly<Record<string, string>> {

@@ -1,0 +1,59 @@
+// The parts of Consul's catalog that a migration reads, from either cluster.
+import type { OwnRow } from "./copy-record.ts";
+
+export interface Node extends OwnRow {
+  readonly Node: string;
+  readonly Address: string;
+  readonly Meta?: Readonly<Record<string, string>> | null;
+}
+
+export interface Service extends OwnRow {
+  readonly ID: string;
+  readonly Service: string;
+  readonly Address: string;
+  readonly Port: number;
+  readonly Tags?: readonly string[] | null;
+  /** Only in Konsul: the instance is a copy of this one. */
+  readonly MigratedFrom?: { readonly Node: string; readonly ServiceID: string };
+}
+
+export interface Check {
+  readonly Node: string;
+  readonly CheckID: string;
+  readonly Name: string;
+  readonly Status: string;
+  readonly Notes: string;
+  readonly Output: string;
+  readonly ServiceID: string;
+  readonly Type?: string;
+  readonly Definition?: Readonly<Record<string, unknown>>;
+}
+
+/** A row of `health/service`. */
+export interface Instance {
+  readonly Node: Node;
+  readonly Service: Service;
+  readonly Checks: readonly Check[];
+}
+
+/** A node of the source, with all its services and checks. */
+export interface SourceNode {
+  readonly node: Node;
+  readonly services: readonly Service[];
+  readonly checks: readonly Check[];
+}
+
+/** The check that every node with an agent has. */
+export const SERF_HEALTH = "serfHealth";
+
+export function isSameNode(a: string, b: string): boolean {
+  return a.toLowerCase() === b.toLowerCase();
+}
+
+export function addressOf({ Node, Service }: Pick<Instance, "Node" | "Service">): string {
+  return Service.Address || Node.Address;
+}
+
+export function isSameService(a: Service, b: Service): boolean {
+  return a.Address === b.Address && a.Port === b.Port && JSON.stringify(a.Tags ?? []) === JSON.stringify(b.Tags ?? []);
+}
