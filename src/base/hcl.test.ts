@@ -73,6 +73,21 @@ describe("parseHcl", () => {
     ]);
   });
 
+  test.each([
+    ["0x2134", 8500],
+    ["-0X1f", -31],
+    ["0640", 416],
+    ["0.5", 0.5],
+    ['"a\tb"', "a\tb"],
+    [String.raw`"\x41\101\u00fc\U0001F600\ud83d\ude00\xc3\xbc\a\v\/\\x41"`, "AAü😀😀ü\u0007\v/\\x41"],
+  ])("reads the literal %s as Go does", (literal, value) =>
+    expect(parseHcl(`a = ${literal}`).entries[0].value).toBe(value),
+  );
+
+  test.each(["\\q", "\\x4", "\\xff", "\\400", "\\u12", "\\U00110000"])("rejects the escape %s", (escape) =>
+    expect(() => parseHcl(`a = "${escape}"`)).toThrow("valid escapes"),
+  );
+
   test("reads texts of several lines, and the escapes of JSON", () => {
     expect(read('a = <<EOF\n  one\ntwo\nEOF\nb = "x\\n\\u00e4\\""\nc = <<-END\n    one\n      two\n    END')).toEqual([
       ["a", "  one\ntwo\n"],

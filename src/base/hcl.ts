@@ -1,3 +1,4 @@
+import { fromUtf8 } from "./bytes.ts";
 import { messageOf } from "./message-of.ts";
 import { foldName } from "./user-text.ts";
 
@@ -59,6 +60,30 @@ export function repetitionIn(json: string): string | undefined {
     }
   }
   return undefined;
+}
+
+/** Hexadecimal after `0x`, octal after `0`. */
+function goInteger(written: string): number {
+  return Number.parseInt(written, /x/i.test(written) ? 16 : 8);
+}
+
+const ESCAPE = /(\\(?:x[\da-fA-F]{2}|[0-3][0-7]{2}))+|\\U[\da-fA-F]{8}|\\u[\da-fA-F]{4}|\\./g;
+const LETTERS = new Map(Object.entries({ a: 7, b: 8, t: 9, n: 10, v: 11, f: 12, r: 13, '"': 34, "/": 47, "\\": 92 }));
+
+/** Decodes a string literal with the escapes of Go and JSON. Undefined: one is invalid, or its bytes are not UTF-8. */
+function unquoted(literal: string): string | undefined {
+  try {
+    return literal.slice(1, -1).replaceAll(ESCAPE, (escape, byte: string | undefined) => {
+      if (byte === undefined)
+        return String.fromCodePoint(
+          LETTERS.get(escape.slice(1)) ?? (escape.length > 2 ? Number(`0x${escape.slice(2)}`) : -1),
+        );
+      const codes = escape.split("\\").slice(1);
+      return fromUtf8(Uint8Array.from(codes, (code) => goInteger(`0${code}`)));
+    });
+  } catch {
+    return undefined;
+  }
 }
 
 class Parser {
@@ -128,6 +153,8 @@ class Parser {
     }
     if (next === "[") return this.#list();
     if (this.#text.startsWith("<<", this.#at)) return this.#document();
+    const integer = this.#match(/-?0(?:[xX][\da-fA-F]+|[0-7]+)(?![\w.])/y);
+    if (integer !== undefined) return goInteger(integer);
     const number = this.#match(/-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])/y);
     if (number !== undefined) return Number(number);
     const word = this.#match(/[A-Za-z]\w*/y);
@@ -181,11 +208,9 @@ class Parser {
   #string(): string {
     const raw = this.#match(/"(?:[^"\\\n]|\\.)*"/y);
     if (raw === undefined) throw this.#wrong('a text that ends with "');
-    try {
-      return String(JSON.parse(raw));
-    } catch {
-      throw this.#wrong("a text with the escapes of JSON");
-    }
+    const text = unquoted(raw);
+    if (text === undefined) throw this.#wrong(`valid escapes in the string ${raw.slice(0, 40)}`);
+    return text;
   }
 
   #expect(sign: string): void {

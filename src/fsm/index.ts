@@ -33,6 +33,7 @@ export { withoutSecrets, type ChangedKeys } from "./registry/copied-rows.ts";
 export type { CopiedRow } from "./state/copied-row.ts";
 export { asciiLower, pairsOf } from "./registry/fields.ts";
 export { isServerInstance, type InstanceRow } from "./registry/instance-row.ts";
+export { copySourceOf } from "./registry/migrated-row.ts";
 export { registryScope, type RegistryScope } from "./registry/marks.ts";
 export { ownCheckId, SERVERS } from "./registry/native-view.ts";
 export type { NodeRow } from "./registry/node-row.ts";

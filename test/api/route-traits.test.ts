@@ -33,8 +33,6 @@ const AT_CLIENT = {
   local: `
     PUT /register
     PUT /v1/agent/service/register
-    PUT /v1/agent/service/deregister/{id}
-    PUT /v1/agent/service/maintenance/{id}
     PUT /v1/agent/maintenance
     GET /v1/agent/services
     GET /v1/agent/service/{id}
@@ -50,6 +48,10 @@ const AT_CLIENT = {
     GET /v1/agent/check/warn/{id}
     GET /v1/agent/check/fail/{id}
     PUT /v1/agent/check/update/{id}
+  `,
+  "local-or-copy": `
+    PUT /v1/agent/service/deregister/{id}
+    PUT /v1/agent/service/maintenance/{id}
   `,
   "local-or-server": `
     DELETE /deregister/:name

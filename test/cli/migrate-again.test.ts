@@ -181,3 +181,100 @@ test("keys from etcd stay deleted, too, also where the record has several parts"
   await call(old.url, "PUT /kv/new", "1");
   expect(await migrate()).toMatchObject({ written: 1, differences: [expect.stringMatching(/"k10\/0", "k50\/99"$/)] });
 });
+
+const instances = async ({ api }, name) =>
+  (await api(`GET health/service/${name}`)).map(({ Node, Service, Checks }) => [
+    `${Node.Node} ${Service.MigratedFrom === undefined ? "real" : "copy"}`,
+    ...Checks.filter(({ ServiceID }) => ServiceID !== "").map(({ CheckID, Status }) => `${CheckID} ${Status}`),
+  ]);
+const web = (...ids) => ({
+  Name: "web",
+  Address: "127.10.0.1",
+  Port: 80,
+  Checks: ids.map((CheckID) => ({ CheckID, TTL: "1h", Status: "passing" })),
+});
+
+test("a copy follows its original, also out of the catalog and back, until the real registration ends it", async () => {
+  const { old, next, migrate } = await startBoth();
+  const after = async (request, body?) => {
+    await old.api(request, body);
+    await migrate();
+    return instances(next, "web");
+  };
+  expect(await after("PUT agent/service/register", web("a", "b"))).toEqual([["next copy", "a passing", "b passing"]]);
+  expect(await after("PUT agent/check/fail/a")).toEqual([["next copy", "a critical", "b passing"]]);
+  expect(await after("PUT agent/check/deregister/a")).toEqual([["next copy", "b passing"]]);
+  expect(await after("PUT agent/maintenance?enable=true")).toEqual([
+    ["next copy", "b passing", "service:web:node critical"],
+  ]);
+  expect(await after("PUT agent/maintenance?enable=false")).toEqual([["next copy", "b passing"]]);
+  expect(await after("PUT agent/service/deregister/web")).toEqual([]);
+  expect(await after("PUT agent/service/register", web("a", "b"))).toEqual([["next copy", "a passing", "b passing"]]);
+  await next.api("PUT agent/service/register", web("a"));
+  expect(await after("PUT agent/check/fail/a")).toEqual([["next real", "a passing"]]);
+});
+
+test("a copy is made and replaced only with the permission for its service, and survives a restore", async () => {
+  const { old, next, migrate } = await startBoth();
+  await old.api("PUT agent/service/register", web("a"));
+  await migrate();
+  const headers = { "x-konsul-token": "root" };
+  const body = await (await fetch(`${next.url}/snapshot`, { headers })).bytes();
+  expect((await fetch(`${next.url}/snapshot`, { method: "PUT", headers, body })).status).toBe(200);
+  const tokenFor = async (ServiceName) =>
+    (await next.api("PUT acl/token", { ServiceIdentities: [{ ServiceName }] })).SecretID;
+  const [own, other] = [await tokenFor("web"), await tokenFor("other")];
+  const put = async (token, path, fields) =>
+    (
+      await fetch(next.url + path, {
+        method: "PUT",
+        headers: { "x-konsul-token": token },
+        body: JSON.stringify(fields),
+      })
+    ).status;
+  expect(await put(other, "/v1/catalog/copy", { Node: "old", ServiceID: "web", Service: web() })).toBe(403);
+  expect(await put(other, "/v1/agent/service/register", { ...web(), Name: "other", ID: "web" })).toBe(403);
+  expect(await put(other, "/v1/agent/service/register", { ...web(), Name: "other" })).toBe(200);
+  expect(await instances(next, "web")).toEqual([["next copy", "a passing"]]);
+  expect(await put(own, "/v1/agent/service/register", { ...web(), ID: "web-2" })).toBe(200);
+  expect(await instances(next, "web")).toEqual([["next real"]]);
+});
+
+test("copies of 0.3.0 are marked, or removed if their real registration has arrived", async () => {
+  const { old, next, migrate } = await startBoth();
+  for (const agent of [old, next]) await agent.api("PUT agent/service/register", web("a"));
+  await next.api("PUT agent/service/register", { Name: "db", ID: "db@box", Address: "127.10.0.2", Port: 5432 });
+  await next.api("PUT kv/konsul/last-migrate", "Written by 0.3.0");
+  await next.api("PUT catalog/register", {
+    Node: "box",
+    Address: "127.10.0.2",
+    Service: { Service: "db", Port: 5432 },
+  });
+  await migrate();
+  expect([await instances(next, "web"), await instances(next, "db")]).toEqual([
+    [["next copy", "a passing"]],
+    [["box real"]],
+  ]);
+});
+
+test("where copies cannot be marked, the service is registered all the same, with a warning", async () => {
+  const { old, next, words } = await startBoth();
+  await old.api("PUT agent/service/register", web("a"));
+  const earlier = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    async fetch(request) {
+      const { pathname, search } = new URL(request.url);
+      if (pathname === "/v1/catalog/copy") return new Response("404 page not found", { status: 404 });
+      const response = await fetch(next.url + pathname + search, request);
+      const headers = { "x-consul-index": response.headers.get("x-consul-index") ?? "1" };
+      return new Response(await response.text(), { status: response.status, headers });
+    },
+  });
+  const { code, problems } = await konsul(words(old.url, earlier.url.origin));
+  await earlier.stop(true);
+  expect([code, problems]).toEqual([0, expect.stringContaining("could not be marked as copies")]);
+  expect(await instances(next, "web")).toEqual([["next real", "a passing"]]);
+  await konsul(words());
+  expect(await instances(next, "web")).toEqual([["next copy", "a passing"]]);
+});

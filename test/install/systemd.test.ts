@@ -41,7 +41,7 @@ afterAll(async () => engine?.stop());
 
 describe.if(requires(...needs, engineStarted(engine)))("the Debian package under systemd", () => {
   beforeAll(async () => {
-    await importBaseImage(engine, IMAGE, ["systemd-sysv", "adduser", "curl", "procps"]);
+    await importBaseImage(engine, IMAGE, ["systemd-sysv", "adduser", "curl", "procps", "dbus"]);
     await engine.run(["docker", "run", "--detach", "--name=machine", ...MACHINE, IMAGE, "sh", "-c", BOOT]);
     const debian = ARCHITECTURES[process.arch];
     const [folder, version] = [temporaryFolder(), versionOf(ROOT)];
@@ -120,6 +120,48 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
     expect(await inside("consul kv get a")).toBe("b");
     expect(await state("show --property=NRestarts,ActiveState", "consul")).toBe("NRestarts=0\nActiveState=active");
     await inside("systemctl stop consul");
+  });
+
+  test("the unit runs each documented role, and a client agent leaves at a shutdown but not at a restart", async () => {
+    // A copy of the unit for each role. The server stops last, so that it sees the others leave.
+    const role = async (name, command, environment = "") =>
+      inside(`cp /lib/systemd/system/konsul.service /etc/systemd/system/role-${name}.service
+        mkdir -p /etc/systemd/system/role-${name}.service.d
+        printf '%s\\n' '[Unit]' '${name === "server" ? "" : "After=role-server.service"}' '[Service]' StateDirectory= \\
+          StateDirectory=role-${name} EnvironmentFile= 'Environment=${environment}' ExecStart= \\
+          'ExecStart=${command} ${command.startsWith("consul") ? "-" : "--"}data-dir /var/lib/role-${name}' \\
+          > /etc/systemd/system/role-${name}.service.d/role.conf
+        systemctl daemon-reload; systemctl start role-${name}`);
+    const server = "--raft --bootstrap --raft-bind-addr 127.0.0.1:7000 --host 0.0.0.0 --dns-port 8653 --insecure";
+    await role("server", `konsul agent ${server} --join-token consul`);
+    await role(
+      "client",
+      "konsul agent --client --join 127.0.0.1:7000 --join-token consul --port 8889 --node-name native",
+    );
+    await role("consul", "consul agent -retry-join 127.0.0.1:7000 -node files -dns-port 8601");
+    const members = async (api = "127.0.0.1:8888") =>
+      JSON.parse(await inside(`curl -sf ${api}/v1/catalog/nodes`)).map(({ Node }) => Node);
+    for (const api of ["127.0.0.1:8888", "127.0.0.1:8889", "127.0.0.1:8500"])
+      await until(`${api} lists both client agents`, async () => members(api), {
+        is: (names) => names.includes("native") && names.includes("files"),
+      });
+    expect(await inside("cat /proc/net/udp")).toContain(`0100007F:${(8653).toString(16).toUpperCase()}`);
+    await inside("systemctl stop role-client");
+    expect(await members()).toContain("native");
+    await inside("systemctl start role-client");
+    for (const name of ["server", "client", "consul"])
+      expect(await state("show --property=NRestarts,ActiveState", `role-${name}`)).toBe(
+        "NRestarts=0\nActiveState=active",
+      );
+    await engine.run(["docker", "stop", "--signal=SIGRTMIN+4", "--time=120", "machine"]);
+    await engine.run(["docker", "start", "machine"]);
+    await until("systemd has started", async () =>
+      ["running", "degraded"].includes(await state("is-system-running", "")),
+    );
+    await inside("systemctl stop konsul");
+    await inside("systemctl start role-server");
+    expect(await members()).toHaveLength(1);
+    await inside("systemctl stop role-server; rm -r /etc/systemd/system/role-*");
   });
 
   test("a purge leaves the data alone, and nothing else", async () => {

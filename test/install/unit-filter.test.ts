@@ -1,43 +1,20 @@
 // The agent and its checks under the system calls and address families that the systemd unit allows, on any Linux.
-import { chownSync, copyFileSync, writeFileSync } from "node:fs";
+import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
-import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "../e2e/agent-process.ts";
+import { cleanUp, konsul, startAgent } from "../e2e/agent-process.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
-import { allowedCalls, allowedFamilies } from "./unit-filter.ts";
+import { confinedExecutables, FILTER_NEEDS } from "./unit-filter.ts";
 
 afterEach(cleanUp);
 
-const NOBODY = 65534;
-
-const libraries = Bun.spawnSync([
-  "sh",
-  "-c",
-  "ls /usr/lib/*/libseccomp.so.2 /lib/*/libseccomp.so.2 2> /dev/null",
-]).stdout;
-
-test.if(requires("systemd-analyze", ["libseccomp", libraries.length > 0]))(
+test.if(requires(...FILTER_NEEDS))(
   "an agent works under the unit's filter: writes, backups, checks of all kinds, reload and stop",
   async () => {
-    const folder = temporaryFolder();
+    const { folder, konsul: confined } = confinedExecutables();
     const [port] = freePorts(1);
-    if (process.getuid?.() === 0) chownSync(folder, NOBODY, NOBODY);
-    // The unit's user may not be able to reach the clone.
-    const executable = join(folder, "konsul");
-    copyFileSync(KONSUL, executable);
-    const confined = join(folder, "confined");
-    const launcher = [
-      process.execPath,
-      join(import.meta.dir, "confined.ts"),
-      allowedCalls(),
-      allowedFamilies(),
-      executable,
-    ];
-    writeFileSync(confined, `#!/bin/sh\nexec ${launcher.map((word) => Bun.$.escape(word)).join(" ")} "$@"\n`, {
-      mode: 0o755,
-    });
     const flags = ["--data-dir", join(folder, "data"), "--checks-scripts", "--checks-allow", "127.0.0.0/8", "--raft"];
     const agent = await startAgent(
       [...flags, "--raft-bind-addr", `127.0.0.1:${port}`, "--bootstrap", "--dns-port", "0"],
@@ -65,5 +42,36 @@ test.if(requires("systemd-analyze", ["libseccomp", libraries.length > 0]))(
     agent.child.kill("SIGHUP");
     await untilLogged(agent, "Configuration reloaded");
     expect([await agent.end("SIGTERM"), agent.log()]).toEqual([0, expect.stringContaining("Stopped")]);
+  },
+);
+
+async function resolves(port, name) {
+  const resolver = new Resolver({ timeout: 1000, tries: 1 });
+  resolver.setServers([`127.0.0.1:${port}`]);
+  await until(`${name} resolves at port ${port}`, async () => resolver.resolve4(name).catch(() => undefined));
+}
+
+test.if(requires(...FILTER_NEEDS))(
+  "a server with DNS on all addresses, a client agent and consul agent work",
+  async () => {
+    const { folder, konsul: confined, consul } = confinedExecutables();
+    const [peer, ...ports] = freePorts(7);
+    const start = async (executable, line) => startAgent(line.split(/\s+/), {}, { isReadyAwaited: false, executable });
+    const own = (at) =>
+      `--data-dir=${folder}/${at} --port=${ports[at]} --dns-port=${ports[at + 3]} --join-token=consul`;
+    const agents = [
+      await start(
+        confined,
+        `${own(0)} --raft --raft-bind-addr=127.0.0.1:${peer} --bootstrap --dns-host=0.0.0.0 --insecure`,
+      ),
+      await start(confined, `${own(1)} --client --join=127.0.0.1:${peer} --node-name=native`),
+      await start(
+        consul,
+        `-data-dir=${folder}/2 -http-port=${ports[2]} -dns-port=${ports[5]} -retry-join=127.0.0.1:${peer} -node=files`,
+      ),
+    ];
+    for (const port of ports.slice(3))
+      for (const name of ["native", "files"]) await resolves(port, `${name}.node.consul`);
+    for (const agent of agents.toReversed()) expect(await agent.end("SIGTERM")).toBe(0);
   },
 );

@@ -1,5 +1,6 @@
 import { format, pause, type Clock } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
+import type { Logger } from "../../telemetry/index.ts";
 import { departureFormat } from "../protocol/messages.ts";
 import type { Link } from "./link.ts";
 import type { ServerConnection } from "./server-connection.ts";
@@ -7,8 +8,8 @@ import type { ServerConnection } from "./server-connection.ts";
 /** How long one server gets to confirm, before the next is tried. */
 const SERVER_MS_MAX = 2_000;
 const RETRY_MS = 50;
-/** systemd responds at once, unless it is about to exit. */
-const SYSTEMD_MS_MAX = 500;
+/** systemd responds at once, but a host that shuts down is busy. */
+const SYSTEMD_MS_MAX = 2_000;
 
 export interface Departure {
   /** The agent restarts within this time; 0: the machine leaves the cluster. */
@@ -46,18 +47,26 @@ async function announce(clock: Clock, server: ServerConnection, awayMs: number):
 }
 
 /** Whether the machine leaves the cluster when its agent stops. Otherwise the servers wait for its restart. */
-export async function leavesCluster({ leave }: Config["machine"]): Promise<boolean> {
-  return leave === "auto" ? isShuttingDown() : leave === "yes";
+export async function leavesCluster({ leave }: Config["machine"], logger: Logger): Promise<boolean> {
+  return leave === "auto" ? isShuttingDown(logger) : leave === "yes";
 }
 
 /** Whether the host is shutting down, not only the agent. Only systemd can tell. */
-async function isShuttingDown(): Promise<boolean> {
+async function isShuttingDown(logger: Logger): Promise<boolean> {
   if (Bun.which("systemctl") === null) return false;
-  const child = Bun.spawn(["systemctl", "is-system-running"], {
+  const query = Bun.spawn(["systemctl", "is-system-running"], {
     stdin: "ignore",
     stdout: "pipe",
-    stderr: "ignore",
+    stderr: "pipe",
     timeout: SYSTEMD_MS_MAX,
   });
-  return (await new Response(child.stdout).text()).trim() === "stopping";
+  const [output, errors] = await Promise.all([query.stdout.text(), query.stderr.text()]);
+  // Its exit code is 0 only for "running". "offline" means that systemd is not the init system.
+  const state = output.trim();
+  if (state === "" || state === "unknown")
+    logger.warn("Cannot tell whether the host is shutting down, so this machine stays in the cluster", {
+      reason: errors.trim() || "systemctl is-system-running did not respond",
+      hint: "install D-Bus and order the unit After=dbus.service, or set machine.leave",
+    });
+  return state === "stopping";
 }

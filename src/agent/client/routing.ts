@@ -58,6 +58,10 @@ export class RequestRouter {
         return this.#locally(endpoint, context, incoming);
       case "local-or-server":
         return this.#locallyOrForward(endpoint, context, incoming);
+      case "local-or-copy":
+        return context.replica.fsm.registry.copiesFrom(context.ownNodeName()).length === 0
+          ? this.#locally(endpoint, context, incoming)
+          : this.#locallyOrForward(endpoint, context, incoming);
       case "cache":
         return this.#fromCache(endpoint, context, incoming);
       case undefined:

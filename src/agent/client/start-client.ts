@@ -151,7 +151,7 @@ class ClientAgent implements Agent {
     await this.#server.stop(true);
     await this.#audit?.settle();
     this.#services.close();
-    const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine));
+    const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));
     if (isLeaving) this.#addresses.forget();
     // A node that this agent was refused is not its own to remove.
     if (this.#cluster.clusterId !== "" && (this.#refusal ?? "") === "") {

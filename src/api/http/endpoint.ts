@@ -10,9 +10,10 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE";
  * - `process-until-joined`: the same while the agent has no server, and otherwise on a server.
  * - `local`: against the services that are registered on this agent.
  * - `local-or-server`: the same, or on a server if the agent does not have the service.
+ * - `local-or-copy`: as `local-or-server` while the cluster has migrated copies of the agent's services, else `local`.
  * - `cache`: from the agent's cache of the registry.
  */
-export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "cache";
+export type AtClient = "process" | "process-until-joined" | "local" | "local-or-server" | "local-or-copy" | "cache";
 
 /** What a route declares about itself. Audit, limits, timeouts and retries read this, and never a path. */
 export interface RouteTraits {

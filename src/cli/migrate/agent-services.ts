@@ -11,7 +11,14 @@ import {
 } from "./catalog-types.ts";
 import { healthPath, serviceIdentity, type OwnCatalog } from "./own-catalog.ts";
 import { attempt, noteAll, type Migration } from "./run.ts";
-import { isReportedTo, isRunnable, isServiceMaintenance, nodeCheckOf, registrationOf, STAND_IN_TTL } from "./stand-ins.ts";
+import {
+  isReportedTo,
+  isRunnable,
+  isServiceMaintenance,
+  nodeCheckOf,
+  registrationOf,
+  STAND_IN_TTL,
+} from "./stand-ins.ts";
 
 /**
  * Copies the services of Consul's agents to a Konsul server, marked as copies. The cluster replaces each copy when the
@@ -123,7 +130,10 @@ export class AgentServices {
       // An agent of an earlier release, or a cluster whose upgrade is not finalized.
       if (!(cause instanceof CommandFailed) || !/code: (?:404|501)/.test(cause.message)) throw cause;
     }
-    await to.request("agent/service/register", { method: "PUT", body: JSON.stringify(registrationOf(service, checks)) });
+    await to.request("agent/service/register", {
+      method: "PUT",
+      body: JSON.stringify(registrationOf(service, checks)),
+    });
     this.#unmarked.push(service.ID);
     return true;
   }
@@ -158,7 +168,11 @@ export class AgentServices {
   async #remove({ Node, Service }: Instance): Promise<boolean> {
     const { to, failures } = this.#migration;
     // With the index, because a real registration may have taken its place during this run.
-    const operation = { Verb: "delete-cas", Node: Node.Node, Service: { ID: Service.ID, ModifyIndex: Service.ModifyIndex } };
+    const operation = {
+      Verb: "delete-cas",
+      Node: Node.Node,
+      Service: { ID: Service.ID, ModifyIndex: Service.ModifyIndex },
+    };
     try {
       const request = { method: "PUT", body: JSON.stringify([{ Service: operation }]), expected: [409] } as const;
       if ((await to.request("txn", request)).status === 409) return false;
@@ -179,8 +193,14 @@ export class AgentServices {
       this.#unmarked,
       "services could not be marked as copies, so their real registrations will not replace them (finalize the upgrade to cluster version 4, and run the command again)",
     );
-    note(this.#removed, "copies were removed, because the service was deregistered in Consul or is registered in Konsul");
-    note(this.#orphans, "copies no longer have a live original in Consul (register them in Konsul, or deregister them)");
+    note(
+      this.#removed,
+      "copies were removed, because the service was deregistered in Consul or is registered in Konsul",
+    );
+    note(
+      this.#orphans,
+      "copies no longer have a live original in Consul (register them in Konsul, or deregister them)",
+    );
   }
 
   /** Whether this row is an unmarked copy with this ID, or a registration that has overwritten the copy. */

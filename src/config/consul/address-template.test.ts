@@ -1,7 +1,13 @@
 import { expect, test } from "bun:test";
 import { expandAddressTemplate } from "./address-template.ts";
 
-const at = (name, address, bits, isDefault = false) => ({ name, address, bits, isDefault });
+const at = (name, address, bits, isDefault = false) => ({
+  name,
+  address,
+  bits,
+  isDefault,
+  flags: name === "lo" ? 0x49 : 0x1003,
+});
 const OWN = [
   at("lo", "127.0.0.1", 8),
   at("lo", "::1", 128),
@@ -38,12 +44,17 @@ test.each([
   ],
   ['{{ GetAllInterfaces | unique "name" | sort "name" | offset 1 | join "name" " " }}', "eth0 eth1 lo"],
   ['{{ GetDefaultInterfaces | include "type" "IPv4" | attr "address" }}', "10.1.2.3"],
+  ['127.0.0.1 {{ GetInterfaceIP "eth9" }}', "127.0.0.1 "],
+  [" {{- GetPrivateIP -}} :80", "10.1.2.3:80"],
+  ['{{ GetPrivateIP | printf "%s:8500" }}', "10.1.2.3:8500"],
+  ['{{ GetAllInterfaces | include "size" "16" | join "name" " " }}', "eth0 docker0"],
+  ['{{ GetDefaultInterfaces | include "flags" "global unicast" | join "address" " " }}', "10.1.2.3 2600:1f18::5"],
+  ['{{ GetAllInterfaces | exclude "flags" "up|broadcast" | join "address" " " }}', "127.0.0.1 ::1"],
   ['{{ printf "1.2.3.4 ::1" }}', "1.2.3.4 ::1"],
 ])("%s", (template, text) => expect(expandAddressTemplate(template, OWN)).toBe(text));
 
 test.each([
-  ['{{ GetInterfaceIP "eth9" }}', "this machine has no such address"],
   ["{{ GetPrivatIP }}", "GetPrivatIP is not supported"],
-  ['{{ GetAllInterfaces | include "flags" "multicast" | attr "address" }}', '"flags" "multicast" is not supported'],
-  ['{{ GetAllInterfaces | include "network" "10" | attr "address" }}', "is no network"],
+  ['{{ GetAllInterfaces | include "flags" "fast" | attr "address" }}', '"fast" is not an interface flag'],
+  ['{{ GetAllInterfaces | include "network" "10" | attr "address" }}', "is not a network"],
 ])("%s is rejected: %s", (template, why) => expect(() => expandAddressTemplate(template, OWN)).toThrow(why));

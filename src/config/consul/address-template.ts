@@ -1,23 +1,23 @@
 import { isIP } from "node:net";
 import { isForwardable, isLoopback, isWithin, NETWORKS, type InterfaceAddress } from "./interface-addresses.ts";
+import { IFF } from "./system-addresses.ts";
 
 type Addresses = readonly InterfaceAddress[];
 
 /**
- * Puts addresses of this machine in the place of each `{{ … }}`, in the language of go-sockaddr: a source such as
- * `GetPrivateIP`, and steps behind `|`. @throws SyntaxError with the part that is not understood, or has no address
+ * Expands each `{{ … }}` as go-sockaddr does: a source such as `GetPrivateIP`, then steps separated by `|`. One that
+ * finds no address is empty. @throws SyntaxError with the unsupported part
  */
 export function expandAddressTemplate(template: string, own: Addresses): string {
-  return template.replaceAll(/\{\{([^]*?)\}\}/g, (written, inner: string) => {
+  const trimmed = template.replaceAll(/\s*\{\{-\s/g, "{{").replaceAll(/\s-\}\}\s*/g, "}}");
+  return trimmed.replaceAll(/\{\{([^]*?)\}\}/g, (_, inner: string) => {
     const [source = [], ...steps] = stepsOf(inner);
-    const chosen = steps.reduce<Addresses | string>((found, step) => taken(found, step), sourceOf(source, own));
-    const text = typeof chosen === "string" ? chosen : joined(chosen, " ");
-    if (text === "") throw new SyntaxError(`${written}: this machine has no such address`);
-    return text;
+    const chosen = steps.reduce<Addresses | string>((found, step) => applyStep(found, step), sourceOf(source, own));
+    return typeof chosen === "string" ? chosen : joined(chosen, " ");
   });
 }
 
-/** The words between the bars; quotes hold a word together. */
+/** The words of each step; a quoted string is one word. */
 function stepsOf(inner: string): readonly (readonly string[])[] {
   const steps: string[][] = [[]];
   for (const [word, quoted, raw] of inner.matchAll(/"((?:[^"\\]|\\.)*)"|`([^`]*)`|\||[^\s|"`]+/g)) {
@@ -32,11 +32,12 @@ function joined(found: Addresses, between: string): string {
 }
 
 function sourceOf([name = "", of = ""]: readonly string[], own: Addresses): Addresses | string {
-  const isSetAside = testOf("rfc", "6890");
+  const isReserved = testOf("rfc", "6890");
   const reachable = own.filter(isForwardable);
-  const [near, bySize] = [sorted(reachable, "default,type,size"), sorted(reachable, "type,size")];
-  const privates = near.filter(isSetAside);
-  const publics = near.filter((one) => !isSetAside(one));
+  const up = reachable.filter(({ flags }) => (flags & IFF.up) !== 0);
+  const [near, bySize] = [sorted(up, "default,type,size"), sorted(reachable, "type,size")];
+  const privates = near.filter(isReserved);
+  const publics = near.filter((one) => !isReserved(one));
   const isNamed = testOf("name", of);
   switch (name) {
     case "GetAllInterfaces":
@@ -50,12 +51,12 @@ function sourceOf([name = "", of = ""]: readonly string[], own: Addresses): Addr
     case "GetPrivateIP":
       return joined(privates.slice(0, 1), "");
     case "GetPrivateIPs":
-      return joined(bySize.filter(isSetAside), " ");
+      return joined(bySize.filter(isReserved), " ");
     case "GetPublicIP":
       return joined(publics.slice(0, 1), "");
     case "GetPublicIPs":
       return joined(
-        bySize.filter((one) => !isSetAside(one)),
+        bySize.filter((one) => !isReserved(one)),
         " ",
       );
     case "GetInterfaceIP":
@@ -63,14 +64,16 @@ function sourceOf([name = "", of = ""]: readonly string[], own: Addresses): Addr
     case "GetInterfaceIPs":
       return joined(sorted(own.filter(isNamed), "type,size"), " ");
     case "printf":
-      if (of.includes("%")) throw new SyntaxError("printf can only write a text here");
+      if (of.includes("%")) throw new SyntaxError("printf with arguments is not supported in an address template");
       return of;
     default:
       throw new SyntaxError(`${name} is not supported in an address template`);
   }
 }
 
-function taken(found: Addresses | string, [name = "", what = "", of = ""]: readonly string[]): Addresses | string {
+function applyStep(found: Addresses | string, [name = "", what = "", of = ""]: readonly string[]): Addresses | string {
+  if (typeof found === "string" && name === "printf" && /^[^%]*%[sv][^%]*$/.test(what))
+    return what.replace(/%./, () => found);
   if (typeof found === "string") throw new SyntaxError(`${name} needs interfaces, and there are addresses before it`);
   switch (name) {
     case "include":
@@ -103,7 +106,7 @@ function shown(found: Addresses, what: string, between: string): string {
   return found.map((one) => one[what]).join(between);
 }
 
-/** What addresses are sorted by. Texts and numbers of one key are of the same length. */
+/** Sort keys. Numbers are padded, so that they sort as strings. */
 const KEYS: Readonly<Record<string, (one: InterfaceAddress) => string>> = {
   address: ({ address }) => address.replaceAll(/\d+(?=\.|$)/g, (part) => part.padStart(3, "0")),
   default: ({ isDefault }) => (isDefault ? "0" : "1"),
@@ -129,12 +132,37 @@ function sorted(found: Addresses, by: string): Addresses {
   }, found);
 }
 
-/** One of several flags is enough. The system lists only interfaces that are up. */
-const FLAGS: Readonly<Record<string, (one: InterfaceAddress) => boolean>> = {
-  up: () => true,
-  forwardable: isForwardable,
-  loopback: isLoopback,
-};
+/** Flags of an interface. In go-sockaddr `down` adds no bit, so by itself it matches every interface. */
+const INTERFACE_FLAGS: ReadonlyMap<string, number> = new Map([
+  ["up", IFF.up],
+  ["down", 0],
+  ["broadcast", IFF.broadcast],
+  ["loopback", IFF.loopback],
+  ["multicast", IFF.multicast],
+  ["point-to-point", IFF.pointToPoint],
+]);
+
+const isLinkLocal = isWithin(["169.254.0.0/16", "fe80::/10"]);
+
+/** Flags of an address. No interface has a multicast or unspecified address. */
+const ADDRESS_FLAGS: ReadonlyMap<string, Test> = new Map<string, Test>([
+  ["forwardable", isForwardable],
+  ["global unicast", (one) => !isLoopback(one) && !isLinkLocal(one)],
+  ["link-local unicast", isLinkLocal],
+  ["loopback", isLoopback],
+  ["interface-local multicast", () => false],
+  ["link-local multicast", () => false],
+  ["unspecified", () => false],
+]);
+
+/** As in go-sockaddr, an address matches with all of the interface flags, or with any of the address flags. */
+function flagsTest(names: readonly string[]): Test {
+  const unknown = names.find((name) => !INTERFACE_FLAGS.has(name) && !ADDRESS_FLAGS.has(name));
+  if (unknown !== undefined) throw new SyntaxError(`"${unknown}" is not an interface flag`);
+  const bits = names.flatMap((name) => INTERFACE_FLAGS.get(name) ?? []);
+  const hasAll: Test = ({ flags }) => bits.length > 0 && bits.every((bit) => (flags & bit) === bit);
+  return either([hasAll, ...names.flatMap((name) => ADDRESS_FLAGS.get(name) ?? [])]);
+}
 
 const TYPES: Readonly<Record<string, readonly number[]>> = { ip: [4, 6], ipv4: [4], ipv6: [6] };
 
@@ -168,7 +196,10 @@ function testOf(what: string, of: string): Test {
       return either(all((part) => NETWORKS.get(part)));
     case "flag":
     case "flags":
-      return either(all((part) => FLAGS[part]));
+      return flagsTest(parts);
+    case "size":
+      if (!/^\d+$/.test(of)) throw new SyntaxError(`"size" must be a prefix length such as 24, not "${of}"`);
+      return ({ bits }) => bits === Number(of);
     default:
       throw new SyntaxError(`"${what}" is not supported in an address template`);
   }

@@ -1,5 +1,6 @@
 import { messageOf } from "../../base/index.ts";
 import { isIP } from "node:net";
+import { IFF } from "./system-addresses.ts";
 import { SettingsError } from "./settings-error.ts";
 import { expandAddressTemplate } from "./address-template.ts";
 import { isLoopback, isPrivate, type InterfaceAddress } from "./interface-addresses.ts";
@@ -40,12 +41,16 @@ function withoutBrackets(host: string): string {
 
 /** The hosts of a setting that may hold several, and templates. @throws SettingsError */
 export function hostsIn(settings: Settings, name: string, own: readonly InterfaceAddress[]): readonly string[] {
-  return settings.strings(name).flatMap((text) => {
+  const all = settings.strings(name).flatMap((text) => {
     const hosts = expanded(settings, name, { text, own }).split(/\s+/).map(withoutBrackets);
     if (hosts.some((host) => host.startsWith("unix:")))
       throw settings.error(name, "names a Unix socket, which Konsul does not open: name an address");
     return hosts.filter((host) => host !== "");
   });
+  // A default in its place could expose the agent on other addresses than intended.
+  if (all.length === 0 && settings.strings(name).some((text) => text.includes("{{")))
+    throw settings.error(name, "is a template that matches no address of this machine");
+  return all;
 }
 
 function expanded(
@@ -128,6 +133,7 @@ function joinAddresses(settings: Settings, name: string, { text, own, port, goss
     );
   return expanded(settings, name, { text, own })
     .split(/\s+/)
+    .filter((address) => address !== "")
     .map((address) => {
       const [, host = address, given] =
         isIP(address) === 6 ? [] : (/^(\[[^\]]+\]|[^:]+)(?::(\d+))?$/.exec(address) ?? ["", ""]);
@@ -141,7 +147,7 @@ function joinAddresses(settings: Settings, name: string, { text, own, port, goss
 function ownAddress(own: readonly InterfaceAddress[], bind: string, isAlone: boolean): string {
   const version = bind === "::" ? 6 : 4;
   const reachable = own
-    .filter((one) => isIP(one.address) === version && !isLoopback(one))
+    .filter((one) => isIP(one.address) === version && !isLoopback(one) && (one.flags & IFF.running) !== 0)
     .toSorted((a, b) => Number(b.isDefault) - Number(a.isDefault));
   const found =
     version === 4 ? reachable.filter(isPrivate) : reachable.filter((one) => !one.address.startsWith("fe80:"));

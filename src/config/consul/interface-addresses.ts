@@ -1,33 +1,21 @@
 import { readFileSync } from "node:fs";
 import { BlockList, isIP } from "node:net";
-import { networkInterfaces } from "node:os";
 import { parseNetwork } from "../index.ts";
+import { systemAddresses, type SystemAddress } from "./system-addresses.ts";
 
 /** An address of this machine. */
-export interface InterfaceAddress {
-  /** That of its interface. */
-  readonly name: string;
-  readonly address: string;
-  /** The length of its network's prefix: a larger network has a shorter one. */
-  readonly bits: number;
-  /** The default route leads through its interface. */
+export interface InterfaceAddress extends SystemAddress {
+  /** The default route uses its interface. */
   readonly isDefault: boolean;
 }
 
 /** The addresses of this machine, interface by interface. */
 export function interfaceAddresses(): readonly InterfaceAddress[] {
   const main = defaultInterface();
-  return Object.entries(networkInterfaces()).flatMap(([name, found]) =>
-    (found ?? []).map(({ address, cidr }) => ({
-      name,
-      address,
-      bits: Number(cidr?.split("/")[1] ?? 0),
-      isDefault: name === main,
-    })),
-  );
+  return systemAddresses().map((one) => ({ ...one, isDefault: one.name === main }));
 }
 
-/** Undefined: there is no default route, or the system does not tell it. */
+/** Undefined: there is no default route, or the system does not report it. */
 function defaultInterface(): string | undefined {
   try {
     const rows = readFileSync("/proc/net/route", "utf8").split("\n").slice(1);
@@ -44,7 +32,7 @@ export function isWithin(networks: readonly string[]): Test {
   const list = new BlockList();
   for (const network of networks) {
     const found = parseNetwork(network);
-    if (found === undefined) throw new SyntaxError(`"${network}" is no network such as 10.0.0.0/8`);
+    if (found === undefined) throw new SyntaxError(`"${network}" is not a network such as 10.0.0.0/8`);
     list.addSubnet(found.address, found.bits, isIP(found.address) === 4 ? "ipv4" : "ipv6");
   }
   return ({ address }) => list.check(address, isIP(address) === 4 ? "ipv4" : "ipv6");
@@ -55,7 +43,7 @@ const EXAMPLES = ["192.0.0.0/24", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.
 const OTHERS = `10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.88.99.0/24 192.168.0.0/16 198.18.0.0/15 64:ff9b::/96 100::/64
   2001::/16 2002::/16 fc00::/7`.split(/\s+/);
 
-/** Networks by the number of the RFC that sets them aside. */
+/** Networks by the number of the RFC that reserves them. */
 export const NETWORKS: ReadonlyMap<string, Test> = new Map(
   Object.entries({
     1918: ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"],
@@ -69,5 +57,5 @@ const isLocal = isWithin([...LOCAL, ...EXAMPLES]);
 export const isForwardable: Test = (one) => !isLocal(one);
 export const isLoopback = isWithin(["127.0.0.0/8", "::1/128"]);
 
-/** As Consul looks for the address of a server that names none. */
+/** The addresses among which Consul chooses a default advertise address. */
 export const isPrivate: Test = (one) => ["1918", "6598"].some((rfc) => NETWORKS.get(rfc)?.(one) === true);

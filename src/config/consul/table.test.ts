@@ -111,7 +111,7 @@ const OLDER =
   /^(?:ca_file|cert_file|key_file|verify_outgoing|verify_incoming_https|tls.defaults.verify_outgoing|server)$/;
 
 test("each mapped setting changes the node's configuration", () => {
-  const own = [{ name: "eth0", address: "10.0.0.1", bits: 8, isDefault: true }];
+  const own = [{ name: "eth0", address: "10.0.0.1", bits: 8, flags: 0x41, isDefault: true }];
   const translated = (...pieces) => toKonsul(read(BASE, ...pieces), { isDev: false, isServer: true, own });
   const before = translated();
   for (const [name, treatment] of SETTINGS_TABLE) {

@@ -17,6 +17,9 @@ function nameOf(settings: Settings, protocol: Protocol, name: string): string {
 /** Each of these turns TLS between servers on. */
 const REASONS = ["verify_incoming", "verify_outgoing", "verify_server_hostname"];
 
+/** With these, a Consul client agent gets its certificate from the servers. */
+const ISSUERS = ["auto_encrypt.tls", "auto_config.enabled"];
+
 /** The Consul setting that a Konsul TLS setting comes from; undefined: the key is not about TLS. */
 export function tlsSource(settings: Settings, key: string): string | undefined {
   if (key === "tls.enabled") return "ports.https";
@@ -52,6 +55,12 @@ export function peerTls(settings: Settings): Values {
   const is = (name: string): boolean => settings.boolean(of(name)) === true;
   const [incoming, isNamed] = [is("verify_incoming"), is("verify_server_hostname")];
   if (!REASONS.some(is)) return {};
+  const issuer = ISSUERS.find((name) => settings.boolean(name) === true);
+  if (issuer !== undefined && settings.text(of("cert_file")) === undefined)
+    throw settings.error(
+      issuer,
+      "is not supported: Konsul's servers issue no certificates. Create one with consul tls cert create -client, and set cert_file and key_file in tls.internal_rpc",
+    );
   const domain = (settings.text("domain") ?? "consul").replace(/\.$/, "");
   return {
     "raft.tls.enabled": true,

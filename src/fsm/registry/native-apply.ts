@@ -51,7 +51,9 @@ function register(
   const old = copy === undefined ? known : undefined;
   const isKept = old !== undefined && !isExpiry(old);
   const { status, output } = isKept ? old : { status: "passing" as const, output: "" };
-  const checkStates = instance.checks.map((check) => (copy === undefined ? stateOf(old, check, moment) : copiedState(copy, moment)));
+  const checkStates = instance.checks.map((check) =>
+    copy === undefined ? stateOf(old, check, moment) : copiedState(copy, moment),
+  );
   const stamps = { createIndex: old?.createIndex ?? moment.index, modifyIndex: moment.index };
   table.set(serviceKey(name, id), { ...instance, status, output, checkStates, ...stamps });
   if (copy !== undefined) {

@@ -87,6 +87,11 @@ export class Places {
     return valuesUnder(this.#addresses, copyKey(service, place, ""));
   }
 
+  /** The same for all services. */
+  allCopiesAt(place: string): readonly Uint8Array[] {
+    return valuesUnder(this.#addresses, utf8(`${asciiLower(place)}\0copy\0`));
+  }
+
   addNode({ name, address, id }: Pick<NodeRow, "name" | "address" | "id">): void {
     this.#addresses.set(utf8(`${address}\0node\0${asciiLower(name)}`), utf8(name));
     if (id !== "") this.#addresses.set(utf8(`${id}\0id\0${asciiLower(name)}`), utf8(name));

@@ -21,7 +21,14 @@ import { nodeInput, registration } from "./registry-input.ts";
 import type { Moment } from "../moment.ts";
 import type { RegistryTables } from "./registry-tables.ts";
 import { renameNode } from "./rename-node.ts";
-import { carryChecks, dropCopiesOf, hasSameId, hasSamePort, withCopiedStatus, type Endpoint } from "./replace-copies.ts";
+import {
+  carryChecks,
+  dropCopiesOf,
+  hasSameId,
+  hasSamePort,
+  withCopiedStatus,
+  type Endpoint,
+} from "./replace-copies.ts";
 
 /** Applies one command. Deterministic; expected outcomes are results. */
 export function applyRegistry(tables: RegistryTables, moment: Moment, command: RegistryWrite): RegistryResult {
@@ -54,7 +61,11 @@ function registerReal(tables: RegistryTables, moment: Moment, command: RegistryR
   if (missing !== undefined) return { kind: "registry-no-service", serviceId: missing.serviceId };
   if (service === undefined) return register(tables, moment, command);
   const address = service.address || node.address || (tables.node(node.name)?.address ?? "");
-  const copies = dropCopiesOf(tables, { ...service, node: node.name, address }, tables.instanceOn(node.name, service.id));
+  const copies = dropCopiesOf(
+    tables,
+    { ...service, node: node.name, address },
+    tables.instanceOn(node.name, service.id),
+  );
   const [copy] = copies;
   if (copy === undefined) return register(tables, moment, command);
   const result = register(tables, moment, { ...command, checks: checks.map((check) => withCopiedStatus(check, copy)) });

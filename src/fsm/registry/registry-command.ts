@@ -101,7 +101,13 @@ export type RegistryReport = RegistryCommand<"registry-report">;
 export type RegistryRename = RegistryCommand<"registry-rename">;
 export type RegistryMachine = RegistryCommand<"registry-machine">;
 export type RegistryCopy = RegistryCommand<"registry-copy">;
-export type RegistryWrite = RegistryCopy | RegistryRegister | RegistryDeregister | RegistryReport | RegistryRename | RegistryMachine;
+export type RegistryWrite =
+  | RegistryCopy
+  | RegistryRegister
+  | RegistryDeregister
+  | RegistryReport
+  | RegistryRename
+  | RegistryMachine;
 
 export type NodeInput = RegistryRegister["node"];
 export type InstanceInput = NonNullable<RegistryRegister["service"]>;

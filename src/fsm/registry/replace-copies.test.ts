@@ -30,7 +30,14 @@ const native = (id, address, port) => ({
   id,
   instance: { address, port, tags: [], meta: [], weight: 1, ttlMs: 0, deregisterAfterMs: 0, checks: [] },
 });
-const machine = (name, address) => ({ kind: "registry-machine", name, id: name, address, taggedAddresses: [], meta: [] });
+const machine = (name, address) => ({
+  kind: "registry-machine",
+  name,
+  id: name,
+  address,
+  taggedAddresses: [],
+  meta: [],
+});
 
 function cluster(...commands) {
   const fsm = createKonsulFsm();
@@ -42,13 +49,17 @@ function cluster(...commands) {
     apply: (command) => applyNext(fsm, command),
     rows,
     copies: () => rows().filter(({ instance }) => instance.extra.includes("MigratedFrom")).length,
-    checks: () => rows().flatMap(({ checks }) => checks.filter((one) => one.service !== "").map((one) => `${one.id} ${one.status}`)),
+    checks: () =>
+      rows().flatMap(({ checks }) =>
+        checks.filter((one) => one.service !== "").map((one) => `${one.id} ${one.status}`),
+      ),
   };
 }
 
 test("a copy has the bytes of cluster version 4", () => {
   const command = copy({ source: { node: "a", id: "w" }, index: 7, checks: [], service: instanceInput("w") });
-  const golden = "01 86 02000000 7331 01000000 61 01000000 77 0700000000000000 01000000 77 01000000 77 000000000000000000000000 01000000 01000000 00 0000000000000000 02 00000000 0000";
+  const golden =
+    "01 86 02000000 7331 01000000 61 01000000 77 0700000000000000 01000000 77 01000000 77 000000000000000000000000 01000000 01000000 00 0000000000000000 02 00000000 0000";
   expect(goldenProblems(command, golden)).toEqual([]);
 });
 
@@ -71,7 +82,10 @@ describe.each([
   });
 
   test("keeps a maintenance", () => {
-    const maintenance = check("_service_maintenance:web", checkDefinition({}), { type: "maintenance", status: "critical" });
+    const maintenance = check("_service_maintenance:web", checkDefinition({}), {
+      type: "maintenance",
+      status: "critical",
+    });
     const { rows } = cluster(copy(), registration(nodeInput("s1"), { checks: [maintenance] }), command);
     expect(rows().map(({ status }) => status)).toEqual(["critical"]);
   });
@@ -107,7 +121,12 @@ test("a check has the copy's status until its first result, unless the registrat
 
 test("copies of several machines keep their own checks, although these have the same IDs", () => {
   const second = copy({ source: { node: "b", id: "web" } }, { id: "web@b", address: "10.0.0.3" });
-  expect(cluster(copy(), second).checks()).toEqual(["beat passing", "page passing", "beat@b passing", "page@b passing"]);
+  expect(cluster(copy(), second).checks()).toEqual([
+    "beat passing",
+    "page passing",
+    "beat@b passing",
+    "page@b passing",
+  ]);
 });
 
 test("a later copy follows the source, but not over a result of this cluster or a changed row", () => {

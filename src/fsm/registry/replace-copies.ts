@@ -20,7 +20,9 @@ export interface ReplacedCopy {
 
 /** Whether both have the same ID on the same machine, which may have a new name or a new address. */
 export function hasSameId(a: Endpoint, b: Endpoint): boolean {
-  return a.service === b.service && a.id === b.id && (asciiLower(a.node) === asciiLower(b.node) || hasSameAddress(a, b));
+  return (
+    a.service === b.service && a.id === b.id && (asciiLower(a.node) === asciiLower(b.node) || hasSameAddress(a, b))
+  );
 }
 
 /** Applications that generate their IDs are recognised by where they listen. */
@@ -56,12 +58,23 @@ function isSameRow(a: InstanceRow, b: InstanceRow | undefined): boolean {
 function copyOf(tables: RegistryTables, real: Endpoint): InstanceRow | undefined {
   const at = (place: string): readonly InstanceRow[] =>
     tables.places.copiesAt(real.service, place).flatMap((key) => tables.instances.get(key) ?? []);
-  const original = (copy: InstanceRow): Endpoint => ({ ...copy, ...copySourceOf(copy) });
   const near = [...at(real.node), ...at(real.address)];
   const found =
-    near.find((copy) => hasSameId(original(copy), real)) ?? near.find((copy) => hasSamePort(original(copy), real));
+    near.find((copy) => hasSameId(originalOf(copy), real)) ?? near.find((copy) => hasSamePort(originalOf(copy), real));
   // Servers share their service IDs: any of them renews and deregisters a service by its ID alone.
-  return found ?? (tables.node(real.node)?.kind === "server" ? at(real.id).find(({ id }) => id === real.id) : undefined);
+  return (
+    found ?? (tables.node(real.node)?.kind === "server" ? at(real.id).find(({ id }) => id === real.id) : undefined)
+  );
+}
+
+function originalOf(copy: InstanceRow): Endpoint {
+  return { ...copy, ...copySourceOf(copy) };
+}
+
+/** The copies whose source node has this name. */
+export function copiesFrom(tables: RegistryTables, node: string): readonly InstanceRow[] {
+  const rows = tables.places.allCopiesAt(node).flatMap((key) => tables.instances.get(key) ?? []);
+  return rows.filter((row) => asciiLower(copySourceOf(row)?.node ?? "") === asciiLower(node));
 }
 
 /** Until its first result, a check has the status that it had in the copy, so that the instance stays in service. */

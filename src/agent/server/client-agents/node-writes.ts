@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, format, unreachable, type LogIndex } from "../../../base/index.ts";
 import {
+  copySourceOf,
   decodeCommand,
   differences,
   encodeCommand,
@@ -143,7 +144,7 @@ function aboutNode(command: Command, node: string): Command | undefined {
   const isHere = (name: string): boolean => name.toLowerCase() === node.toLowerCase();
   if (command.kind === "registry-register") {
     const { service, checks } = command;
-    const isOwn = service === undefined || isOfMachine(service);
+    const isOwn = service === undefined || (isOfMachine(service) && copySourceOf(service) === undefined);
     if (!isHere(command.node.name) || !isOwn || checks.some(({ id }) => id === SERF_HEALTH)) return undefined;
     const unrun = checks.map((check) => ({ ...check, runner: "nobody" }) as const);
     return { ...command, node: nodeInput(node), skipNodeUpdate: true, checks: unrun };

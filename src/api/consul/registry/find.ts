@@ -1,5 +1,5 @@
 import { localNode } from "../../../app/index.ts";
-import { SERVERS, type CheckRow, type PlacedInstance } from "../../../fsm/index.ts";
+import { copySourceOf, SERVERS, type CheckRow, type PlacedInstance } from "../../../fsm/index.ts";
 import { ConsulError } from "../consul-error.ts";
 import { awaitConsistency } from "../reads.ts";
 import type { Call } from "../route.ts";
@@ -15,6 +15,9 @@ function* candidateNodes(call: Call): IterableIterator<string> {
 /** Finds a service by ID, whichever server it was registered at: any server can renew, update and deregister it. */
 export function findInstance(call: Call, id: string): PlacedInstance | undefined {
   const { registry } = call.context.replica.fsm;
+  // A client agent forwards the IDs that it does not know. Other machines' services may have the same ID.
+  if (call.origin.kind === "client-agent" && registry.node(call.origin.node)?.kind === "machine")
+    return registry.copiesFrom(call.origin.node).find(({ instance }) => copySourceOf(instance)?.id === id);
   for (const node of candidateNodes(call)) {
     const found = registry.instanceOn(node, id);
     if (found !== undefined) return found;

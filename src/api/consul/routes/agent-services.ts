@@ -42,7 +42,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/service/deregister/{id}",
-    atClient: "local",
+    atClient: "local-or-copy",
     needs: "checked-by-handler",
     summary: "Deregisters a service and its checks",
     handle: deregister,
@@ -50,7 +50,7 @@ export const AGENT_SERVICE_ROUTES: readonly Route[] = [
   {
     method: "PUT",
     path: "agent/service/maintenance/{id}",
-    atClient: "local",
+    atClient: "local-or-copy",
     needs: "checked-by-handler",
     summary: "Enables or disables maintenance mode for a service, which adds a critical check",
     query: MAINTENANCE,

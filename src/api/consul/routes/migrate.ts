@@ -36,7 +36,8 @@ async function copy(call: ServerCall): Promise<Reply> {
   const index = replaces?.index("ModifyIndex") ?? 0;
   // An index that matches proves that the service has an instance there, so its token needs no node permission.
   const node = (index === 0 ? undefined : replaces?.text("Node")) ?? call.context.ownNodeName();
-  for (const permission of permissionsForService(replica.fsm.registry, node, service)) call.access.authorize(permission);
+  for (const permission of permissionsForService(replica.fsm.registry, node, service))
+    call.access.authorize(permission);
   if (replica.clusterVersion() < commandSince("registry-copy"))
     throw new ConsulError(501, "This needs cluster version 4: run konsul cluster upgrade finalize");
   if (replica.fsm.registry.node(node)?.kind === "machine") throw badRequest(`A client agent manages the node ${node}`);
@@ -50,5 +51,10 @@ async function copy(call: ServerCall): Promise<Reply> {
 
 function maintenanceCheck(serviceId: string, notes: string): CheckInput {
   const fields = { name: "Service Maintenance Mode", type: "maintenance", status: "critical" } as const;
-  return checkInput(`_service_maintenance:${serviceId}`, { ...fields, serviceId, notes, definition: checkDefinition({}) });
+  return checkInput(`_service_maintenance:${serviceId}`, {
+    ...fields,
+    serviceId,
+    notes,
+    definition: checkDefinition({}),
+  });
 }

@@ -8,7 +8,7 @@ const plan = (flags, ...pieces) =>
   planOf(
     parseCommandLine(
       AGENT_COMMAND,
-      [...flags.split(" "), ...pieces.flatMap((piece) => ["-hcl", piece])].filter((word) => word !== ""),
+      ["-data-dir=d", ...flags.split(" "), ...pieces.flatMap((piece) => ["-hcl", piece])].filter((word) => word !== ""),
     ),
     {
       problemOf: registrationProblem,
@@ -19,6 +19,26 @@ const SERVER = "-server -bind=10.0.0.1";
 const raft = (flags, ...pieces) => plan(`${SERVER} ${flags}`, ...pieces).config.raft;
 
 describe("roles and defaults of Consul", () => {
+  test("an agent needs a data directory, except in development mode", () => {
+    for (const role of [SERVER, "-retry-join=a"])
+      expect(() => plan(`${role} -data-dir=`)).toThrow("data_dir cannot be empty");
+    expect(plan("-dev -data-dir=").config.hosts).toEqual(["127.0.0.1"]);
+  });
+
+  test("a template without a match is skipped in a list, and is an error if nothing is left", () => {
+    const none = String.raw`{{ GetInterfaceIP \"^nosuch\" }}`;
+    expect(plan(SERVER, `client_addr = "127.0.0.9 ${none}"`).config.hosts).toEqual(["127.0.0.9"]);
+    expect(raft("", `retry_join = ["${none}", "a"]`).joinAddresses).toEqual(["a:8300"]);
+    for (const name of ["client_addr", "advertise_addr"])
+      expect(() => plan(SERVER, `${name} = "${none}"`)).toThrow(`${name} is a template that matches no address`);
+  });
+
+  test.each(["auto_encrypt { tls = true }", "auto_config { enabled = true }"])("%s is named as unsupported", (text) =>
+    expect(() => plan("-retry-join=a", text, 'ca_file = "ca.pem" verify_outgoing = true')).toThrow(
+      /auto_\w+\.\w+ is not supported.*cert_file/,
+    ),
+  );
+
   test("leave_on_terminate and skip_leave_on_interrupt say whether a machine leaves when its agent stops", () => {
     for (const [written, leave] of [
       ['node_name = "m"', "auto"],

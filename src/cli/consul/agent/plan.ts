@@ -38,6 +38,9 @@ export interface PlanOptions {
   readonly isPart?: boolean;
 }
 
+const NO_DATA_DIR =
+  "data_dir cannot be empty: set it, or -data-dir. If an earlier release ran here without it, its data is in ./data";
+
 /**
  * Reads files and flags, for startup, reload and `consul validate`. @throws SettingsError with the file, line and
  * setting of a mistake
@@ -52,6 +55,10 @@ export function planOf(args: Args, { problemOf, isPart = false }: PlanOptions): 
   if (first !== undefined && (!isPart || settings.has("server"))) throw new SettingsError(first);
   const isOpen = isPart && !["server", "retry_join", "start_join"].some((name) => settings.has(name));
   const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev), isOpen });
+  // `validate` only warns, because the directory is often given as a flag.
+  const isStateless = !isDev && settings.text("data_dir") === undefined;
+  if (isStateless && !isPart) throw new SettingsError(NO_DATA_DIR);
+  if (isStateless) lacks.push("data_dir is not set: the agent will need it, or -data-dir");
   const more = warningsOf(settings, loaded.config, registrations);
   return { settings, ...loaded, registrations, watches, warnings: [...warnings, ...lacks, ...more] };
 }
