@@ -214,7 +214,7 @@ describe("mutual TLS between peers", () => {
     await until("the server votes", () => votersOf(one.http[0]), { equals: 1 });
     cpSync(authority.file("node-0b.pem"), authority.file("node-0.pem"));
     first.child.kill("SIGHUP");
-    await untilLogged(first, "cannot be used");
+    await untilLogged(first, "the old ones stay in use");
     // The certificate names "node-0b" and the address. For a node dialed by address that is enough, too.
     cpSync(authority.file("node-0b-key.pem"), authority.file("node-0-key.pem"));
     first.child.kill("SIGHUP");
@@ -240,7 +240,7 @@ describe("mutual TLS between peers", () => {
     // Only half of the chain is there, as while the file is copied.
     const chain = readFileSync(authority.file("node-0.pem"), "utf8") + readFileSync(authority.ca, "utf8").slice(0, 200);
     writeFileSync(authority.file("node-0.pem"), chain);
-    await untilLogged(first, "cannot be used");
+    await untilLogged(first, "the old ones stay in use");
     cpSync(authority.file("node-0b-key.pem"), authority.file("node-0-key.pem"));
     cpSync(authority.file("node-0b.pem"), authority.file("node-0.pem"));
     await untilLogged(first, "New certificates are in use");
