@@ -247,6 +247,19 @@ describe("the leader", () => {
     expect(critical()).toEqual(["m1"]);
   });
 
+  test("waits for a restart that was announced to another server, after the machine's own had died", async () => {
+    const { names, servers, pass, connect, speak, critical, states } = world(1);
+    connect("s1", names);
+    connect("s2", []);
+    await pass(2000);
+    servers.delete("s1");
+    speak("s2", names, { silentMs: 0, awayMs: 60_000 });
+    await pass(50_000);
+    expect([critical(), states()("m0")?.state]).toEqual([[], "away"]);
+    await pass(12_000);
+    expect(critical()).toEqual(names);
+  });
+
   test("corrects the catalog when a machine reconnects while its failure is being written", async () => {
     const { names, disk, pass, connect, speak, critical } = world(20);
     connect("s1", names);

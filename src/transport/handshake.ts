@@ -209,7 +209,7 @@ export class DialerHandshake {
     if (frame.kind === "reject") return rejectedByPeer(frame.body);
     if (frame.kind === "hello-reply" && this.#peer === undefined) return this.#onReply(frame.body);
     if (frame.kind === "ready" && this.#peer !== undefined) return { kind: "ready", peer: this.#peer };
-    return reject("malformed", `a ${frame.kind} frame came in the middle of the handshake`);
+    return reject("malformed", `a frame of kind ${frame.kind} arrived during the handshake`);
   }
 
   #onReply(body: Uint8Array): HandshakeStep {
@@ -258,7 +258,7 @@ export class AcceptorHandshake {
       this.token = token;
       return { kind: "ready", peer: this.#peer, send: { frame: "ready", body: EMPTY_BYTES } };
     }
-    return reject("malformed", `a ${frame.kind} frame came in the middle of the handshake`);
+    return reject("malformed", `a frame of kind ${frame.kind} arrived during the handshake`);
   }
 
   #onHello(body: Uint8Array): HandshakeStep {

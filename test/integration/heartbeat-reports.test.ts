@@ -31,12 +31,15 @@ async function world(count: number) {
     return { name: `M${at}`, id: `id-${at}`, hello: { ...hello }, heardAt: 0, awayMs: 0, send, told };
   }) as unknown as (Session & { told: string[] })[];
   const reports: MachineReport[] = [];
+  const leader = { isReachable: true };
   const heartbeats = new HeartbeatReports({
     clock,
     replica: {
       fsm,
       status: () => ({ core: { term: 1 } }),
-      write: async (command: Command) => ({ kind: "done", index, result: apply(command) }),
+      write: async (command: Command) =>
+        leader.isReachable ? { kind: "done", index, result: apply(command) } : { kind: "unknown" },
+      prepareRead: () => undefined,
       clusterVersion: () => 3,
       hasCaughtUp: () => true,
     } as never,
@@ -44,7 +47,7 @@ async function world(count: number) {
     awakeNow: () => now,
     reportToLeader: async (report) => {
       reports.push(report);
-      return { isKnown: true, moveTo: "" };
+      return leader.isReachable ? { isKnown: true, moveTo: "" } : undefined;
     },
   });
   const pass = async (ms: number) => {
@@ -64,7 +67,7 @@ async function world(count: number) {
     await pass(ms);
     return lookups() - before;
   };
-  return { fsm, apply, machines, reports, pass, lookupsIn, heartbeats };
+  return { fsm, apply, leader, machines, reports, pass, lookupsIn, heartbeats };
 }
 
 test("at rest no machine is looked up, however many there are", async () => {
@@ -109,4 +112,35 @@ test("the leader hears how many machines are silent, before they are given up", 
   expect(reports.at(-1)).toMatchObject({ gone: [], quiet: 0 });
   await pass(2000);
   expect(reports.at(-1)).toMatchObject({ gone: [], quiet: 3 });
+});
+
+test("a leader whose responses come too late still gets all machines, also those that connect meanwhile", async () => {
+  const { leader, machines, pass, reports } = await world(3);
+  leader.isReachable = false;
+  machines[2] = { ...machines[2], hello: { ...machines[2].hello } };
+  await pass(3000);
+  expect(reports.at(-1)).toMatchObject({ isWhole: true, here: ["m0", "m1", "m2"] });
+});
+
+test.each([0, 60_000])("a departure for %d ms is confirmed only when the leader has it", async (awayMs) => {
+  const { fsm, leader, machines, reports, heartbeats } = await world(1);
+  // As on a connection that has sent no hello.
+  const session = { ...machines.pop(), hello: undefined };
+  leader.isReachable = false;
+  expect(await heartbeats.depart(session, awayMs)).toBe(false);
+  leader.isReachable = true;
+  expect(await heartbeats.depart(session, awayMs)).toBe(true);
+  if (awayMs === 0) expect(fsm.registry.node("m0")).toBeUndefined();
+  else expect(reports.at(-1).gone).toEqual([expect.objectContaining({ name: "m0", awayMs })]);
+});
+
+test("a former node is removed at the same address or when it is critical, but not while a clone's original runs", async () => {
+  const { fsm, apply, heartbeats } = await world(0);
+  const register = (name, id, address) => apply({ kind: "registry-machine", name, id, ...agentNodeFields(address, {}) });
+  for (const row of ["new 1 a", "same 1 a", "original 1 b", "other 2 a"]) register(...row.split(" "));
+  const drop = async (name) => [await heartbeats.dropFormerNode({ id: "1", name: "new" }, name), fsm.registry.node(name)?.id];
+  expect([await drop("same"), await drop("original"), await drop("other")]).toEqual([[true, undefined], [false, "1"], [true, "2"]]);
+  const critical = { node: "original", checkId: SERF_HEALTH, status: "critical", output: "", isExpiry: false };
+  apply({ kind: "registry-report", results: [critical] });
+  expect(await drop("original")).toEqual([true, undefined]);
 });

@@ -244,7 +244,7 @@ test("a restart keeps a result only while it is current, and needs no valid toke
   allowed.clear();
   const restart = async (isGraceful, downMs) => {
     agent.own.stop();
-    if (isGraceful) agent.store.compact({ isStopping: true });
+    if (isGraceful) agent.store.compact({ isRestarting: true });
     await pass(downMs);
     await start();
     return Object.keys(statuses()).filter((id) => statuses()[id] === "passing");

@@ -1,27 +1,36 @@
 import { expect, test } from "bun:test";
+import { forwardToServer } from "../../src/agent/client/forward.ts";
 import { Link } from "../../src/agent/client/link.ts";
 import { messageFormat } from "../../src/agent/protocol/messages.ts";
 import { format } from "../../src/base/index.ts";
 import { createManualClock } from "../../src/node/testing/manual-clock.ts";
 
-/** Servers that take every machine in. Each address is one of them. */
+/** Servers that admit every machine. Each host is one of them, and may be `frozen`. */
 function createServers(clock) {
-  const [dialed, all] = [[], []];
-  const dial = ({ to }, events) => {
+  const [dialed, all, frozen] = [[], [], new Set()];
+  const state = { indexes: {} };
+  const dial = ({ to: { host } }, events) => {
     dialed.push(clock.now());
-    const say = (message) => events.onFrame(connection, { kind: "agent", body: format.encode(messageFormat, message) });
+    const [received, queued] = [[], []];
+    const later = (task) => (frozen.has(host) ? queued.push(task) : clock.at(clock.now() + 1, task));
+    const say = (message) => {
+      if (connection.isClosed) return;
+      connection.heardAt = clock.now();
+      events.onFrame(connection, { kind: "agent", body: format.encode(messageFormat, message) });
+    };
     const connection = {
-      peer: { id: to.host, incarnation: "1" },
-      isReady: true,
+      peer: { id: host, incarnation: "1" },
+      isReady: false,
       isClosed: false,
       localAddress: "",
-      get heardAt() {
-        return clock.now();
-      },
-      sendFrame: (_, write) => {
+      heardAt: clock.now(),
+      sendFrame: (kind, write) => {
+        expect(connection.isReady).toBe(true);
         const sent = format.decode(messageFormat, format.encode({ write: (out) => write(out) }, undefined));
-        if (sent.kind === "hello") clock.defer(() => say(WELCOME));
-        return true;
+        received.push(sent.kind);
+        if (sent.kind === "hello") later(() => say(WELCOME));
+        if (sent.kind === "ping") later(() => say({ kind: "pong", silenceMs: 0, stateIndex: state.indexes[host] }));
+        return kind === "agent";
       },
       close: () => {
         if (connection.isClosed) return;
@@ -30,11 +39,18 @@ function createServers(clock) {
         events.onClosed(connection);
       },
     };
-    all.push({ connection, say });
-    clock.defer(() => events.onReady(connection));
+    all.push({ host, connection, say, received, queued });
+    later(() => {
+      connection.isReady = !connection.isClosed;
+      if (connection.isReady) events.onReady(connection);
+    });
     return connection;
   };
-  return { dialed, all, connections: { dial } };
+  const thaw = () => {
+    frozen.clear();
+    for (const { queued } of all) for (const task of queued.splice(0)) task();
+  };
+  return { dialed, all, frozen, thaw, indexes: state.indexes, connections: { dial } };
 }
 
 const WELCOME = {
@@ -96,5 +112,77 @@ test.each([
   expect(link.server).toBeDefined();
   expect(dialed.length).toBeGreaterThan(1);
   expect(dialed.length).toBeLessThanOrEqual(most);
+  link.stop();
+});
+
+const REQUEST = { method: "POST", path: "/", headers: [], body: new Uint8Array(0), signal: new AbortController().signal };
+const RESPONSE = { kind: "answer", number: 1, status: 200, headers: [], body: new Uint8Array(0), index: 1 };
+
+test.each([
+  ["with", ["a:1", "b:1"], 4000],
+  ["without", ["a:1"], 6500],
+])("a stream fails when its server falls silent, %s a standby", async (_, addresses, withinMs) => {
+  const { clock, link, all, frozen } = begin(addresses);
+  clock.advance(20_000);
+  const sent = link.server.requests.forward({ ...REQUEST, isOpenEnded: true });
+  all[0].say({ ...RESPONSE, hasMore: true });
+  const end = (await sent).response.text().catch(({ message }) => message);
+  clock.advance(60_000);
+  expect(Bun.peek.status(end)).toBe("pending");
+  frozen.add(all[0].host);
+  clock.advance(withinMs);
+  expect(link.server?.key).not.toBe(`${all[0].host}~1`);
+  expect(await end).toContain("does not respond");
+  link.stop();
+});
+
+test("a separate connection is closed when its server falls silent", async () => {
+  const { clock, link, frozen } = begin(["a:1"]);
+  const dialed = link.dialOnce("b:1");
+  clock.advance(60_000);
+  const server = await dialed;
+  expect(server.isClosed).toBe(false);
+  frozen.add("b");
+  clock.advance(10_000);
+  expect(server.isClosed).toBe(true);
+  link.stop();
+});
+
+test("while all servers are too slow, the agent leaves none, and continues with the first that responds", () => {
+  const { clock, link, all, frozen, thaw } = begin(["a:1", "b:1", "c:1"]);
+  clock.advance(20_000);
+  const { server } = link;
+  for (const host of "abc") frozen.add(host);
+  clock.advance(120_000);
+  expect([link.server, all[0].connection.isClosed, all[0].received.includes("left")]).toEqual([undefined, false, false]);
+  thaw();
+  clock.advance(10);
+  expect(link.server).toBe(server);
+  link.stop();
+});
+
+test("a read does not go to a server that is behind what the last one has shown", async () => {
+  const { clock, link, all, indexes } = begin(["a:1", "b:1"]);
+  Object.assign(indexes, { a: 429, b: 429 });
+  clock.advance(20_000);
+  const read = async (isMonotonic) =>
+    forwardToServer({ clock, link }, new Request("http://m/kv/a"), { headers: [], effect: "read", isMonotonic });
+  const requests = () => all.flatMap(({ received }) => received).filter((kind) => kind === "request").length;
+  const first = read(true);
+  clock.advance(1);
+  all[0].say({ ...RESPONSE, hasMore: false, stateIndex: 431 });
+  await first;
+  all[0].connection.close();
+  const second = read(true);
+  clock.advance(5000);
+  expect([(await second).kind, requests()]).toEqual(["behind", 1]);
+  // The status of the cluster is needed most at such a time.
+  void read(undefined);
+  void read(true);
+  clock.advance(100);
+  expect(requests()).toBe(2);
+  Object.assign(indexes, { a: 431, b: 431 });
+  clock.advance(100);
+  expect(requests()).toBe(3);
   link.stop();
 });

@@ -8,11 +8,10 @@ import type { ServerConnection } from "./server-connection.ts";
 
 /** Larger bodies are streamed, so they cannot be retried. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
-/** How long a request waits for a server connection. */
-const WAIT_MS = 3_000;
-/** The same after a longer disconnection, so that the client soon learns the cause. */
-const WAIT_DISCONNECTED_MS = 1_000;
-
+/** How long a request waits for a server. After a longer disconnection it is less, so the client soon learns why. */
+const WAIT_MS = { failover: 3_000, disconnected: 1_000 };
+/** A probe is sent again anyway, and its timeout is short. */
+const PROBE_WAIT_MS = { failover: 500, disconnected: 0 };
 const CATCH_UP_POLL_MS = 20;
 
 /** `none`: no server was reached, so nothing was done. `behind`: the server's state is older than one already shown. */
@@ -45,8 +44,8 @@ export async function forwardToServer(
   // A streamed body can be read only once.
   const isRetriable = effect !== "write" && buffered.rest === undefined;
   const outgoing = { ...buffered, isRetriable, isOpenEnded: isStream === true || waits === true };
-  // A probe is sent again anyway, and its timeout is short.
-  let end = clock.now() + (!link.isLongDisconnected ? WAIT_MS : isPolled === true ? 0 : WAIT_DISCONNECTED_MS);
+  const waitMs = isPolled === true ? PROBE_WAIT_MS : WAIT_MS;
+  let end = clock.now() + (link.isLongDisconnected ? waitMs.disconnected : waitMs.failover);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
   for (;;) {
     const server = await link.serverUntil(end);
@@ -64,7 +63,7 @@ export async function forwardToServer(
     if (outcome.kind === "answer") return outcome;
     if (outcome.kind === "lost" && !outgoing.isRetriable) return effect === "read" ? { kind: "none" } : outcome;
     // It may have been a blocking query. The next server gets as much time as the first.
-    if (clock.now() - sentAt >= WAIT_MS) end = clock.now() + WAIT_MS;
+    if (clock.now() - sentAt >= WAIT_MS.failover) end = clock.now() + waitMs.failover;
     if (request.signal.aborted || clock.now() >= end) return { kind: "none" };
   }
 }

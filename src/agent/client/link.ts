@@ -252,11 +252,11 @@ export class Link {
   }
 
   #onWelcome(server: ServerConnection, welcome: MessageOf<"welcome">): void {
-    const { logger, onMessage } = this.#options;
+    const { clock, logger, onMessage } = this.#options;
     const mismatch = this.#hello && datacenterMismatch(this.#hello, welcome);
     if (mismatch !== undefined) {
-      // A server of release 0.3.0 has registered the node nevertheless. Any server closes the connection after this.
-      server.send({ kind: "bye", awayMs: 0 });
+      // A server of release 0.3.0 registers the node nevertheless, and needs a moment for that.
+      clock.at(clock.now() + PING_MS / 2, () => void server.send({ kind: "bye", awayMs: 0 }));
       this.#onClosed(server, mismatch);
       return server.closeWhen(() => true);
     }

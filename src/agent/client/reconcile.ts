@@ -11,8 +11,8 @@ import {
 import { expiryOutput } from "../../replica/index.ts";
 import type { StoredEntry } from "./service-store.ts";
 
-/** A graceful restart that is this short keeps the results of checks: no TTL of a machine is shorter. */
-const RESTART_MS_MAX = 5_000;
+/** The servers wait this long for an agent that announced a restart, and its results stay valid as long. */
+export const RESTART_MS_MAX = 60_000;
 
 export interface Outdated {
   readonly status: CheckStatus;

@@ -118,9 +118,9 @@ export class ServerConnection {
     this.send({ kind: "ping" });
   }
 
-  /** False: the connection is closed. */
+  /** False: the connection is closed, or still in its handshake. */
   send(message: StreamMessage): boolean {
-    return sendMessage(this.#connection, message);
+    return this.isReady && sendMessage(this.#connection, message);
   }
 
   async call(method: string, body: Uint8Array, timeoutMs: number): Promise<CallOutcome> {

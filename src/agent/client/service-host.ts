@@ -103,8 +103,8 @@ export class ServiceHost {
   }
 
   /** Call this after the last request. */
-  close(): void {
-    this.#store.compact({ isStopping: true });
+  close({ isRestarting }: { readonly isRestarting: boolean }): void {
+    this.#store.compact({ isRestarting });
   }
 
   async #readFiles(): Promise<void> {

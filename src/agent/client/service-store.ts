@@ -58,7 +58,7 @@ export class ServiceStore {
   renamedFrom: string | undefined;
   /** Whether the entries are all of this machine's services. Otherwise the servers may know more. */
   isComplete = false;
-  /** When the previous process stopped; undefined: it crashed, or the machine has rebooted since. */
+  /** When the previous process stopped for a restart; undefined: it crashed or left, or the machine has rebooted since. */
   stoppedAt: number | undefined;
   readonly #options: ServiceStoreOptions;
   readonly #snapshot: StateFile;
@@ -93,7 +93,7 @@ export class ServiceStore {
   }
 
   /** Writes a snapshot, and empties the journal. */
-  compact({ isStopping = false } = {}): void {
+  compact({ isRestarting = false } = {}): void {
     if (this.#journal === undefined) return;
     const { clock, name } = this.#options;
     const entries = [...this.entries.values()];
@@ -104,7 +104,7 @@ export class ServiceStore {
       name,
       formerNames: [...this.formerNames].slice(-FORMER_NAMES_MAX),
       isComplete: this.isComplete,
-      stoppedAt: isStopping ? clock.wall() : null,
+      stoppedAt: isRestarting ? clock.wall() : null,
       entries: entries.map(toText),
     };
     [this.#generation, this.#journalBytes] = ["", 0];

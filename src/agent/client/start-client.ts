@@ -24,6 +24,7 @@ import { depart, leavesCluster } from "./departure.ts";
 import { FollowedNode } from "./followed-node.ts";
 import { clientDialer } from "./identity.ts";
 import { Link } from "./link.ts";
+import { RESTART_MS_MAX } from "./reconcile.ts";
 import { RegistryCache } from "./registry-cache.ts";
 import { RequestRouter } from "./routing.ts";
 import { ServerAddresses } from "./server-addresses.ts";
@@ -39,8 +40,6 @@ export function startClientAgent(
   return ok(new ClientAgent(options, server, files));
 }
 
-/** A restarting agent is back within this time. */
-const AWAY_MS = 60_000;
 /** Long enough for an election and a failover. */
 const DEPARTURE_MS_MAX = 8_000;
 const JOIN_MS_MAX = 10_000;
@@ -150,12 +149,12 @@ class ClientAgent implements Agent {
     await Promise.race([this.#server.stop(false), late]);
     await this.#server.stop(true);
     await this.#audit?.settle();
-    this.#services.close();
     const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));
+    this.#services.close({ isRestarting: !isLeaving });
     if (isLeaving) this.#addresses.forget();
     // A node that this agent was refused is not its own to remove.
     if (this.#cluster.clusterId !== "" && (this.#refusal ?? "") === "") {
-      const departure = { awayMs: isLeaving ? 0 : AWAY_MS, end: Math.min(deadline, clock.now() + DEPARTURE_MS_MAX) };
+      const departure = { awayMs: isLeaving ? 0 : RESTART_MS_MAX, end: Math.min(deadline, clock.now() + DEPARTURE_MS_MAX) };
       if (!(await depart(clock, this.#link, departure)))
         logger.warn("No server has confirmed that this agent stops: its node will turn critical after agents.ttl");
     }
