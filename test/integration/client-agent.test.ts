@@ -5,7 +5,15 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { parseServiceFiles, readServiceFiles } from "../../src/agent/declared-services.ts";
-import { openAgent, startAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilBody } from "../api/agent.ts";
+import {
+  openAgent,
+  startAgent,
+  startCluster,
+  startMachine,
+  stopAgents,
+  temporaryFolder,
+  untilBody,
+} from "../api/agent.ts";
 import { konsul } from "../cli/command.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until, untilLogged } from "../until.ts";
@@ -38,7 +46,9 @@ test.concurrent("without any server it serves other domains and itself, and join
   expect(agent.log()).toContain("raft.node_id has no effect");
   expect((await agent.call(`PUT /v1/agent/join/127.0.0.1:${nobody}`)).status).toBe(500);
   const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
-  await until("it has joined", async () => (await agent.call(`PUT /v1/agent/join/${peers[0]}`)).status, { equals: 200 });
+  await until("it has joined", async () => (await agent.call(`PUT /v1/agent/join/${peers[0]}`)).status, {
+    equals: 200,
+  });
   await untilBody(leader, "GET /v1/agent/members", (members) => members.length === 2);
 });
 
@@ -59,7 +69,12 @@ test.concurrent("it joins no other datacenter than its own, but follows when its
   const [port] = freePorts(1);
   const settings = { "dns.port": 0, data_dir: temporaryFolder(), "raft.node_name": "s1" };
   const { peers, leader } = await startCluster(settings, 1);
-  const foreign = await openAgent({ ...CLIENT, "raft.join_addresses": peers, "raft.node_name": "x", datacenter: "prod" });
+  const foreign = await openAgent({
+    ...CLIENT,
+    "raft.join_addresses": peers,
+    "raft.node_name": "x",
+    datacenter: "prod",
+  });
   await untilLogged(foreign, /datacenter .*dc1.* configured for .*prod/);
   await startMachine(peers, { "raft.node_name": "m1", datacenter: "dc1", "dns.port": port });
   await until("DNS has the first name", () => resolve(port, "m1.node.dc1.consul"), { equals: ["127.0.0.1"] });
@@ -111,10 +126,16 @@ test("service files in JSON have either format, extensions any case, and other f
   const read = readServiceFiles([files]);
   const defaults = { ttlMs: 0, refuseCheck: () => undefined };
   const { rows } = await parseServiceFiles(read, { node: "m1", defaults });
-  expect([rows.instances.map(({ id }) => id), read.ignored]).toEqual([["a", "b", "c", "d"], [join(files, "e.yaml.bak")]]);
+  expect([rows.instances.map(({ id }) => id), read.ignored]).toEqual([
+    ["a", "b", "c", "d"],
+    [join(files, "e.yaml.bak")],
+  ]);
   const config = join(temporaryFolder(), "konsul.json");
   writeFileSync(config, JSON.stringify({ client: true, machine: { services: [files] } }));
   expect((await konsul(["config", "validate", config])).code).toBe(0);
   put("a.json", { services: [{ name: "a", prot: 1 }] });
-  expect(await konsul(["config", "validate", config])).toMatchObject({ code: 1, problems: expect.stringContaining("prot") });
+  expect(await konsul(["config", "validate", config])).toMatchObject({
+    code: 1,
+    problems: expect.stringContaining("prot"),
+  });
 });

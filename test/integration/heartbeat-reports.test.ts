@@ -136,10 +136,18 @@ test.each([0, 60_000])("a departure for %d ms is confirmed only when the leader 
 
 test("a former node is removed at the same address or when it is critical, but not while a clone's original runs", async () => {
   const { fsm, apply, heartbeats } = await world(0);
-  const register = (name, id, address) => apply({ kind: "registry-machine", name, id, ...agentNodeFields(address, {}) });
+  const register = (name, id, address) =>
+    apply({ kind: "registry-machine", name, id, ...agentNodeFields(address, {}) });
   for (const row of ["new 1 a", "same 1 a", "original 1 b", "other 2 a"]) register(...row.split(" "));
-  const drop = async (name) => [await heartbeats.dropFormerNode({ id: "1", name: "new" }, name), fsm.registry.node(name)?.id];
-  expect([await drop("same"), await drop("original"), await drop("other")]).toEqual([[true, undefined], [false, "1"], [true, "2"]]);
+  const drop = async (name) => [
+    await heartbeats.dropFormerNode({ id: "1", name: "new" }, name),
+    fsm.registry.node(name)?.id,
+  ];
+  expect([await drop("same"), await drop("original"), await drop("other")]).toEqual([
+    [true, undefined],
+    [false, "1"],
+    [true, "2"],
+  ]);
   const critical = { node: "original", checkId: SERF_HEALTH, status: "critical", output: "", isExpiry: false };
   apply({ kind: "registry-report", results: [critical] });
   expect(await drop("original")).toEqual([true, undefined]);

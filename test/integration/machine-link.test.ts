@@ -115,7 +115,13 @@ test.each([
   link.stop();
 });
 
-const REQUEST = { method: "POST", path: "/", headers: [], body: new Uint8Array(0), signal: new AbortController().signal };
+const REQUEST = {
+  method: "POST",
+  path: "/",
+  headers: [],
+  body: new Uint8Array(0),
+  signal: new AbortController().signal,
+};
 const RESPONSE = { kind: "answer", number: 1, status: 200, headers: [], body: new Uint8Array(0), index: 1 };
 
 test.each([
@@ -154,7 +160,11 @@ test("while all servers are too slow, the agent leaves none, and continues with 
   const { server } = link;
   for (const host of "abc") frozen.add(host);
   clock.advance(120_000);
-  expect([link.server, all[0].connection.isClosed, all[0].received.includes("left")]).toEqual([undefined, false, false]);
+  expect([link.server, all[0].connection.isClosed, all[0].received.includes("left")]).toEqual([
+    undefined,
+    false,
+    false,
+  ]);
   thaw();
   clock.advance(10);
   expect(link.server).toBe(server);

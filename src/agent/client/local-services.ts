@@ -224,7 +224,7 @@ export class LocalServices extends Replica {
       return { token: isOwner ? (secret ?? token) : token, fileChecks: fileChecks.filter((id) => !isNamed(id)) };
     };
     const keys = this.#commit(annotate, changes, !RESULTS.has(command.kind));
-    if (!RESULTS.has(command.kind)) for (const check of changes.renewed) this.onRenewed(check);
+    for (const check of changes.renewed) this.onRenewed(check);
     const undo = (): void => {
       for (const { rows, entry } of before) {
         this.#replace(rows, this.#rows.get(entry.key) ?? NO_ROWS);

@@ -154,7 +154,10 @@ class ClientAgent implements Agent {
     if (isLeaving) this.#addresses.forget();
     // A node that this agent was refused is not its own to remove.
     if (this.#cluster.clusterId !== "" && (this.#refusal ?? "") === "") {
-      const departure = { awayMs: isLeaving ? 0 : RESTART_MS_MAX, end: Math.min(deadline, clock.now() + DEPARTURE_MS_MAX) };
+      const departure = {
+        awayMs: isLeaving ? 0 : RESTART_MS_MAX,
+        end: Math.min(deadline, clock.now() + DEPARTURE_MS_MAX),
+      };
       if (!(await depart(clock, this.#link, departure)))
         logger.warn("No server has confirmed that this agent stops: its node will turn critical after agents.ttl");
     }

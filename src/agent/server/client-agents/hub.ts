@@ -280,8 +280,6 @@ export class ClientAgentHub {
     // The agent sees the same in the welcome, and disconnects.
     if (datacenterMismatch(hello, cluster) !== undefined) return;
     [session.hello, session.awayMs] = [hello, 0];
-    // An agent that says `hello` again needs the state of its node again.
-    if (session.refusal !== undefined) session.send({ kind: "listed", refusal: session.refusal.text });
     sendMessage(connection, this.#members());
     this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
     void this.#reports.list(session);
