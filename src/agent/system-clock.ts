@@ -2,6 +2,7 @@ import type { Clock, Timer } from "../base/index.ts";
 
 /** `setTimeout` takes at most this many ms and fires at once above it. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+const TICK_MS = 100;
 
 /** The real time of this process. */
 export function createSystemClock(): Clock {
@@ -9,6 +10,7 @@ export function createSystemClock(): Clock {
     now: () => performance.now(),
     wall: () => Date.now(),
     at: (at, task) => schedule(at, task),
+    sharedTick: (at, periodMs) => (periodMs < TICK_MS ? at : Math.round(at / TICK_MS) * TICK_MS),
     defer: (task) => {
       setImmediate(task);
     },

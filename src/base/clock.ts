@@ -11,6 +11,8 @@ export interface Clock {
   wall(): number;
   /** Runs `task` at `at`, or up to a millisecond earlier; at once (but not synchronously) when that has passed. */
   at(at: number, task: () => void): Timer;
+  /** A time near `at` at which other periodic work is due too, so that an idle process wakes once for all of it. */
+  sharedTick?(at: number, periodMs: number): number;
   /** Runs `task` after everything that is ready now: `setImmediate`. */
   defer(task: () => void): void;
 }

@@ -44,3 +44,10 @@ test("repeat() rests between the end of one call and the next, and tells how lat
   await Bun.sleep(0);
   expect(clock.due).toBeUndefined();
 });
+
+test("a clock can move the calls to its shared ticks", () => {
+  const times = [];
+  const at = (time) => (times.push(time), { cancel: () => undefined });
+  repeat({ now: () => 30, at, sharedTick: (time) => Math.round(time / 100) * 100 }, 200, () => undefined);
+  expect(times).toEqual([200]);
+});

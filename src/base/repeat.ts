@@ -12,7 +12,9 @@ export function repeat(
   let isOver = false;
   const rest = (): void => {
     if (isOver) return;
-    const due = clock.now() + (typeof restMs === "number" ? restMs : restMs());
+    const periodMs = typeof restMs === "number" ? restMs : restMs();
+    const exact = clock.now() + periodMs;
+    const due = clock.sharedTick?.(exact, periodMs) ?? exact;
     timer = clock.at(due, () => {
       if (isOver) return;
       const done = look(clock.now() - due);

@@ -2,7 +2,11 @@ import { readdirSync } from "node:fs";
 import { repeat, type Clock } from "../base/index.ts";
 import type { Metrics } from "./metrics.ts";
 
-const SAMPLE_INTERVAL_MS = 20;
+/** A sample misses up to one interval of a delay. Frequent samples would be most of an idle process's CPU time. */
+const SAMPLE_INTERVAL_MS = { busy: 20, idle: 100 } as const;
+/** The share of a core from which the process counts as busy. */
+const BUSY_SHARE = 0.1;
+const LOAD_INTERVAL_MS = 500;
 
 /**
  * CPU, memory, file descriptors and event loop delay of this process. prom-client's default collectors block the loop.
@@ -10,7 +14,7 @@ const SAMPLE_INTERVAL_MS = 20;
 export function observeProcess(metrics: Metrics, clock: Clock, startedAtMs: number): { readonly stop: () => void } {
   let longestDelayMs = 0;
   let countedCpuSeconds = 0;
-  const stopSampling = repeat(clock, SAMPLE_INTERVAL_MS, (lateMs) => {
+  const stopSampling = repeat(clock, sampleInterval(clock), (lateMs) => {
     longestDelayMs = Math.max(longestDelayMs, lateMs);
   });
   const removeCollector = metrics.onScrape(() => {
@@ -31,6 +35,19 @@ export function observeProcess(metrics: Metrics, clock: Clock, startedAtMs: numb
       stopSampling();
       removeCollector();
     },
+  };
+}
+
+function sampleInterval(clock: Clock): () => number {
+  let last = { at: clock.now(), usedMs: 0, isBusy: true };
+  return () => {
+    const at = clock.now();
+    if (at - last.at >= LOAD_INTERVAL_MS) {
+      const { user, system } = process.cpuUsage();
+      const usedMs = (user + system) / 1000;
+      last = { at, usedMs, isBusy: usedMs - last.usedMs > BUSY_SHARE * (at - last.at) };
+    }
+    return last.isBusy ? SAMPLE_INTERVAL_MS.busy : SAMPLE_INTERVAL_MS.idle;
   };
 }
 

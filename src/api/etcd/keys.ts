@@ -21,8 +21,8 @@ export async function range(call: Call, request: RangeRequest): Promise<GivenOf<
     return { header: call.header(now), kvs, count: kvs.length };
   }
   const source = await keysAt(call.context, request.revision, read);
-  const answer = await replica.lists.run(rangeInSteps(source, read, call.caller.gate));
-  return { header: call.header(now), ...answer };
+  const found = await replica.lists.run(rangeInSteps(source, read, call.caller.gate));
+  return { header: call.header(now), ...found };
 }
 
 /** Order and limit change nothing for one key. */

@@ -179,16 +179,26 @@ class Writer {
   finish(prefixBytes: number): Uint8Array<ArrayBuffer> {
     this.#reserve(prefixBytes);
     this.#buffer.fill(0, this.#at, this.#at + prefixBytes);
-    return copyBytes(this.#buffer, this.#at);
+    const isWorthKeeping = this.#buffer !== SCRATCH && this.#at < this.#buffer.length / 2;
+    return isWorthKeeping ? this.#buffer.subarray(this.#at) : copyBytes(this.#buffer, this.#at);
   }
 
   message(type: AnyMessage, value: unknown): void {
     if (!isObject(value)) return;
     for (const field of planOf(type).lastFirst) {
       const one = value[field.name];
-      if (field.isList && Array.isArray(one)) for (let i = one.length - 1; i >= 0; i -= 1) this.#field(field, one[i]);
+      if (field.isList && Array.isArray(one)) this.#list(field, one);
       else if (!isZero(one)) this.#field(field, one);
     }
+  }
+
+  #list(field: PlannedField, items: readonly unknown[]): void {
+    // One allocation for a large range, whose keys are already encoded.
+    let size = 0;
+    for (const item of items) if (item instanceof Uint8Array) size += item.length + VARINT_BYTES_MAX;
+    this.#reserve(size);
+    this.#at += size;
+    for (let i = items.length - 1; i >= 0; i -= 1) this.#field(field, items[i]);
   }
 
   #field({ number, isNumeric, inner }: PlannedField, value: unknown): void {

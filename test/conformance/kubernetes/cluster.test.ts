@@ -19,14 +19,19 @@ const configMap = (name: string) => ({ metadata: { name }, data: { text: "x".rep
 const inParallel = async (count: number, work: (at: number) => Promise<unknown>) =>
   Promise.all(Array.from({ length: count }, async (_, at) => work(at)));
 
-async function runWorkload({ call, send, watch }: ControlPlane): Promise<void> {
+async function createObjects({ call, watch }: ControlPlane, prefix: string): Promise<void> {
   const added = await watch(`${IN}/configmaps`);
   await inParallel(16, async (client) => {
-    for (let at = 0; at < 250; at += 1) await call("POST", `${IN}/configmaps`, configMap(`object-${client}-${at}`));
+    for (let at = 0; at < 250; at += 1) await call("POST", `${IN}/configmaps`, configMap(`${prefix}-${client}-${at}`));
   });
-  await until("the watch has all objects", () => [...added].filter((name) => name.startsWith("object-")).length, {
+  await until("the watch has all objects", () => [...added].filter((name) => name.startsWith(prefix)).length, {
     equals: 4000,
   });
+}
+
+async function runWorkload(plane: ControlPlane): Promise<void> {
+  const { call, send } = plane;
+  await createObjects(plane, "object");
 
   const data = { key: Buffer.alloc(1024 * 1024, 7).toBase64() };
   await call("POST", `${IN}/secrets`, { metadata: { name: "large" }, data });
@@ -63,14 +68,17 @@ async function runWorkload({ call, send, watch }: ControlPlane): Promise<void> {
 
 async function measure(name: string, store: Store): Promise<ControlPlane> {
   const cpu = (): number => store.pids().reduce((sum, pid) => sum + cpuOf(pid), 0);
-  const before = cpu();
-  const plane = await startControlPlane(store);
-  await runWorkload(plane);
-  const worked = cpu();
-  await Bun.sleep(REST_MS);
-  console.log(
-    `${name}, CPU time of three servers: ${(worked - before).toFixed(1)} s for the work, ${(cpu() - worked).toFixed(2)} s in a minute at rest`,
-  );
+  const timed = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
+    const before = cpu();
+    const result = await work();
+    console.log(`${name}, CPU time of three servers for ${what}: ${(cpu() - before).toFixed(2)} s`);
+    return result;
+  };
+  const plane = await timed("the start", async () => startControlPlane(store));
+  await timed("the workload", async () => runWorkload(plane));
+  // By now the runtime has compiled what the workload needs.
+  await timed("4,000 more objects", async () => createObjects(plane, "more"));
+  await timed("a minute at rest", async () => Bun.sleep(REST_MS));
   return plane;
 }
 
