@@ -52,10 +52,7 @@ function checkChange(change: RowChange): Details | undefined {
 }
 
 /** Whether a check, which starts as critical, has failed its first run. Only then does its output name the cause. */
-export function isFirstResult(
-  before: RecordedRow<"checks"> | undefined,
-  after: RecordedRow<"checks"> | undefined,
-): boolean {
+function isFirstResult(before: RecordedRow<"checks"> | undefined, after: RecordedRow<"checks"> | undefined): boolean {
   return (
     before?.status === "critical" &&
     after?.status === "critical" &&

@@ -1,6 +1,6 @@
 export type { Batch, ChangeFilter, DatedEntry, IndexRange, RowChange } from "./batch.ts";
 export type { ChangeCount } from "./change-counts.ts";
-export { isFirstResult, type HealthChange } from "./health-change.ts";
+export type { HealthChange } from "./health-change.ts";
 export { History, type HistoryOptions } from "./history.ts";
 export type { OldRow } from "./scan.ts";
 export type { HistoryState } from "./worker-protocol.ts";

@@ -8,7 +8,7 @@ import {
   type RecordedRow,
   type RecordedTable,
 } from "../../fsm/index.ts";
-import { type RowChange, isFirstResult } from "../../history/index.ts";
+import type { RowChange } from "../../history/index.ts";
 import { LAST_BACKUP } from "../insight/backup-records.ts";
 import { firstLine } from "../insight/condition.ts";
 
@@ -56,8 +56,7 @@ const DESCRIBERS: ReadonlyMap<number, (change: Changed) => ChangeDescription | u
         text: firstLine(after?.notes ?? ""),
       };
     // A new check that passes is no event.
-    if (after === undefined || (after.status === (before?.status ?? "passing") && !isFirstResult(before, after)))
-      return undefined;
+    if (after === undefined || after.status === (before?.status ?? "passing")) return undefined;
     return { ...subject, kind: after.status, text: firstLine(after.output) };
   }),
   describer("instances", (before, after) => {
