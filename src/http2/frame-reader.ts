@@ -19,7 +19,7 @@ export interface Settings {
   headerTableSize?: number;
 }
 
-/** Receives well-formed frames. Bytes are views that are valid during the call. */
+/** Receives well-formed frames. Bytes are views of the socket's buffers, which never change. */
 export interface FrameListener {
   /** `fields` is undefined if the stream depends on itself, which is a stream error. */
   onHeaders(id: number, fields: readonly Field[] | undefined, isLast: boolean): void;

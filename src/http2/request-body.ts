@@ -1,5 +1,5 @@
 import { assert } from "../base/index.ts";
-import { DEFAULT_WINDOW_BYTES, ERROR, NO_BYTES, type ErrorCode } from "./frames.ts";
+import { DEFAULT_WINDOW_BYTES, ERROR, FRAME_BYTES_MAX, NO_BYTES, type ErrorCode } from "./frames.ts";
 import type { Inflow, LargeRead } from "./inflow.ts";
 
 /** The body of a request, as its handler reads it. The client can send only a little more than the handler waits for. */
@@ -21,7 +21,6 @@ export class BodyBuffer implements RequestBody {
   readonly #inflow: Inflow;
   /** What `content-length` still promises. */
   #dueBytes: number | undefined;
-  /** A copy: a view of a few bytes would keep a whole buffer of the socket alive. */
   #buffer: Uint8Array<ArrayBuffer> = NO_BYTES;
   #start = 0;
   #end = 0;
@@ -75,7 +74,8 @@ export class BodyBuffer implements RequestBody {
       this.#dueBytes -= bytes.length;
       if (this.#dueBytes < 0 || (isLast && this.#dueBytes > 0)) return ERROR.protocol;
     }
-    this.#append(bytes);
+    if (isLast && this.#buffer.length === 0 && isSmallView(bytes)) this.#adopt(bytes);
+    else this.#append(bytes);
     this.isEnded = isLast;
     if (isLast || this.#unreadBytes >= this.#wantedBytes) this.#endWait();
     this.#reopen();
@@ -91,6 +91,12 @@ export class BodyBuffer implements RequestBody {
 
   get #unreadBytes(): number {
     return this.#end - this.#start;
+  }
+
+  #adopt(bytes: Uint8Array<ArrayBuffer>): void {
+    this.#buffer = bytes;
+    this.#end = bytes.length;
+    this.#inflow.unreadBytes += bytes.length;
   }
 
   #append(bytes: Uint8Array): void {
@@ -133,4 +139,9 @@ export class BodyBuffer implements RequestBody {
     this.#window += increment;
     this.#inflow.writer.windowUpdate(this.#id, increment);
   }
+}
+
+/** Other bytes are copied: a view keeps the socket's whole buffer alive. */
+function isSmallView(bytes: Uint8Array): bytes is Uint8Array<ArrayBuffer> {
+  return bytes.buffer.byteLength <= FRAME_BYTES_MAX;
 }

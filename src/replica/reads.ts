@@ -176,7 +176,7 @@ export class Reads {
     }
   }
 
-  async #readPoint(): Promise<ReadFailure | undefined> {
+  #readPoint(): Promise<ReadFailure | undefined> {
     const { node, clock, limits, tracing } = this.#options;
     const span = startChildSpan(tracing, "raft.read");
     const isFull = node.status().isDiskFull;

@@ -1,9 +1,9 @@
-import type { Clock } from "../../base/index.ts";
 import type { ApiResponse, LightRequest } from "../http/index.ts";
+import type { Deadlines } from "./deadlines.ts";
 
 /** What the calls of one connection to etcd's port share. */
 export interface Client {
-  readonly clock: Clock;
+  readonly deadlines: Deadlines;
   readonly waiting: WaitingCalls;
   readonly fetch: (request: Request) => Response | Promise<Response>;
   readonly fetchLight: (request: LightRequest) => ApiResponse | Promise<ApiResponse>;

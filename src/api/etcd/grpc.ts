@@ -30,17 +30,16 @@ export async function serveGrpc(stream: Http2Stream, client: Client): Promise<vo
     const [, service, method] = stream.head.path.split("/");
     return call.fail(new EtcdError(CODE.unimplemented, `grpc: unknown method ${method} for service ${service}`));
   }
-  const { clock, waiting } = client;
+  const { deadlines, waiting } = client;
   const timeoutMs = timeoutMsOf(stream.header("grpc-timeout"));
-  const timer =
-    timeoutMs === undefined ? undefined : clock.at(clock.now() + timeoutMs, () => call.fail(DEADLINE_EXCEEDED));
+  if (timeoutMs !== undefined) deadlines.add(call, timeoutMs);
   const forget = route.waits ? waiting.add(() => call.fail(STOPPED)) : undefined;
   try {
     await (route.isStream ? call.serveStream(route) : call.serveUnary(route));
   } catch (cause) {
     call.fail(statusOf(cause));
   }
-  timer?.cancel();
+  if (timeoutMs !== undefined) deadlines.remove(call);
   forget?.();
 }
 
@@ -84,6 +83,10 @@ class GrpcCall {
       await sendToStream(response.body, this.#stream, signal);
     }
     this.#endAs(response);
+  }
+
+  expire(): void {
+    this.fail(DEADLINE_EXCEEDED);
   }
 
   /** Ends the call now, whatever the application still does. */

@@ -7,6 +7,7 @@ import { Http2Server, type StreamHandler } from "../../http2/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { GRPC } from "./body.ts";
 import { WaitingCalls, type Client } from "./client.ts";
+import { Deadlines } from "./deadlines.ts";
 import { serveGrpc } from "./grpc.ts";
 import { serveHttp1, serveHttp2 } from "./web.ts";
 
@@ -42,6 +43,7 @@ class EtcdServer implements HttpServer {
   readonly #http1 = createWebServer();
   readonly #http1Requests = new Set<Promise<void>>();
   readonly #waiting = new WaitingCalls();
+  readonly #deadlines: Deadlines;
   readonly #clients = new Map<Socket, Client>();
   #app: App;
   #warnedAt = -Infinity;
@@ -49,6 +51,7 @@ class EtcdServer implements HttpServer {
   constructor(app: App, { host, port, tls }: Listening, options: EtcdServerOptions) {
     this.#app = app;
     this.#options = options;
+    this.#deadlines = new Deadlines(options.clock);
     this.#http2 = new Http2Server(options.clock);
     this.serve(app);
     this.#http1.on("request", (incoming, outgoing) => {
@@ -88,7 +91,7 @@ class EtcdServer implements HttpServer {
     const address = { address: socket.remoteAddress ?? "" };
     const clients = { requestIP: () => address };
     const client: Client = {
-      clock,
+      deadlines: this.#deadlines,
       waiting: this.#waiting,
       fetch: (request) => this.#app.fetch(request, clients),
       fetchLight: (request) => this.#app.fetchLight?.(request, clients) ?? client.fetch(request.toRequest()),
