@@ -145,3 +145,11 @@ test.each([
     }
   }
 });
+
+test("a lock waiter that is rejected leaves no key that would block the lock", async () => {
+  const { client } = await start({ "limits.max_watchers": 0 });
+  const lock = async () => client.ask("Lock/Lock", [M.LockRequest, M.LockResponse], { name: key("l").key });
+  expect(await lock()).toHaveProperty("key");
+  expect(await lock()).toHaveProperty("code");
+  expect((await client.ask("KV/Range", RANGE, under("l/"))).count).toBe(1);
+});

@@ -109,16 +109,20 @@ async function lead(call: Call, { name, lease: given, value }: ValueOf<typeof M.
   const put = { kind: "put", put: { key, value, lease: String(lease), wantsBefore: false } } as const;
   // A client that repeats its request keeps its position.
   const exists = { ...boundsOf(key, NONE), of: "value", is: "equal", number: 0n, value } as const;
-  await write(call, { comparisons: [exists], success: [], failure: [put] });
-  for (;;) {
-    const own = await awaitTurn(call, candidates, key);
-    if (own !== undefined) return own;
-    if (call.request.signal.aborted) {
-      // Nobody would release the lock.
+  const { hasSucceeded: existed } = await write(call, { comparisons: [exists], success: [], failure: [put] });
+  try {
+    do {
+      const own = await awaitTurn(call, candidates, key);
+      if (own !== undefined) return own;
+    } while (!call.request.signal.aborted);
+    throw new EtcdError(CODE.unavailable, "the client disconnected");
+  } catch (cause) {
+    // Nobody would release the lock. The key of an earlier request may already hold it.
+    if (!existed || call.request.signal.aborted) {
       call.beginCleanUp();
-      await unlock(call, { key });
-      throw new EtcdError(CODE.unavailable, "the client disconnected");
+      await unlock(call, { key }).catch(() => undefined);
     }
+    throw cause;
   }
 }
 

@@ -1,11 +1,12 @@
 // A real Kubernetes control plane on three servers. It prints CPU times, and with `ETCD` set those of that etcd too.
 import { afterEach, expect, test } from "bun:test";
 import { cpuOf } from "../../bench/cpu.ts";
+import { konsul } from "../../cli/command.ts";
 import { cleanUp } from "../../e2e/agent-process.ts";
 import { requires } from "../../requires.ts";
 import { until } from "../../until.ts";
 import { startControlPlane, type ControlPlane } from "./control-plane.ts";
-import { restart, startEtcd, startKonsul, type Store } from "./stores.ts";
+import { CLIENT, MANAGEMENT_TOKEN, restart, startEtcd, startKonsul, type Store } from "./stores.ts";
 
 afterEach(cleanUp);
 
@@ -123,9 +124,28 @@ test.if(requires(...NEEDS))(
 );
 
 test.if(requires(...NEEDS, ["ETCD", ETCD !== undefined]))(
-  "the same workload runs on etcd",
+  "the same workload runs on etcd, and its objects migrate to Konsul",
   async () => {
-    await measure("etcd", await startEtcd(ETCD));
+    const old = await startEtcd(ETCD);
+    const { call } = await measure("etcd", old);
+    const before = (await call("GET", `${IN}/secrets/large`)).metadata;
+    const store = await startKonsul();
+    const environment = {
+      ETCDCTL_CACERT: "konsul-ca.pem",
+      ETCDCTL_CERT: `${CLIENT}.pem`,
+      ETCDCTL_KEY: `${CLIENT}-key.pem`,
+      KONSUL_TOKEN: MANAGEMENT_TOKEN,
+    };
+    const migrated = await konsul(["migrate", "--from-etcd", old.endpoints[0]], {
+      url: await store.leader(),
+      cwd: old.folder,
+      environment,
+    });
+    expect(migrated).toMatchObject({ code: 0, problems: expect.not.stringContaining("Revisions") });
+    const plane = await startControlPlane(store);
+    const after = (await plane.call("GET", `${IN}/secrets/large`)).metadata;
+    expect([after.uid, Number(after.resourceVersion) > Number(before.resourceVersion)]).toEqual([before.uid, true]);
+    expect((await plane.call("GET", `${IN}/configmaps`)).items.length).toBeGreaterThan(8000);
   },
   TIMEOUT_MS,
 );

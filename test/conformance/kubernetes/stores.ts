@@ -14,8 +14,9 @@ export interface Store extends Running {
 }
 
 export const CLIENT = "kube-apiserver-etcd-client";
+export const MANAGEMENT_TOKEN = "management-token-of-this-test";
 const ALL = [0, 1, 2];
-const ROOT = { "x-konsul-token": "management-token-of-this-test", "content-type": "application/json" };
+const ROOT = { "x-konsul-token": MANAGEMENT_TOKEN, "content-type": "application/json" };
 const RULES = [
   { resource: "kv", prefix: "", capabilities: ["read", "list", "write", "delete"] },
   { resource: "session", prefix: "", capabilities: ["write"] },
@@ -44,7 +45,7 @@ async function send(method: string, url: string, body?: object, headers = {}) {
 
 export async function startKonsul(): Promise<Store> {
   const { folder, client, peer, plain, api, urls, endpoints } = await prepare();
-  writeFileSync(join(folder, "management.token"), ROOT["x-konsul-token"], { mode: 0o600 });
+  writeFileSync(join(folder, "management.token"), MANAGEMENT_TOKEN, { mode: 0o600 });
   const commands = ALL.map((at) => {
     const settings = {
       port: api[at],
