@@ -103,6 +103,14 @@ test("limits.max_watchers counts the watches of all streams", async () => {
   await until("all are released", async () => /^konsul_watchers 0$/m.test((await agent.call("GET /metrics")).text));
 });
 
+test("the token header of Konsul's CLI works, with which migrate writes large values", async () => {
+  const { agent } = await start({ "acl.enabled": true });
+  const { secret } = (await agent.call("POST /acl/bootstrap")).body;
+  const put = async (token: string) =>
+    fetch(`${agent.url}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}', headers: { "x-konsul-token": token } });
+  expect([(await put(secret)).status, (await put("wrong")).status]).toEqual([200, 401]);
+});
+
 test("a missing or unknown token cancels the watch, and not its stream", async () => {
   const { agent } = await start({ "acl.enabled": true });
   for (const [token, reason] of [

@@ -35,7 +35,9 @@ export function etcdApi(options: ApiOptions): Api {
       routes.add("GET", `${PREFIX}version`, { handle: open({ etcdserver: VERSION, etcdcluster: VERSION }) });
       routes.add("GET", `${PREFIX}health`, { handle: health });
     },
-    secretOf: ({ headers }) => bearerOf(headers) ?? headers.get("authorization") ?? undefined,
+    // Konsul's own CLI sends the last one.
+    secretOf: ({ headers }) =>
+      bearerOf(headers) ?? headers.get("authorization") ?? headers.get("x-konsul-token") ?? undefined,
     refuse: (failure, { request, requestId }) =>
       refuseWith(request, toEtcdError(failure, request), {
         ...failure.headers,

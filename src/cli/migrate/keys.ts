@@ -145,7 +145,9 @@ async function write(migration: Run, from: KeysToCopy, pairs: readonly Pair[]): 
     migration.to.request(keyPath(only.Key), { method: "PUT", body, query }).catch(async (cause: unknown) => {
       if (from.writeLarge === undefined || !messageOf(cause).includes("code: 413")) throw cause;
       return from.writeLarge(only).catch((second: unknown) => {
-        throw new CommandFailed(`its value needs an agent with etcd.port (${messageOf(second)})`);
+        throw new CommandFailed(
+          `its value is so large that only etcd's API (etcd.port) accepts it, and that failed: ${messageOf(second)}`,
+        );
       });
     });
   if (!(await attempt(migration, `The key ${JSON.stringify(only.Key)}`, put))) return 0;
