@@ -104,6 +104,21 @@ function world(count: number, terms: Partial<FailureDetection> = {}) {
 }
 
 describe("the leader", () => {
+  test("removes a machine that was forced to leave once it fails, and keeps one that stays connected", async () => {
+    const { fsm, names, pass, connect, speak, keeper, critical } = world(2);
+    connect("s1", names);
+    await pass(1000);
+    for (const name of names) keeper().forceLeave(name.toUpperCase());
+    await pass(9000);
+    expect(names.map((name) => keeper().isLeaving(name))).toEqual([true, true]);
+    speak("s1", ["m0"], { silentMs: 9000, awayMs: 0 });
+    await pass(12_000);
+    expect([fsm.registry.nodeNames(), names.some((name) => keeper().isLeaving(name))]).toEqual([["m1"], false]);
+    speak("s1", ["m1"]);
+    await pass(30_000);
+    expect(critical()).toEqual(["m1"]);
+  });
+
   test("marks a machine critical 13 s after its last heartbeat, and passing as soon as it reconnects", async () => {
     const { names, pass, connect, speak, critical, states } = world(20);
     connect("s1", names);

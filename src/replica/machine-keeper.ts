@@ -99,6 +99,8 @@ export class MachineKeeper {
   readonly #restarts = new Map<string, number>();
   /** Nodes whose status in the catalog may differ from the servers' reports. */
   readonly #unreconciled = new Set<string>();
+  /** Machines that were forced to leave before they were known to have failed, and when they will have refuted that. */
+  readonly #leaving = new Map<string, number>();
   #heldSince: number | undefined;
   #reapedAt = 0;
 
@@ -151,6 +153,15 @@ export class MachineKeeper {
       "passing",
     );
     return { isKnown: true, moveTo: this.#lessBusy(machines.size), taken };
+  }
+
+  /** Deregisters the machine as soon as it turns critical, unless it is still connected after its TTL. */
+  forceLeave(name: string): void {
+    this.#leaving.set(asciiLower(name), this.#awake.now() + this.#options.terms().ttlMs + REPORT_MS_MAX);
+  }
+
+  isLeaving(name: string): boolean {
+    return this.leading.term !== undefined && this.#leaving.has(asciiLower(name));
   }
 
   /** The problems that client agents have. */
@@ -222,6 +233,7 @@ export class MachineKeeper {
     this.#servers.clear();
     this.#orphans.clear();
     this.#restarts.clear();
+    this.#leaving.clear();
     this.#disconnected.begin();
     this.#heldSince = undefined;
     this.#reconcileAll();
@@ -246,6 +258,8 @@ export class MachineKeeper {
       }
     }
     if (this.#unreconciled.size > 0) await this.#reconcile();
+    for (const [name, end] of this.#leaving)
+      if (this.#statusOf(name) === undefined || (end <= now && this.#isConnected(name))) this.#leaving.delete(name);
     if (now - this.#reapedAt >= REAP_POLL_MS) await this.#reap();
     if (this.#suspectsPartition(now)) return;
     const late = this.#disconnected.expired(RESULTS_MAX).map(([name]) => name);
@@ -295,14 +309,14 @@ export class MachineKeeper {
     if (outcome.kind !== "done") for (const name of back) this.#unreconciled.add(name);
   }
 
-  /** Deregisters machines that have been critical for too long. */
+  /** Deregisters machines that have been critical for too long, or were forced to leave. */
   async #reap(): Promise<void> {
     const { fsm, terms, write } = this.#options;
     this.#reapedAt = this.#awake.now();
     for (const [name, end] of this.#restarts) if (end < this.#reapedAt) this.#restarts.delete(name);
     const since = this.#time.now() - terms().forgetAfterMs;
     const over = this.#dead()
-      .filter(({ statusAt }) => statusAt <= since)
+      .filter(({ statusAt, node }) => statusAt <= since || this.isLeaving(node))
       .map(({ node }) => node);
     await Promise.all(
       over.map(async (node) => {

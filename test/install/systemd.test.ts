@@ -153,14 +153,16 @@ describe.if(requires(...needs, engineStarted(engine)))("the Debian package under
       expect(await state("show --property=NRestarts,ActiveState", `role-${name}`)).toBe(
         "NRestarts=0\nActiveState=active",
       );
-    await engine.run(["docker", "stop", "--signal=SIGRTMIN+4", "--time=120", "machine"]);
+    await inside("systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl poweroff");
+    await engine.run(["docker", "wait", "machine"]);
     await engine.run(["docker", "start", "machine"]);
     await until("systemd has started", async () =>
       ["running", "degraded"].includes(await state("is-system-running", "")),
     );
     await inside("systemctl stop konsul");
     await inside("systemctl start role-server");
-    expect(await members()).toHaveLength(1);
+    const log = await inside("journalctl --unit='role-*' --unit=dbus --lines=60");
+    expect(await members(), log).toHaveLength(1);
     await inside("systemctl stop role-server; rm -r /etc/systemd/system/role-*");
   });
 

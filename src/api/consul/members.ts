@@ -1,4 +1,5 @@
 import { COMMIT, CONSUL_VERSION, listText, type Rows } from "../../base/index.ts";
+import { isServer } from "../../app/index.ts";
 import { registryScope, SERF_HEALTH, type NodeRow } from "../../fsm/index.ts";
 import { serverNodeNames } from "../../replica/index.ts";
 import type { Joining } from "../http/index.ts";
@@ -89,7 +90,7 @@ function servers(call: Call): readonly Member[] {
 }
 
 /** Consul's member status codes. */
-const STATUS = { alive: 1, failed: 4 } as const;
+const STATUS = { alive: 1, leaving: 2, failed: 4 } as const;
 
 const MEMBER = object({ Name: string, Addr: string, Port: number, Status: number, Tags: map(string) });
 
@@ -104,7 +105,9 @@ function memberOf({ context }: Call, node: MemberNode, server?: Server): Member 
   const isAlive = context.replica.fsm.registry.checkOn(name, SERF_HEALTH)?.status !== "critical";
   const { datacenter, access } = context;
   const fields = memberFields(node, { datacenter, hasAcls: access.isEnabled, isAlive, peerAddress: server?.address });
-  return { name, isAlive, fields, ...(server === undefined ? {} : { server }) };
+  const isLeaving = isServer(context) && context.machines.isLeaving(name);
+  const shown = isLeaving ? { ...fields, Status: STATUS.leaving } : fields;
+  return { name, isAlive, fields: shown, ...(server === undefined ? {} : { server }) };
 }
 
 interface MemberState {

@@ -57,16 +57,16 @@ export const AGENT_COMMANDS: readonly Command[] = [
   }),
 ];
 
-const ALIVE = 1;
+const [ALIVE, LEAVING] = [1, 2];
 
 async function forceLeave(client: ConsulClient, args: Args): Promise<void> {
   const [node = ""] = args.positionals;
   await client.done(`agent/force-leave/${encodeURIComponent(node)}`);
   // For a live node the request succeeds without removing it.
   const members = await client.json<readonly { readonly Name: string; readonly Status: number }[]>("agent/members");
-  if (members.some(({ Name, Status }) => Name === node && Status === ALIVE))
+  if (members.some(({ Name, Status }) => Name === node && [ALIVE, LEAVING].includes(Status)))
     throw new CommandFailed(
-      `${node} was not removed, as it still counts as alive: wait until consul members shows it as failed`,
+      `${node} was not removed, as it still counts as alive. A client agent will be if it misses its heartbeats now; for a server, wait until consul members shows it as failed`,
     );
 }
 

@@ -103,7 +103,8 @@ export class AgentServices {
     this.#catalog.forgetChecks(identity, gone);
     const isOwn = (check: Check, { CheckID }: Check): boolean =>
       check.Node === own.Node.Node &&
-      check.ServiceID === own.Service.ID &&
+      // Unmarked copies took checks with the same ID from each other, which is no deletion.
+      (check.ServiceID === own.Service.ID || own.Service.MigratedFrom === undefined) &&
       (check.CheckID === CheckID || sourceIdOf(check) === CheckID);
     const path = `health/checks/${encodeURIComponent(given.Service)}`;
     return this.#catalog.undeleted(identity, wanted, { path, isOwn });
@@ -130,6 +131,9 @@ export class AgentServices {
       // An agent of an earlier release, or a cluster whose upgrade is not finalized.
       if (!(cause instanceof CommandFailed) || !/code: (?:404|501)/.test(cause.message)) throw cause;
     }
+    // A client agent would register the service as its own.
+    if (!(await to.json<{ readonly Config: { readonly Server: boolean } }>("agent/self")).Config.Server)
+      throw new CommandFailed("this client agent or its cluster is not fully upgraded, so --http-addr must name a server");
     await to.request("agent/service/register", {
       method: "PUT",
       body: JSON.stringify(registrationOf(service, checks)),

@@ -45,7 +45,7 @@ export const AGENT_ROUTES: readonly Route[] = [
     method: "PUT",
     path: "agent/force-leave/{node}",
     needs: ["operator", "write"],
-    summary: "Removes a server from the cluster",
+    summary: "Removes a failed server or client agent from the cluster",
     handle: async (call) => atLeader(call, async () => forceLeave(call)),
   },
   {
@@ -230,6 +230,8 @@ async function leave(call: Call): Promise<Reply> {
 async function forceLeave(call: ServerCall): Promise<Reply> {
   const found = memberNamed(call, call.name);
   if (found === undefined) throw serverError(`agent: No node found with name '${call.name}'`);
+  // It may have failed a moment ago. As in Consul, it is "leaving" until that is known.
+  if (found.isAlive && found.server === undefined) call.context.machines.forceLeave(found.name);
   // In Consul, a live server rejoins at once. Here it would lose its membership.
   if (found.isAlive) return EMPTY;
   if (found.server !== undefined) await removeMember(call.context, call, found.server.id);
