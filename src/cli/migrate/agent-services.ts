@@ -133,7 +133,9 @@ export class AgentServices {
     }
     // A client agent would register the service as its own.
     if (!(await to.json<{ readonly Config: { readonly Server: boolean } }>("agent/self")).Config.Server)
-      throw new CommandFailed("this client agent or its cluster is not fully upgraded, so --http-addr must name a server");
+      throw new CommandFailed(
+        "this client agent or its cluster is not fully upgraded, so --http-addr must name a server",
+      );
     await to.request("agent/service/register", {
       method: "PUT",
       body: JSON.stringify(registrationOf(service, checks)),
