@@ -31,7 +31,14 @@ const TEST_MS_MAX = 300_000;
 const EVERY: readonly Level[] = ["check", "standard", "all"];
 const STANDARD: readonly Level[] = ["standard", "all"];
 
-const UNIT = ["src", "test/sim/planted", "test/until.test.ts", "test/requires.test.ts", "scripts/docs.test.ts"];
+const UNIT = [
+  "src",
+  "test/sim/planted",
+  "test/until.test.ts",
+  "test/requires.test.ts",
+  "scripts/docs.test.ts",
+  "scripts/source-links.test.ts",
+];
 /** Their subject is a timeout: they start clusters with `SHORT_TIMEOUTS`, or with timeouts of their own. */
 const TIMEOUTS = [
   "test/e2e/autopilot-faults.test.ts",

@@ -16,7 +16,7 @@ export interface ConsulPermission {
 }
 
 /** The same permission in the terms of the native rules. */
-export function toNeed({ resource, level, name, isPrefix = false }: ConsulPermission): AclNeed {
+export function toNativePermission({ resource, level, name, isPrefix = false }: ConsulPermission): AclNeed {
   const scope = isPrefix ? { prefix: name } : { exact: name };
   const nameless = { exact: "" };
   switch (resource) {

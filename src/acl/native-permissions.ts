@@ -23,7 +23,7 @@ export function reachOf(
   acl: AclQueries,
   token: TokenPolicies,
   { resource, isAllowedByDefault }: { readonly resource: "kv" | "service"; readonly isAllowedByDefault: boolean },
-): Reach {
+): TokenScope {
   const rules = tokenRulesOf(acl).of(token);
   return {
     // Most requests need `may` alone.
@@ -65,7 +65,7 @@ function toRight({ resource, capability, scope }: AclNeed): ConsulPermission {
 }
 
 /** What the rules of a token allow. */
-export interface Reach {
+export interface TokenScope {
   /** The name of the rules: equal ones have the same. */
   readonly rules: string;
   /** The prefixes under which the token may read something. */
@@ -78,8 +78,8 @@ type Resource = AclNeed["resource"];
 
 export type Capability = AclNeed["capability"];
 
-export function anywhere(resource: Resource, capability: Capability): () => readonly AclNeed[] {
+export function clusterWidePermission(resource: Resource, capability: Capability): () => readonly AclNeed[] {
   return () => [{ resource, capability, scope: { exact: "" } }];
 }
 
-export const CLUSTER_ADMIN = anywhere("cluster", "admin");
+export const CLUSTER_ADMIN = clusterWidePermission("cluster", "admin");

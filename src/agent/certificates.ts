@@ -1,4 +1,4 @@
-import type { Listening } from "../api/http/index.ts";
+import type { ListenOptions } from "../api/http/index.ts";
 import type { ServerContext } from "../app/index.ts";
 import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
@@ -41,7 +41,7 @@ export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<Se
 }
 
 /** The TLS options of the HTTP listener. */
-export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefined): Pick<Listening, "tls"> {
+export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefined): Pick<ListenOptions, "tls"> {
   if (files === undefined) return {};
   const clients = config.tls.areClientsChecked ? { requestCert: true, rejectUnauthorized: true } : {};
   return {

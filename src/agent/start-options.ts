@@ -1,4 +1,4 @@
-import type { HttpServer, Waiting } from "../api/http/index.ts";
+import type { HttpServer, NotServingReason } from "../api/http/index.ts";
 import type { Clock } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
@@ -31,5 +31,5 @@ export interface NodeStart extends StartOptions {
   /** This node turns out to be in another cluster than it should. */
   readonly onForeign: (foreign: ForeignCluster) => void;
   /** The node cannot serve requests for a while. */
-  readonly onWaiting: (waiting: Waiting) => void;
+  readonly onWaiting: (waiting: NotServingReason) => void;
 }

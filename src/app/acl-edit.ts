@@ -7,14 +7,14 @@ import {
   type AclRows,
 } from "../fsm/index.ts";
 import type { Context } from "./context.ts";
-import { retryOnConflict } from "./retry-on-conflict.ts";
+import { retryOnConflict } from "./retry.ts";
 import { untilReadable } from "./until-readable.ts";
 
 /** The policies and tokens that a change may follow from, each by its name. */
-export type AclLook = Pick<AclRows, "policy" | "token" | "detail">;
+export type AclView = Pick<AclRows, "policy" | "token" | "detail">;
 
 /** Gives the changes, from what `look` shows and from nothing else in the ACLs. It may be called several times. */
-export type ComputeAcl = (look: AclLook) => readonly [AclChange, ...AclChange[]];
+export type ComputeAclChanges = (look: AclView) => readonly [AclChange, ...AclChange[]];
 
 /**
  * Makes changes that follow from the present tokens and policies, in one entry. If another change of the same ones
@@ -23,7 +23,7 @@ export type ComputeAcl = (look: AclLook) => readonly [AclChange, ...AclChange[]]
  */
 export async function editAcl(
   { replica }: Pick<Context, "replica">,
-  compute: ComputeAcl,
+  compute: ComputeAclChanges,
   write: (command: AclChange | AccessEdit) => Promise<AclResult>,
 ): Promise<AclResult> {
   return retryOnConflict(async () => {
@@ -68,9 +68,9 @@ function* inOldCommands(acl: AclRows, change: AclChange): Generator<AclChange> {
 }
 
 /** Notes which rows are looked at, and when each of them last changed. */
-function noting(acl: AclLook): readonly [AccessEdit["seen"], AclLook] {
+function noting(acl: AclView): readonly [AccessEdit["seen"], AclView] {
   const seen: AccessEdit["seen"][number][] = [];
-  const look: AclLook = {
+  const look: AclView = {
     policy: (name) => {
       const row = acl.policy(name);
       seen.push({ table: "policies", name, index: row?.modifyIndex ?? 0 });

@@ -1,4 +1,4 @@
-import { hasPermission, reachOf, type Reach, type TokenPolicies } from "../acl/index.ts";
+import { hasPermission, reachOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
 import { pause, type Clock } from "../base/index.ts";
 import {
   ANONYMOUS,
@@ -60,7 +60,7 @@ export class Caller {
   /** What `demand` has allowed. */
   readonly #demanded: (readonly AclNeed[])[] = [];
   /** The rules of the last decision that allowed the request. */
-  #allowing: Reach | undefined;
+  #allowing: TokenScope | undefined;
   /** The version of the ACLs at the last decision. */
   #version = -1;
   /** When the token of the last decision expires; 0: never. */
@@ -204,7 +204,7 @@ export class Caller {
     return hasPermission(replica.fsm.acl, token, { need, isAllowedByDefault: access.isAllowedByDefault });
   }
 
-  reachOf(token: TokenPolicies, resource: "kv" | "service"): Reach {
+  reachOf(token: TokenPolicies, resource: "kv" | "service"): TokenScope {
     const { replica, access } = this.#context;
     return reachOf(replica.fsm.acl, token, { resource, isAllowedByDefault: access.isAllowedByDefault });
   }
@@ -223,7 +223,7 @@ export class Caller {
   get gate(): OutputGate {
     if (this.isOff) return OutputGate.OPEN;
     const allowing = this.#allowing;
-    let present: Reach | undefined;
+    let present: TokenScope | undefined;
     return new OutputGate((need) => allowing?.may(need) === true || (present ??= this.reach("kv")).may(need));
   }
 
@@ -243,7 +243,7 @@ export class Caller {
   }
 
   /** What the client's rules allow. Call `demand` first. */
-  reach(resource: "kv" | "service"): Reach {
+  reach(resource: "kv" | "service"): TokenScope {
     const { identity } = this;
     if (this.isOff) return { rules: "", beginnings: [""], may: () => true };
     if (identity === undefined) return { rules: "", beginnings: [], may: () => false };
@@ -254,7 +254,7 @@ export class Caller {
    * Rejects a request without a token if the anonymous token has no permissions. The web UI then asks for a token.
    * @throws ApiError
    */
-  refuseNobody(): void {
+  requireTokenOrAnonymousRules(): void {
     const { access, replica } = this.#context;
     if (this.isOff || !this.isAnonymous || access.isAllowedByDefault) return;
     if (replica.fsm.acl.anonymous().rules.length === 0) throw new ApiError("unauthenticated", "This needs a token");

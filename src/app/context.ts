@@ -16,7 +16,7 @@ import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
 import type { AclOptions } from "./caller.ts";
 import type { Insight } from "./insight/insight.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
-import type { KvMoments } from "./keys/kv-moments.ts";
+import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
 
 /** Dials an address and admits the node that responds there. */
 export type Invite = (address: string, id: string | undefined) => Promise<InviteOutcome>;
@@ -139,7 +139,7 @@ export interface ServerContext extends Context {
   readonly insight: Insight;
   readonly kvCounters: KvCounters;
   /** Other servers request them, too, and they survive a reload. */
-  readonly kvMoments: KvMoments;
+  readonly pagingSnapshots: PagingSnapshots;
   /** The events that this server received for its node, oldest first. */
   readonly events: { readonly list: () => readonly UserEvent[]; readonly isOld: (event: UserEvent) => boolean };
   readonly invite?: Invite;

@@ -1,11 +1,11 @@
-import type { ApiRequest } from "./api-request.ts";
 import type { HeartbeatOutcome, ReadFailure, Replica, WriteOutcome } from "../replica/index.ts";
+import type { ApiRequest } from "./api-request.ts";
 import { ApiError } from "./errors.ts";
 
 type Member = NonNullable<ReturnType<Replica["leader"]>>;
 
 /** Only the leader can do this. Nothing was done here. */
-export class NotLeading extends ApiError {
+export class NotLeaderError extends ApiError {
   readonly #address: string;
 
   constructor({ id, name, address, httpAddress }: Member) {
@@ -36,7 +36,7 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
   const { refusal } = outcome;
   switch (refusal.kind) {
     case "not-leader":
-      return new NotLeading(refusal.leader);
+      return new NotLeaderError(refusal.leader);
     case "no-leader":
       return new ApiError(
         "no_leader",
@@ -139,7 +139,7 @@ export function readFailure(failure: ReadFailure): ApiError {
 }
 
 /** Whether a heartbeat or a report found what it was for. @throws ApiError if it does not count */
-export function isHeard(outcome: HeartbeatOutcome): outcome is Extract<HeartbeatOutcome, { kind: "renewed" }> {
+export function isRenewed(outcome: HeartbeatOutcome): outcome is Extract<HeartbeatOutcome, { kind: "renewed" }> {
   if (outcome.kind === "failed") throw readFailure(outcome.failure);
   if (outcome.kind === "not-written") throw writeFailure(outcome.outcome);
   return outcome.kind === "renewed";

@@ -1,10 +1,10 @@
 import type { FsmResult } from "../fsm/index.ts";
-import { ApiError, badRequest } from "./errors.ts";
 import type { ApiRequest } from "./api-request.ts";
+import { ApiError, badRequest } from "./errors.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The client's `Idempotency-Key`, made distinct from the keys of other tokens; undefined: none. @throws ApiError */
-export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | "caller">): string | undefined {
+export function idempotencyKeyOf({ request, caller }: Pick<RequestContext, "request" | "caller">): string | undefined {
   const given = request.headers.get("idempotency-key");
   if (given === null) return undefined;
   if (!/^[\x21-\x7e]{1,128}$/.test(given)) {
@@ -17,13 +17,13 @@ export function onceKeyOf({ request, caller }: Pick<RequestContext, "request" | 
  * Rejects an idempotency key for writes whose response cannot be repeated: it is partly random, or not in the
  * replicated state. @throws ApiError
  */
-export function refuseKey({ headers }: ApiRequest): void {
+export function refuseIdempotencyKey({ headers }: ApiRequest): void {
   if (!headers.has("idempotency-key")) return;
   throw badRequest("Idempotency-Key", "is taken by writes to keys, services and sessions only");
 }
 
 /** @throws ApiError if the request is a retry and its first response is not available */
-export function checkRepetition({ kind }: FsmResult): void {
+export function checkIdempotentReplay({ kind }: FsmResult): void {
   if (kind === "once-mismatch") {
     throw new ApiError(
       "conflict",

@@ -1,17 +1,24 @@
 export type { LeftOut } from "../fsm/index.ts";
-export { editAcl, type AclLook, type ComputeAcl } from "./acl-edit.ts";
+export { editAcl, type AclView, type ComputeAclChanges } from "./acl-edit.ts";
 export type { ApiRequest, RequestHeaders } from "./api-request.ts";
 export { AUDIT_HEADER, AuditTrail, type AuditNames } from "./audit/trail.ts";
 export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
-export { damaged, inWords, leftOutCounts, restore } from "./backup/restore.ts";
+export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
 export { Caller, hashSecret, type CallerContext } from "./caller.ts";
-export { AUTOPILOT_BODY, mergeAutopilot, showAutopilot } from "./cluster/autopilot-settings.ts";
+export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";
-export { admitMember, findMember, finish, moveLead, notLeading, removeMember } from "./cluster/members.ts";
-export { isUnreachable, isWorking } from "./contact.ts";
+export {
+  admitMember,
+  findMember,
+  notLeaderError,
+  removeMember,
+  throwUnlessDone,
+  transferLeadership,
+} from "./cluster/members.ts";
+export { countsForQuorum, isUnreachable } from "./cluster/reachability.ts";
 export {
   isServer,
   type ClientAgentParts,
@@ -22,12 +29,19 @@ export {
 } from "./context.ts";
 export { DURATION, durationOf, formatDuration } from "./duration.ts";
 export { ApiError, badRequest, Failure, isDenial, noInstance, noRoute, STATUS_OF, type ErrorCode } from "./errors.ts";
-export { isHeard, NotLeading, readFailure, refuseIfCancelled, refuseIfUntrusted, writeFailure } from "./failures.ts";
+export {
+  isRenewed,
+  NotLeaderError,
+  readFailure,
+  refuseIfCancelled,
+  refuseIfUntrusted,
+  writeFailure,
+} from "./failures.ts";
 export { askServer } from "./forward/ask-server.ts";
 export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
 export { fieldsIn, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
-export { fullSession } from "./full-session.ts";
-export { refuseKey } from "./idempotency.ts";
+export { refuseIdempotencyKey } from "./idempotency.ts";
+export { backups, lastBackup } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, type Cause } from "./insight/common-cause.ts";
 export {
   conditionOf,
@@ -39,17 +53,16 @@ export {
   type Health,
 } from "./insight/condition.ts";
 export { freeSpaceAdvice } from "./insight/disk-advice.ts";
-export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
+export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
 export { Insight } from "./insight/insight.ts";
 export { conditionSince, DAY_MS, dayOfService, eventsIn, sinceIn, type Day } from "./insight/last-day.ts";
-export { backups, lastBackup } from "./insight/backup-records.ts";
-export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
+export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
 export {
   elections,
-  unreachableSince,
-  leadingSince,
   leaderRecord,
+  leadingSince,
   serverTimelines,
+  unreachableSince,
 } from "./insight/server-timelines.ts";
 export {
   isDrained,
@@ -58,11 +71,12 @@ export {
   type ServiceLevel,
   type ServiceState,
 } from "./insight/service-state.ts";
-export { checkKey, checkPrefix, checkWrittenKey, plainKey } from "./keys/key.ts";
+export { asciiKey, checkKey, checkPrefix, checkWrittenKey } from "./keys/key.ts";
 export { bindKvCounters } from "./keys/kv-counters.ts";
-export { KvMoments } from "./keys/kv-moments.ts";
+export { lockLimitProblem } from "./keys/lock-limit.ts";
+export { PagingSnapshots } from "./keys/paging-snapshots.ts";
 export { putWithTtl } from "./keys/put-with-ttl.ts";
-export { BEFORE_HIT, shortText, textOf } from "./keys/value-text.ts";
+export { CHARACTERS_BEFORE_MATCH, shortText, textOf } from "./keys/value-text.ts";
 export { describeChange, permissionToSee } from "./past/change-description.ts";
 export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
@@ -102,7 +116,7 @@ export { untilReadable } from "./until-readable.ts";
 export {
   forwardsWrites,
   resultOf,
-  unexpected,
+  unexpectedResult,
   withoutIdempotency,
   write,
   writeOptionsOf,

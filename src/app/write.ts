@@ -4,7 +4,7 @@ import { AuditTrail } from "./audit/trail.ts";
 import type { Context } from "./context.ts";
 import { ApiError } from "./errors.ts";
 import { refuseIfCancelled, writeFailure } from "./failures.ts";
-import { checkRepetition, onceKeyOf } from "./idempotency.ts";
+import { checkIdempotentReplay, idempotencyKeyOf } from "./idempotency.ts";
 import type { RequestContext } from "./request-context.ts";
 
 /** The parts of a request that every write needs. */
@@ -26,13 +26,13 @@ export async function write<C extends Command>(
 /** The result of a write. @throws ApiError if it did not happen, or may not have happened */
 export function resultOf<Result extends FsmResult>(outcome: WriteOutcome<Result>): Result {
   if (outcome.kind !== "done") throw writeFailure(outcome);
-  checkRepetition(outcome.result);
+  checkIdempotentReplay(outcome.result);
   return outcome.result;
 }
 
 /** A command gave a result that it cannot have. */
-export function unexpected({ kind }: FsmResult): ApiError {
-  return new ApiError("internal", `The write gave the unexpected result ${kind}`);
+export function unexpectedResult({ kind }: FsmResult): ApiError {
+  return new ApiError("internal", `The write gave the unexpectedResult result ${kind}`);
 }
 
 /**
@@ -52,7 +52,7 @@ export function forwardsWrites(
  * The options with which the replica writes a command of this request. @throws ApiError for a malformed `Idempotency-Key`
  */
 export function writeOptionsOf(context: Context, call: WriteCall): WriteOptions {
-  return { ...withoutIdempotency(context, call), onceKey: onceKeyOf(call) };
+  return { ...withoutIdempotency(context, call), onceKey: idempotencyKeyOf(call) };
 }
 
 export function withoutIdempotency(context: Context, call: WriteCall): WriteOptions {

@@ -5,9 +5,9 @@ import { RequestMetrics } from "../../api/http/index.ts";
 import {
   bindKvCounters,
   Insight,
-  KvMoments,
   lastBackup,
   notReady,
+  PagingSnapshots,
   type Forwarder,
   type ServerContext,
 } from "../../app/index.ts";
@@ -218,7 +218,7 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
   };
 }
 
-type Remembered = Pick<ServerContext, "machines" | "kvMoments" | "events" | "ownNodeName">;
+type Remembered = Pick<ServerContext, "machines" | "pagingSnapshots" | "events" | "ownNodeName">;
 /** The parts that survive a reload of the configuration. */
 type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
@@ -232,7 +232,7 @@ function rememberForClients(
   };
   return {
     machines: keeper,
-    kvMoments: new KvMoments(clock),
+    pagingSnapshots: new PagingSnapshots(clock),
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
   };

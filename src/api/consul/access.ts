@@ -1,4 +1,4 @@
-import { tokenRulesOf, toNeed, type ConsulPermission, type TokenPolicies } from "../../acl/index.ts";
+import { tokenRulesOf, toNativePermission, type ConsulPermission, type TokenPolicies } from "../../acl/index.ts";
 import type { ApiRequest, Caller, Context, RequestUrl } from "../../app/index.ts";
 import type { AclIdentity } from "../../fsm/index.ts";
 import { bearerOf } from "../http/index.ts";
@@ -85,7 +85,11 @@ export class Access {
         return rules.name;
       },
       allows: (permission) =>
-        rules.decide(permission, toNeed(permission), access.isAllowedByDefault && permission.resource !== "acl"),
+        rules.decide(
+          permission,
+          toNativePermission(permission),
+          access.isAllowedByDefault && permission.resource !== "acl",
+        ),
     };
   }
 }
@@ -100,5 +104,5 @@ export function secretOf({ headers }: ApiRequest, { search }: RequestUrl): strin
 }
 
 function isOfCluster(permission: ConsulPermission): boolean {
-  return toNeed(permission).resource === "cluster";
+  return toNativePermission(permission).resource === "cluster";
 }

@@ -1,5 +1,5 @@
 import { OutputGate, type KvRow } from "../../fsm/index.ts";
-import type { Api, Placement, Shown } from "../http/index.ts";
+import type { Api, FastReadContext, Placement } from "../http/index.ts";
 import { secretOf } from "./access.ts";
 import { describe } from "./describe.ts";
 import { errorResponse } from "./error-response.ts";
@@ -52,7 +52,7 @@ function placementOf(route: Route): Placement {
 /**
  * The fast path for reading one key. Undefined: this server is not the leader, or the response needs more than the row.
  */
-function show(name: string, row: KvRow, { context, request, requestId }: Shown): Response | undefined {
+function show(name: string, row: KvRow, { context, request, requestId }: FastReadContext): Response | undefined {
   const { replica } = context;
   const { headers } = request;
   if (headers.has("x-consul-namespace") || headers.has("x-consul-partition")) return undefined;

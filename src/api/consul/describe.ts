@@ -1,9 +1,9 @@
-import { parameter, type Described } from "../http/index.ts";
+import { parameter, type RouteDescription } from "../http/index.ts";
 import { COMMON } from "./parameters.ts";
 import type { Needs, Route } from "./route.ts";
 
 /** A route's entry in the OpenAPI document. */
-export function describe({ needs, summary, query, body }: Route): Described {
+export function describe({ needs, summary, query, body }: Route): RouteDescription {
   return {
     summary,
     query: Object.entries({ ...query, ...COMMON }).map(([name, text]) => parameter(name, "string", text)),
@@ -12,7 +12,7 @@ export function describe({ needs, summary, query, body }: Route): Described {
   };
 }
 
-function describeBody(body: NonNullable<Route["body"]>): NonNullable<Described["body"]> {
+function describeBody(body: NonNullable<Route["body"]>): NonNullable<RouteDescription["body"]> {
   const content =
     "json" in body
       ? { "application/json": { schema: { description: body.json } } }
@@ -20,7 +20,7 @@ function describeBody(body: NonNullable<Route["body"]>): NonNullable<Described["
   return { required: false, content };
 }
 
-function denialOf(needs: Needs): Described["responses"] {
+function denialOf(needs: Needs): RouteDescription["responses"] {
   if (needs === "nothing") return {};
   return {
     403: `the token does not have ${needs === "checked-by-handler" ? "the required permission" : needs.join(":")}`,

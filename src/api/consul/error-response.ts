@@ -1,7 +1,7 @@
 import { ApiError, type ErrorCode, type Failure } from "../../app/index.ts";
-import type { Refused } from "../http/index.ts";
-import { json } from "./reply.ts";
+import type { RejectedRequest } from "../http/index.ts";
 import { ConsulError, serverError } from "./consul-error.ts";
+import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
 
 /** The responses of the status routes while no server is known. */
@@ -11,7 +11,7 @@ const WITHOUT_SERVERS = new Map<string, unknown>([
 ]);
 
 /** Renders a failure as plain text, as Consul does. */
-export function errorResponse(failure: Failure, refused: Refused): Response {
+export function errorResponse(failure: Failure, refused: RejectedRequest): Response {
   const isShared = failure instanceof ApiError;
   const empty = isShared && failure.code === "no_leader" ? WITHOUT_SERVERS.get(refused.pathname) : undefined;
   if (empty !== undefined) return respond(json(empty), refused);
@@ -20,14 +20,14 @@ export function errorResponse(failure: Failure, refused: Refused): Response {
 }
 
 /** Codes without a mapping keep the native API's message. */
-function toConsulError(error: ApiError, refused: Refused): ConsulError {
+function toConsulError(error: ApiError, refused: RejectedRequest): ConsulError {
   const { code, message, status, headers } = error;
   // Consul never returns a status above 500.
   return CONSUL_ERRORS[code]?.(error, refused) ?? new ConsulError(Math.min(status, 500), message, headers);
 }
 
 /** Consul's equivalents of the errors that all APIs share. Clients match these messages or their prefix. */
-const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: Refused) => ConsulError>> = {
+const CONSUL_ERRORS: Partial<Record<ErrorCode, (error: ApiError, refused: RejectedRequest) => ConsulError>> = {
   no_leader: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
   stale: ({ headers }) => new ConsulError(500, "No cluster leader", headers),
   // Consul's clients do not follow redirects.

@@ -3,7 +3,7 @@ import {
   retryWithoutLeader,
   withoutIdempotency,
   write as writeOnce,
-  type ComputeAcl,
+  type ComputeAclChanges,
 } from "../../app/index.ts";
 import { ENDS_LEASES_SINCE, InvalidCommand, type AclResult, type Command, type ResultOf } from "../../fsm/index.ts";
 import type { WriteOptions } from "../../replica/index.ts";
@@ -21,7 +21,7 @@ export async function write<C extends Command>(call: Call, command: C): Promise<
 }
 
 /** Edits tokens and policies based on their current state; see `editAcl`. @throws Failure */
-export async function writeAclEdit(call: Call, compute: ComputeAcl): Promise<AclResult> {
+export async function writeAclEdit(call: Call, compute: ComputeAclChanges): Promise<AclResult> {
   return attempt(call, async () =>
     editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, optionsOf(call))),
   );

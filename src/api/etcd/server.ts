@@ -2,9 +2,9 @@ import { createServer as createWebServer } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer, type TLSSocket } from "node:tls";
 import type { Clock } from "../../base/index.ts";
-import type { HttpServer, Listening, App } from "../http/index.ts";
 import { Http2Server, type StreamHandler } from "../../http2/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
+import type { App, HttpServer, ListenOptions } from "../http/index.ts";
 import { GRPC } from "./body.ts";
 import { WaitingCalls, type Client } from "./client.ts";
 import { Deadlines } from "./deadlines.ts";
@@ -30,7 +30,7 @@ export interface EtcdServerOptions {
  * One port for gRPC and for JSON, as etcd's clients expect. Each call becomes a request to the application, so
  * permissions, limits, logs and metrics are those of every API. @throws Error when the address is in use
  */
-export function startEtcdServer(app: App, listening: Listening, options: EtcdServerOptions): HttpServer {
+export function startEtcdServer(app: App, listening: ListenOptions, options: EtcdServerOptions): HttpServer {
   return new EtcdServer(app, listening, options);
 }
 
@@ -48,7 +48,7 @@ class EtcdServer implements HttpServer {
   #app: App;
   #warnedAt = -Infinity;
 
-  constructor(app: App, { host, port, tls }: Listening, options: EtcdServerOptions) {
+  constructor(app: App, { host, port, tls }: ListenOptions, options: EtcdServerOptions) {
     this.#app = app;
     this.#options = options;
     this.#deadlines = new Deadlines(options.clock);

@@ -10,7 +10,7 @@ import type {
 } from "../../app/index.ts";
 import { defined } from "../../base/index.ts";
 import type { KvRow } from "../../fsm/index.ts";
-import type { Described } from "./describe-route.ts";
+import type { RouteDescription } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import type { Listener } from "./listener.ts";
@@ -41,7 +41,7 @@ export interface Api {
   /** The token of a request. */
   readonly secretOf: (request: ApiRequest, url: RequestUrl) => string | undefined;
   /** The answer to a request without success, in the API's own words. */
-  readonly refuse: (failure: Failure, refused: Refused) => Response;
+  readonly refuse: (failure: Failure, refused: RejectedRequest) => Response;
   /** The address of a member that a request names, for this node to join it; undefined: the request wants something else. */
   readonly memberNamedBy?: (request: ApiRequest, pathname: string, ownAddress: string) => string | undefined;
   /** The JSON body for a GET that a node can serve about itself before it has a cluster; undefined: it cannot. */
@@ -57,7 +57,7 @@ export interface Api {
 /** Takes the routes of an API. */
 export interface Routes {
   /** Without `described`, the OpenAPI document does not show the route. */
-  readonly add: (method: Method, path: string, endpoint: Endpoint, described?: Described) => void;
+  readonly add: (method: Method, path: string, endpoint: Endpoint, described?: RouteDescription) => void;
   /** All routes so far, for the OpenAPI document. */
   readonly described: readonly DescribedRoute[];
 }
@@ -66,11 +66,11 @@ export interface DescribedRoute {
   readonly api: Api;
   readonly method: Method;
   readonly path: string;
-  readonly described: Described;
+  readonly described: RouteDescription;
 }
 
 /** A path with its endpoints, and how its requests are counted. */
-export interface Target {
+export interface PathRoutes {
   /** The pattern of the paths; also its name in logs and metrics. */
   readonly path: string;
   readonly metrics: RouteMetrics;
@@ -85,23 +85,23 @@ export interface KeyRoute {
   readonly path: string;
   readonly matches: (pathname: string) => boolean;
   /** With ACLs disabled, serves a read of a key by its path alone, as the route would. Undefined: the route must. */
-  readonly show: (name: string, row: KvRow, asked: Shown) => Response | undefined;
+  readonly show: (name: string, row: KvRow, asked: FastReadContext) => Response | undefined;
   /** Handles the simplest writes, as the route would. */
-  readonly writes?: (context: ServerContext, requests: RequestMetrics) => Shortcut;
+  readonly writes?: (context: ServerContext, requests: RequestMetrics) => FastPath;
 }
 
 /** Undefined: the route must handle the request. Nothing was done yet. */
-export type Shortcut = (routed: Routed) => Promise<Response> | undefined;
+export type FastPath = (routed: Routed) => Promise<Response> | undefined;
 
 /** A read of a key. */
-export interface Shown {
+export interface FastReadContext {
   readonly context: Context;
   readonly request: ApiRequest;
   readonly requestId: string;
 }
 
 /** A request that is rejected. */
-export interface Refused {
+export interface RejectedRequest {
   readonly request: ApiRequest;
   /** Empty: the host is invalid, and the path ambiguous. */
   readonly pathname: string;
@@ -110,7 +110,7 @@ export interface Refused {
   readonly context?: Pick<Context, "replica" | "access">;
 }
 
-export function endpointOf({ endpoints }: Target, method: string): Endpoint | undefined {
+export function endpointOf({ endpoints }: PathRoutes, method: string): Endpoint | undefined {
   if (method === "HEAD" || (method === "OPTIONS" && endpoints.GET?.takesOptions === true)) return endpoints.GET;
   return method === "GET" || method === "PUT" || method === "POST" || method === "DELETE"
     ? endpoints[method]
@@ -144,7 +144,7 @@ export interface Routed {
   /** A copy of `request.method`, which would call into the runtime each time. */
   readonly method: string;
   readonly url: RequestUrl;
-  readonly target: Target;
+  readonly target: PathRoutes;
   /** Undefined: the path is unknown, or has no route for the method. */
   readonly endpoint: Endpoint | undefined;
   readonly effect: Effect;

@@ -1,11 +1,11 @@
 import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } from "../../app/index.ts";
-import { endpointOf, type Routed, type Stage, type Target } from "./api.ts";
+import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
 import { audited, type AuditLine } from "./audit.ts";
 import { createDispatch, type Execute } from "./dispatch.ts";
 import { effectOf, mayTakeLong } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
 import type { App, Listener } from "./listener.ts";
-import { PlainReads } from "./plain-reads.ts";
+import { ReadFastPath } from "./read-fast-path.ts";
 import { requestId } from "./request-id.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 import { badHost, INVALID_URL, RequestUrls } from "./request-url.ts";
@@ -63,11 +63,11 @@ function ofFullRequest(response: ReturnType<Stage>): Response | Promise<Response
 /** Dispatch, and before it the shortcuts for single keys, which only a server has. */
 function withShortcuts(context: Context, { table, requests, execute }: AppOptions): Stage {
   const dispatch = createDispatch(context, requests, execute);
-  const shortcuts = new Map<Target, Stage>();
+  const shortcuts = new Map<PathRoutes, Stage>();
   for (const { keys } of table.apis) {
     if (keys === undefined || !isServer(context)) continue;
     const target = table.target(keys.path);
-    const [reads, write] = [new PlainReads(context, target, keys.show), keys.writes?.(context, requests)];
+    const [reads, write] = [new ReadFastPath(context, target, keys.show), keys.writes?.(context, requests)];
     shortcuts.set(target, (routed) => reads.handle(routed) ?? write?.(routed) ?? dispatch(routed));
   }
   return (routed) => {

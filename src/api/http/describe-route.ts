@@ -12,7 +12,7 @@ const IDEMPOTENCY_KEY: Parameter = {
 };
 
 /** A route of any API, as the document shows it. */
-export interface Described {
+export interface RouteDescription {
   readonly summary: string;
   /** Describes the parameter in the path. */
   readonly name?: string;
@@ -37,7 +37,7 @@ export interface DescribedResponse {
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 
 /** An operation of OpenAPI. `tag`: the name of the API. */
-export function describeOperation(tag: string, method: Method, path: string, described: Described): object {
+export function describeOperation(tag: string, method: Method, path: string, described: RouteDescription): object {
   const { summary, query = [], name, body, idempotencyKey } = described;
   const inPath = /:(\w+)/.exec(path)?.[1];
   const parameters: readonly Parameter[] = [

@@ -1,12 +1,12 @@
 export {
   bearerOf,
   type Api,
-  type Joining,
   type DescribedRoute,
-  type Refused,
+  type FastReadContext,
+  type Joining,
+  type RejectedRequest,
   type Routed,
   type Routes,
-  type Shown,
 } from "./api.ts";
 export { createApp, type NodeApp } from "./app.ts";
 export type { AuditLine } from "./audit.ts";
@@ -15,10 +15,10 @@ export { CommonHeaders } from "./common-headers.ts";
 export {
   describeOperation,
   parameter,
-  type Described,
   type DescribedResponse,
   type QueryParameter,
   type RequestBody,
+  type RouteDescription,
 } from "./describe-route.ts";
 export { errorResponse, type Execute } from "./dispatch.ts";
 export {
@@ -30,17 +30,16 @@ export {
   type Placement,
   type RouteTraits,
 } from "./endpoint.ts";
+export { BlockingRequestLimit } from "./guard/blocking-request-limit.ts";
 export { Cors } from "./guard/cors.ts";
 export { allowOrigins, type Guards } from "./guard/guard.ts";
 export { refuseForeignHosts } from "./guard/known-hosts.ts";
 export { RateLimit } from "./guard/rate-limit.ts";
-export { WaitingLimit } from "./guard/waiting-limit.ts";
 export { fullResponse, LightRequest, LightResponse, type ApiResponse } from "./light.ts";
 export type { App } from "./listener.ts";
-export { PROBES } from "./probe.ts";
 export { recordResponse } from "./record-response.ts";
 export { requestId } from "./request-id.ts";
 export { RequestMetrics } from "./request-metrics.ts";
 export { RouteTable } from "./route-table.ts";
-export { startHttpServer, type HttpServer, type Listening } from "./server.ts";
-export { createStartingApp, STARTING, WAITING_FOR_CLUSTER, type Waiting } from "./starting.ts";
+export { startHttpServer, type HttpServer, type ListenOptions } from "./server.ts";
+export { createStartingApp, PROBES, STARTING, WAITING_FOR_CLUSTER, type NotServingReason } from "./starting.ts";

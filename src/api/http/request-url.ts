@@ -15,7 +15,7 @@ const SLASH = 0x2f;
  * the target is the path then. A client whose base address ends with a slash asks for `//kv/a`: a 404 would tell it
  * that there is no such key.
  */
-export function withUsualUrl(request: Request): Request {
+export function withNormalUrl(request: Request): Request {
   const { url } = request;
   if (url.charCodeAt(0) === SLASH) {
     return request.headers.has("host") ? request : new Request(`http://localhost${url.replace(/^\/+/, "/")}`, request);

@@ -1,8 +1,8 @@
 import { Elysia } from "elysia";
 import type { ApiRequest } from "../../app/index.ts";
 import { assert, defined } from "../../base/index.ts";
-import { apiOf, type Api, type DescribedRoute, type KeyRoute, type Routes, type Target } from "./api.ts";
-import type { Described } from "./describe-route.ts";
+import { apiOf, type Api, type DescribedRoute, type KeyRoute, type PathRoutes, type Routes } from "./api.ts";
+import type { RouteDescription } from "./describe-route.ts";
 import type { Endpoint, Method } from "./endpoint.ts";
 import type { RequestMetrics } from "./request-metrics.ts";
 
@@ -18,11 +18,11 @@ export class RouteTable implements Routes {
   readonly described: DescribedRoute[] = [];
   readonly #elysia = new Elysia({ strictPath: true });
   readonly #requests: RequestMetrics;
-  readonly #targets = new Map<string, Target>();
+  readonly #targets = new Map<string, PathRoutes>();
   /** The paths without a name in them. */
-  readonly #literals = new Map<string, Target>();
-  readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], Target])[];
-  #found: Target | undefined;
+  readonly #literals = new Map<string, PathRoutes>();
+  readonly #keyRoutes: readonly (readonly [KeyRoute["matches"], PathRoutes])[];
+  #found: PathRoutes | undefined;
 
   constructor(apis: readonly Api[], requests: RequestMetrics) {
     this.apis = apis;
@@ -40,7 +40,7 @@ export class RouteTable implements Routes {
   }
 
   /** The target of a request. Every path has one: that of an unknown path has no endpoints. */
-  find(request: ApiRequest, pathname: string): Target {
+  find(request: ApiRequest, pathname: string): PathRoutes {
     for (const [matches, target] of this.#keyRoutes) if (matches(pathname)) return target;
     const literal = this.#literals.get(pathname);
     // `/kv/#a` names a key that was not percent-encoded, and must not be taken for `/kv/`.
@@ -52,7 +52,7 @@ export class RouteTable implements Routes {
     return defined(found, "The target of a path");
   }
 
-  add(method: Method, path: string, endpoint: Endpoint, described?: Described): void {
+  add(method: Method, path: string, endpoint: Endpoint, described?: RouteDescription): void {
     const target = this.target(path);
     assert(target.endpoints[method] === undefined, () => `${method} ${path} must not have two routes`);
     target.endpoints[method] = endpoint;
@@ -60,7 +60,7 @@ export class RouteTable implements Routes {
   }
 
   /** The endpoints of a path, created at the first call. */
-  target(path: string): Target {
+  target(path: string): PathRoutes {
     const known = this.#targets.get(path);
     if (known !== undefined) return known;
     const [name] = /:\w+|\{\w+\}/.exec(path) ?? [];
@@ -79,19 +79,19 @@ export class RouteTable implements Routes {
    * Elysia gets bound functions only. It reads the text of a function to find out whether it is asynchronous, and takes
    * nearly every unbound one for asynchronous.
    */
-  #route(path: string, target: Target): void {
+  #route(path: string, target: PathRoutes): void {
     if (!/[:*]/.test(path)) this.#literals.set(path, target);
     this.#elysia.all(path, this.#note.bind(this, target));
   }
 
-  #note(target: Target): Response {
+  #note(target: PathRoutes): Response {
     this.#found = target;
     return FOUND;
   }
 }
 
 /** Another path that means the same, unless it has routes of its own. */
-function twinOf(path: string, { api, nameAt }: Target): string | undefined {
+function twinOf(path: string, { api, nameAt }: PathRoutes): string | undefined {
   if (path.endsWith("}")) return path.slice(0, path.lastIndexOf("/"));
   if (api.forgivesSlashes !== true || nameAt !== undefined || path.includes("*") || path === "/") return undefined;
   return path.endsWith("/") ? path.slice(0, -1) : `${path}/`;

@@ -1,5 +1,5 @@
 import type { App, Listener } from "./listener.ts";
-import { withUsualUrl } from "./request-url.ts";
+import { withNormalUrl } from "./request-url.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
@@ -26,7 +26,7 @@ export interface ServerTls {
   readonly rejectUnauthorized?: boolean;
 }
 
-export interface Listening {
+export interface ListenOptions {
   readonly host: string;
   readonly port: number;
   /** The certificates; undefined: plain HTTP. Called for each new listener. */
@@ -49,7 +49,7 @@ function listenerOf(server: Server, idleSeconds: number, original?: Request): Li
 }
 
 /** Listens. @throws Error when the address is taken */
-export function startHttpServer(first: App, listening: Listening): HttpServer {
+export function startHttpServer(first: App, listening: ListenOptions): HttpServer {
   const { host, port, tls, idleSeconds = 255 } = listening;
   let app = first;
   const listen = (at: number): Server => {
@@ -59,7 +59,7 @@ export function startHttpServer(first: App, listening: Listening): HttpServer {
       hostname: host,
       port: at,
       fetch: (request, own) => {
-        const named = withUsualUrl(request);
+        const named = withNormalUrl(request);
         // The server knows the connection of its own request object, but not that of a copy.
         if (named !== request) return app.fetch(named, listenerOf(own, idleSeconds, request));
         return app.fetch(request, (listener ??= listenerOf(own, idleSeconds)));

@@ -1,11 +1,10 @@
 import { ApiError, type RequestUrl } from "../../app/index.ts";
 import { apiOf, refuseEarly, type Api, type Joining } from "./api.ts";
-import { probeOf } from "./probe.ts";
 import { requestId } from "./request-id.ts";
 import { badHost, RequestUrls } from "./request-url.ts";
 
 /** Why this node serves nothing yet. */
-export interface Waiting {
+export interface NotServingReason {
   /** The code of the error envelope. */
   readonly code: "no_leader" | "untrusted_node";
   readonly reason: string;
@@ -13,17 +12,17 @@ export interface Waiting {
   readonly joining?: Joining;
 }
 
-export const WAITING_FOR_CLUSTER: Waiting = {
+export const WAITING_FOR_CLUSTER: NotServingReason = {
   code: "no_leader",
   reason: "this node waits to become part of a cluster",
 };
 
 /** A member serves again once it has read its data. */
-export const STARTING: Waiting = { code: "no_leader", reason: "this node starts and does not serve yet" };
+export const STARTING: NotServingReason = { code: "no_leader", reason: "this node starts and does not serve yet" };
 
 /** The application of a node without a cluster: it is alive, and rejects everything else. */
 export function createStartingApp(
-  waiting: () => Waiting,
+  waiting: () => NotServingReason,
   apis: readonly Api[],
 ): { readonly fetch: (request: Request) => Response | Promise<Response> } {
   const urls = new RequestUrls();
@@ -62,4 +61,17 @@ async function join(
 function probed(request: Request, status: number, body: object): Response {
   const headers = { "X-Request-Id": requestId(request), "Cache-Control": "no-store" };
   return Response.json(body, { status, headers: { ...headers, ...(status === 503 ? { "Retry-After": "1" } : {}) } });
+}
+
+/**
+ * The probes of load balancers and orchestrators. They are served before the node has a cluster, and however often
+ * they come.
+ */
+export const PROBES = { live: "/health/live", ready: "/health/ready" } as const;
+
+/** Undefined: the path is no probe. */
+export function probeOf(pathname: string): keyof typeof PROBES | undefined {
+  // The whole path counts, because a key may end like a probe.
+  const path = pathname.endsWith("/") ? pathname.slice(0, -1) : pathname;
+  return path === PROBES.live ? "live" : path === PROBES.ready ? "ready" : undefined;
 }

@@ -2,7 +2,7 @@ import type { ApiRequest } from "../../app/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import type { ApiResponse } from "./light.ts";
 
-export interface Traced {
+export interface TracedRequest {
   readonly request: ApiRequest;
   /** The name of the span: it must never contain a key. */
   readonly route: string;
@@ -14,7 +14,7 @@ export interface Traced {
 /** Runs `work` in a span, which continues the client's trace. */
 export function traceRequest(
   tracing: Tracing,
-  { request, route, requestId, isPolled }: Traced,
+  { request, route, requestId, isPolled }: TracedRequest,
   work: () => ApiResponse | Promise<ApiResponse>,
 ): ApiResponse | Promise<ApiResponse> {
   const { method, headers } = request;

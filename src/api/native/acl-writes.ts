@@ -1,10 +1,10 @@
 import {
   ApiError,
   editAcl,
-  unexpected,
+  unexpectedResult,
   withoutIdempotency,
   write,
-  type ComputeAcl,
+  type ComputeAclChanges,
   type Context,
   type WriteCall,
 } from "../../app/index.ts";
@@ -25,7 +25,11 @@ export async function changeAcl(context: Context, call: WriteCall, command: AclC
 }
 
 /** The same for changes that are computed from the current state: see `editAcl`. @throws ApiError */
-export async function changeAclFromState(context: Context, call: WriteCall, compute: ComputeAcl): Promise<LogIndex> {
+export async function changeAclFromState(
+  context: Context,
+  call: WriteCall,
+  compute: ComputeAclChanges,
+): Promise<LogIndex> {
   // No `Idempotency-Key`: a retry computes different changes, and is harmless.
   const options = withoutIdempotency(context, call);
   return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, options)));
@@ -55,7 +59,7 @@ export function failureOf(result: AclResult): ApiError {
     case "acl-exists":
     case "acl-bootstrapped":
     case "acl-moved":
-      return unexpected(result);
+      return unexpectedResult(result);
     default:
       return unreachable(result);
   }

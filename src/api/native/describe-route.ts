@@ -1,4 +1,4 @@
-import type { Described, DescribedResponse } from "../http/index.ts";
+import type { DescribedResponse, RouteDescription } from "../http/index.ts";
 import type { ResponseBody, RouteOptions } from "./route.ts";
 import { ERROR } from "./schemas/errors.ts";
 
@@ -22,7 +22,7 @@ export const BODY_FAILURES = {
 } as const;
 
 /** A route for the OpenAPI document. Its responses are put together only when the document is requested. */
-export function describeRoute(options: RouteOptions): Described {
+export function describeRoute(options: RouteOptions): RouteDescription {
   return {
     ...options,
     get responses() {

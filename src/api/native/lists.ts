@@ -1,4 +1,4 @@
-import type { Reach } from "../../acl/index.ts";
+import type { TokenScope } from "../../acl/index.ts";
 import { badRequest, DURATION, type Context } from "../../app/index.ts";
 import { objectText, type Rows } from "../../base/index.ts";
 import { registryScope, type OutputGate, type StateScope } from "../../fsm/index.ts";
@@ -20,7 +20,7 @@ export interface List {
    * The first step takes a snapshot, and no step reads more than a few rows. All clients with the same path and query
    * share the response, so it must depend on nothing else.
    */
-  readonly fields: (gate: OutputGate, reach: Reach | undefined) => IncrementalFields;
+  readonly fields: (gate: OutputGate, reach: TokenScope | undefined) => IncrementalFields;
   /** The response also depends on the time, or on this server's local memory. */
   readonly isOfNow?: boolean;
   /** The maximum age of a cached response; undefined: it must reflect the current state. */
@@ -29,7 +29,7 @@ export interface List {
    * The client's current permissions, if the response depends on them. `fields` receives them and must check no others,
    * because all clients with equal rules share the response.
    */
-  readonly reach?: () => Reach;
+  readonly reach?: () => TokenScope;
 }
 
 /** For lists that many clients reload after each change. */
@@ -54,7 +54,7 @@ export async function listResponse(
   { request, respond, caller }: Pick<Call, "request" | "respond" | "caller">,
   { fields, ageMsMax, reach, ...list }: List,
 ): Promise<Response> {
-  let [found, held]: [FoundList | undefined, Reach | undefined] = [undefined, undefined];
+  let [found, held]: [FoundList | undefined, TokenScope | undefined] = [undefined, undefined];
   // A permission may be revoked while the list is built.
   while (found === undefined || held?.rules !== reach?.().rules) {
     const present = reach?.();

@@ -1,6 +1,6 @@
-import { ApiError, NotLeading, type Failure, type ApiRequest } from "../../app/index.ts";
+import { ApiError, NotLeaderError, type ApiRequest, type Failure } from "../../app/index.ts";
 import { OutputGate } from "../../fsm/index.ts";
-import { bearerOf, type Api, type Refused } from "../http/index.ts";
+import { bearerOf, type Api, type RejectedRequest } from "../http/index.ts";
 import { addRoutes } from "./all-routes.ts";
 import { errorAsEvent, EVENT_HEADERS, EVENTS } from "./event-stream.ts";
 import { keyFields } from "./keys/key-fields.ts";
@@ -53,10 +53,10 @@ function secretOf({ headers }: ApiRequest): string | undefined {
 }
 
 /** The error response: JSON with the error code. */
-function refuse(failure: Failure, { request, pathname, requestId, context }: Refused): Response {
+function refuse(failure: Failure, { request, pathname, requestId, context }: RejectedRequest): Response {
   const { message, status, headers } = failure;
   const error =
-    failure instanceof NotLeading
+    failure instanceof NotLeaderError
       ? failure.redirecting(request.url)
       : failure instanceof ApiError
         ? failure

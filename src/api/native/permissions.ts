@@ -1,4 +1,4 @@
-import { anywhere, CLUSTER_ADMIN, type Capability } from "../../acl/index.ts";
+import { CLUSTER_ADMIN, clusterWidePermission, type Capability } from "../../acl/index.ts";
 import { checkKey, checkPrefix, type RequestUrl } from "../../app/index.ts";
 import { fromUtf8, utf8 } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
@@ -8,14 +8,14 @@ import { Query } from "./query.ts";
 import type { Call, Needs } from "./route.ts";
 import { splitCheckId } from "./services/check-id.ts";
 
-export const CLUSTER_READ = anywhere("cluster", "read");
+export const CLUSTER_READ = clusterWidePermission("cluster", "read");
 /** To take a backup; `cluster:admin` includes it. */
-export const BACKUP = anywhere("cluster", "backup");
-export const ACL_ADMIN = anywhere("acl", "admin");
+export const BACKUP = clusterWidePermission("cluster", "backup");
+export const ACL_ADMIN = clusterWidePermission("acl", "admin");
 /** A backup contains tokens and policies, so the permission to restore one implies every other permission. */
 export const RESTORE = (): readonly AclNeed[] => [...CLUSTER_ADMIN(), ...ACL_ADMIN()];
-export const SESSION_READ = anywhere("session", "read");
-export const SESSION_WRITE = anywhere("session", "write");
+export const SESSION_READ = clusterWidePermission("session", "read");
+export const SESSION_WRITE = clusterWidePermission("session", "write");
 /** Any valid token, or none. */
 export const ANY_TOKEN = (): readonly AclNeed[] => [];
 

@@ -1,4 +1,4 @@
-import type { Reach } from "../../acl/index.ts";
+import type { TokenScope } from "../../acl/index.ts";
 import type { Caller } from "../../app/index.ts";
 import { compareBytes, fromUtf8, utf8 } from "../../base/index.ts";
 import type { AclNeed } from "../../fsm/index.ts";
@@ -23,14 +23,14 @@ export async function demandSome(
 
 /** The keys or service names that a client is allowed to read. */
 export class ReadableNames {
-  readonly #may: Reach["may"];
+  readonly #may: TokenScope["may"];
   readonly #resource: Resource;
   /** Caches, for prefixes that end in a slash, whether all names under them are readable. */
   readonly #isReadablePrefix = new Map<string, boolean>();
   /** Every readable name starts with exactly one of these prefixes. In byte order. */
   readonly beginnings: readonly Uint8Array[];
 
-  constructor({ beginnings, may }: Pick<Reach, "beginnings" | "may">, resource: Resource) {
+  constructor({ beginnings, may }: Pick<TokenScope, "beginnings" | "may">, resource: Resource) {
     this.#may = may;
     this.#resource = resource;
     const all = [...new Set(beginnings)].toSorted((a, b) => a.length - b.length);

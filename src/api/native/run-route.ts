@@ -3,8 +3,8 @@ import {
   forwardsWrites,
   forwardToLeader,
   isForwardable,
-  NotLeading,
-  refuseKey,
+  NotLeaderError,
+  refuseIdempotencyKey,
   toResponse,
   type Context,
   type RequestContext,
@@ -35,7 +35,7 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
   try {
     return await run(route, context, call);
   } catch (cause) {
-    const body = cause instanceof NotLeading ? await bodyOf(call.request) : undefined;
+    const body = cause instanceof NotLeaderError ? await bodyOf(call.request) : undefined;
     if (body === undefined) throw cause;
     // The leader checks the permissions, too.
     call.caller.open();
@@ -45,7 +45,7 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
 
 /** Checks the permissions, then runs the handler. @throws ApiError */
 function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
-  if (call.effect !== "read" && route.idempotencyKey === undefined) refuseKey(call.request);
+  if (call.effect !== "read" && route.idempotencyKey === undefined) refuseIdempotencyKey(call.request);
   const pending = demand(route, call);
   return pending === undefined ? handle(route, context, call) : pending.then(async () => handle(route, context, call));
 }

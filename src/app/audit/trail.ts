@@ -1,6 +1,6 @@
-import type { ApiRequest } from "../api-request.ts";
 import { isObject } from "../../base/index.ts";
 import type { Command, KonsulFsm } from "../../fsm/index.ts";
+import type { ApiRequest } from "../api-request.ts";
 import type { Caller } from "../caller.ts";
 import { SUBJECT_FIELDS, subjectsOf, type Subject, type SubjectField } from "./subjects.ts";
 

@@ -26,7 +26,7 @@ export async function restore(
   { requestId, caller }: Pick<RequestContext, "requestId" | "caller">,
   body: ReadableStream<Uint8Array> | null,
 ): Promise<Extract<RestoreResult, { kind: "restore-done" }> & { readonly leftOut: LeftOut }> {
-  if (body === null) throw damaged("there is no body");
+  if (body === null) throw damagedBackupError("there is no body");
   if (context.replica.takesOnlyDeletes())
     throw writeFailure({ kind: "refused", refusal: { kind: "disk-full", takesDeletes: true } });
   const id = crypto.randomUUID();
@@ -38,14 +38,14 @@ export async function restore(
       ? await new RestoreByRows({ ...context, confirm }, id).run(body, rows)
       : await restoreByParts(id, body, rows, async (command) => writePart(context, command, confirm));
     if (result.kind === "restore-refused") throw refused(result);
-    if (result.kind !== "restore-done") throw damaged("it holds nothing");
+    if (result.kind !== "restore-done") throw damagedBackupError("it holds nothing");
     const { leftOut } = rows;
     const fields = { request_id: requestId, keys: result.keys, left_out: leftOutCounts(leftOut) || "nothing" };
     context.logger.warn("Snapshot restored", fields);
     return { ...result, leftOut };
   } catch (cause) {
     await context.replica.write({ kind: "restore-abort", id }, { forwards: true });
-    throw cause instanceof NotWritten ? writeFailure(cause.outcome) : inWords(cause);
+    throw cause instanceof NotWritten ? writeFailure(cause.outcome) : toRestoreError(cause);
   }
 }
 
@@ -58,13 +58,13 @@ export function leftOutCounts(leftOut: LeftOut): string {
 }
 
 /** Turns the error of an unreadable backup into an `ApiError`. Any other is returned unchanged. */
-export function inWords(cause: unknown): unknown {
+export function toRestoreError(cause: unknown): unknown {
   if (cause instanceof ClusterTooOld)
     return new ApiError("conflict", `The backup cannot be restored: ${cause.message}. Nothing was changed`);
-  return cause instanceof BackupDamaged || cause instanceof RestoreFailed ? damaged(cause.message) : cause;
+  return cause instanceof BackupDamaged || cause instanceof RestoreFailed ? damagedBackupError(cause.message) : cause;
 }
 
-export function damaged(why: string): ApiError {
+export function damagedBackupError(why: string): ApiError {
   return new ApiError("bad_request", `The backup cannot be restored: ${why}. Nothing was changed`, {
     fields: { field: "body" },
   });

@@ -58,7 +58,7 @@ const FIELDS: readonly Field[] = [
 export const AUTOPILOT_BODY = object(Object.fromEntries(FIELDS.map(({ name, schema }) => [name, schema])));
 
 /** The settings as a body has them, and as the log keeps them. */
-export function showAutopilot(settings: AutopilotSettings): Body {
+export function autopilotFields(settings: AutopilotSettings): Body {
   return Object.fromEntries(
     FIELDS.map(({ name, setting, schema }) => {
       const value = settings[setting];

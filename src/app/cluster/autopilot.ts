@@ -1,9 +1,9 @@
 import type { LogIndex } from "../../base/index.ts";
 import { commandSince, type SettingsResult } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
-import { retryOnConflict } from "../retry-on-conflict.ts";
+import { retryOnConflict } from "../retry.ts";
 import { withoutIdempotency, write, type WriteCall } from "../write.ts";
-import { mergeAutopilot, showAutopilot } from "./autopilot-settings.ts";
+import { autopilotFields, mergeAutopilot } from "./autopilot-settings.ts";
 
 /**
  * Changes the given settings and keeps the others. `index`: only if they were last changed there. From now on the
@@ -19,7 +19,7 @@ export async function changeAutopilot(
   const terms = { ...withoutIdempotency(context, call), forwards: false };
   return retryOnConflict(async () => {
     const present = replica.fsm.settingsRow("autopilot")?.modifyIndex ?? 0;
-    const text = JSON.stringify(showAutopilot(mergeAutopilot(autopilot.settings(), body)));
+    const text = JSON.stringify(autopilotFields(mergeAutopilot(autopilot.settings(), body)));
     const group = { name: "autopilot", text };
     // Servers of the first release know no condition.
     const command =

@@ -5,7 +5,7 @@ import { ApiError } from "../errors.ts";
 import { forwardToLeader } from "../forward/at-leader.ts";
 import { failureIn } from "../forward/messages.ts";
 import type { RequestContext } from "../request-context.ts";
-import { refuseIfNeeded } from "./members.ts";
+import { refuseIfQuorumAtRisk } from "./members.ts";
 
 const RETRY_MS = 100;
 
@@ -34,15 +34,15 @@ export async function leaveCluster(context: Context, incoming: RequestContext): 
   // The leader removes this node on the client's behalf. Without the permission to that, leadership must not move
   // either.
   await incoming.caller.demand(CLUSTER_ADMIN());
-  if (core.role === "leader") await transferLeadership(context, self);
+  if (core.role === "leader") await stepDown(context, self);
   await askForRemoval(context, incoming, own.id);
   context.logger.info("This node left the cluster and stops", { node: own.id, request_id: incoming.requestId });
   context.stopNode();
   return { message: "Left the cluster; this node stops", node_id: own.id };
 }
 
-async function transferLeadership(context: ServerContext, self: MemberKey): Promise<void> {
-  await refuseIfNeeded(context, self);
+async function stepDown(context: ServerContext, self: MemberKey): Promise<void> {
+  await refuseIfQuorumAtRisk(context, self);
   // Another node may be the leader by now.
   if (context.replica.status().core.role !== "leader") return;
   const outcome = await context.replica.transfer(undefined);

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Context } from "../context.ts";
-import { refuseIfNeeded } from "./members.ts";
+import { refuseIfQuorumAtRisk } from "./members.ts";
 
 const SELF = "a~0";
 const NEVER = -Infinity;
@@ -37,7 +37,7 @@ function leaderOf(contacts: (now: number) => readonly [b: number, c: number], ro
 }
 
 async function leaving(context: Context): Promise<string> {
-  return refuseIfNeeded(context, context.replica.status().self).then(
+  return refuseIfQuorumAtRisk(context, context.replica.status().self).then(
     () => "may leave",
     (cause: unknown) => String(cause),
   );

@@ -1,10 +1,10 @@
 import { pause, type MemberKey } from "../../base/index.ts";
 import { NEW_LEADER_CONTACT_MS, type MembershipOutcome, type WriteOutcome } from "../../replica/index.ts";
-import { isWorking } from "../contact.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
+import { countsForQuorum } from "./reachability.ts";
 
 const LOOK_AGAIN_MS = 50;
 const QUORUM_ADVICE = "Restart the unreachable voters, or remove them first: konsul cluster status shows them";
@@ -28,7 +28,7 @@ export async function admitMember(
     throw badRequest("address", "must be HOST:PORT of the peer port of the node that is to join");
   }
   if (id !== undefined && typeof id !== "string") throw badRequest("node_id", "must be the id of a node");
-  if (context.replica.status().core.role !== "leader") throw notLeading(context);
+  if (context.replica.status().core.role !== "leader") throw notLeaderError(context);
   caller.confirm();
   if (context.invite === undefined) {
     throw new ApiError(
@@ -43,7 +43,7 @@ export async function admitMember(
       fields: { address },
     });
   }
-  if (outcome.kind === "not-leading") throw notLeading(context);
+  if (outcome.kind === "not-leading") throw notLeaderError(context);
   if (outcome.kind === "refused") {
     throw new ApiError("conflict", `${outcome.nodeId} was not admitted: ${outcome.reason}`, {
       fields: { node_id: outcome.nodeId },
@@ -64,11 +64,11 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
     throw new ApiError("conflict", why, { fields: { reason: "last-voter", node_id: id } });
   }
   if (key === self && core.role === "leader" && core.membership.voters.length > 1) {
-    await refuseIfNeeded(context, key);
-    finish(await context.replica.transfer(undefined), "Leadership could not be transferred before leaving");
+    await refuseIfQuorumAtRisk(context, key);
+    throwUnlessDone(await context.replica.transfer(undefined), "Leadership could not be transferred before leaving");
     // Another node is the leader now. The client is redirected there, or the request is forwarded, as with any write.
   }
-  finish(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
+  throwUnlessDone(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
   context.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
 }
 
@@ -77,12 +77,16 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
  * already.
  * @throws ApiError
  */
-export async function moveLead(context: Context, { requestId, caller }: By, to: string | undefined): Promise<boolean> {
+export async function transferLeadership(
+  context: Context,
+  { requestId, caller }: By,
+  to: string | undefined,
+): Promise<boolean> {
   caller.confirm();
   const target = to === undefined ? undefined : findMember(context, to)[0];
   const { core, self } = context.replica.status();
   if (target === self && core.role === "leader") return false;
-  finish(await context.replica.transfer(target), "Leadership was not transferred");
+  throwUnlessDone(await context.replica.transfer(target), "Leadership was not transferred");
   context.logger.info("Leadership transferred", { to, request_id: requestId });
   return true;
 }
@@ -92,12 +96,12 @@ export async function moveLead(context: Context, { requestId, caller }: By, to: 
  * has not heard from all voters yet, so this waits briefly. A former leader cannot decide this, and
  * rejects nothing. @throws ApiError
  */
-export async function refuseIfNeeded(context: ServerContext, key: MemberKey): Promise<void> {
+export async function refuseIfQuorumAtRisk(context: ServerContext, key: MemberKey): Promise<void> {
   const { replica, clock } = context;
   for (const deadline = clock.now() + NEW_LEADER_CONTACT_MS; ;) {
     const status = replica.status();
     const others = status.core.membership.voters.filter((voter) => voter !== key);
-    const answering = others.filter((voter) => isWorking(context, status, voter));
+    const answering = others.filter((voter) => countsForQuorum(context, status, voter));
     if (status.core.role !== "leader" || answering.length * 2 > others.length) return;
     if (clock.now() >= deadline) {
       const why = `This node cannot leave: only ${answering.length} of the ${others.length} remaining voters are reachable and have disk space. ${QUORUM_ADVICE}`;
@@ -119,7 +123,7 @@ export function findMember(context: Context, id: string): Found {
 }
 
 /** The error for a request that only the leader can handle, as other nodes may not know the newest members. */
-export function notLeading({ replica }: Context): ApiError {
+export function notLeaderError({ replica }: Context): ApiError {
   return refused({ kind: "refused", refusal: replica.notLeaderRefusal() });
 }
 
@@ -133,7 +137,7 @@ function refused(outcome: Extract<WriteOutcome, { kind: "refused" }>): ApiError 
 }
 
 /** The one mapping of a membership change or transfer that was not done. @throws ApiError */
-export function finish(outcome: MembershipOutcome, what: string): void {
+export function throwUnlessDone(outcome: MembershipOutcome, what: string): void {
   if (outcome.kind === "done") return;
   if (outcome.kind === "unknown") {
     throw new ApiError("outcome_unknown", `This may or may not have happened: ${outcome.reason}. Look at the members`);

@@ -1,8 +1,8 @@
 import { EMPTY_BYTES, isObject } from "../../base/index.ts";
 import type { ForwardedRequest, ForwardedResponse } from "../../cluster/index.ts";
+import type { ApiRequest } from "../api-request.ts";
 import { AUDIT_HEADER, AuditTrail } from "../audit/trail.ts";
 import { ApiError, isErrorCode } from "../errors.ts";
-import type { ApiRequest } from "../api-request.ts";
 import type { RequestContext } from "../request-context.ts";
 
 /** The client's headers that go to another server. All others are dropped. */

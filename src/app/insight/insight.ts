@@ -3,12 +3,12 @@ import { parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/in
 import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import type { ContactTerms } from "../contact.ts";
+import type { ReachabilityOptions } from "../cluster/reachability.ts";
 import { addInSteps } from "../past/health-rewinder.ts";
-import type { RecentChanges } from "./recent-changes.ts";
-import { lastDay } from "./last-day.ts";
-import { HealthReporter } from "./incidents.ts";
 import { CachedView } from "./cached-view.ts";
+import { HealthReporter } from "./incidents.ts";
+import { lastDay } from "./last-day.ts";
+import type { RecentChanges } from "./recent-changes.ts";
 
 const INTERVAL_MS = 2000;
 const ELECTIONS_MAX = 20;
@@ -23,7 +23,7 @@ export interface Election {
   readonly before: string | undefined;
 }
 
-export interface InsightOptions extends ContactTerms {
+export interface InsightOptions extends ReachabilityOptions {
   readonly replica: Replica;
   readonly history: History | undefined;
   readonly clock: Clock;

@@ -38,7 +38,7 @@ export function checkPrefix(prefix: Uint8Array): Uint8Array {
 const PERCENT = 0x25;
 
 /** Converts a key of plain ASCII characters, as most are. Undefined: the key needs the slower functions. */
-export function plainKey(raw: string): Uint8Array | undefined {
+export function asciiKey(raw: string): Uint8Array | undefined {
   if (raw.length === 0 || raw.length > KEY_BYTES_MAX) return undefined;
   const key = new Uint8Array(raw.length);
   for (let at = 0; at < raw.length; at += 1) {

@@ -1,7 +1,7 @@
 /** Characters of a value in a list. */
 const TEXT_MAX = 120;
 /** Characters shown before a match. */
-export const BEFORE_HIT = 24;
+export const CHARACTERS_BEFORE_MATCH = 24;
 
 /** The beginning of a value in one line. Null: it is no text. */
 export function shortText(value: Uint8Array, from = 0): string | null {
@@ -11,7 +11,7 @@ export function shortText(value: Uint8Array, from = 0): string | null {
 
 export function oneLine(text: string, from = 0): string {
   return text
-    .slice(from, from + BEFORE_HIT + TEXT_MAX)
+    .slice(from, from + CHARACTERS_BEFORE_MATCH + TEXT_MAX)
     .replaceAll(/\s+/g, " ")
     .slice(0, TEXT_MAX);
 }

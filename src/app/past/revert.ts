@@ -2,7 +2,7 @@ import { batches, type LogIndex } from "../../base/index.ts";
 import type { KvOperation } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
-import { unexpected, write, type WriteCall } from "../write.ts";
+import { unexpectedResult, write, type WriteCall } from "../write.ts";
 import { diffKeys } from "./key-diff.ts";
 import { currentHolder, planRevert, type SkipReason } from "./revert-plan.ts";
 import { writeStep, type KeyStep } from "./revert-write.ts";
@@ -124,7 +124,7 @@ async function writeBatch(
     if (own.kind === "kv-set" || own.kind === "kv-delete") report.add(one, one.cas > 0, own.modifyIndex);
     else if (own.kind === "cas-conflict" || own.kind === "not-found")
       report.skipped.push({ key: one.key, reason: "changed" });
-    else throw unexpected(own);
+    else throw unexpectedResult(own);
   });
   // The report must count every write that happened, also if another one fails.
   await Promise.allSettled(writes);

@@ -1,5 +1,5 @@
 import { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "../../../acl/index.ts";
-import { hashSecret, type AclLook } from "../../../app/index.ts";
+import { hashSecret, type AclView } from "../../../app/index.ts";
 import {
   ANONYMOUS,
   MANAGEMENT_POLICY,
@@ -55,19 +55,19 @@ export function* policies(acl: AclRows): Generator<Policy> {
   for (const [name, row] of acl.policies()) yield policyOf(acl, name, row);
 }
 
-export function policyNamed(acl: AclLook, name: string): Policy | undefined {
+export function policyNamed(acl: AclView, name: string): Policy | undefined {
   const row = acl.policy(name);
   return row === undefined ? BUILT_IN.find((one) => one.name === name) : policyOf(acl, name, row);
 }
 
 /** `look`: the view from which the row is read. */
-export function policyWithId(acl: AclQueries, id: string, look: AclLook = acl): Policy | undefined {
+export function policyWithId(acl: AclQueries, id: string, look: AclView = acl): Policy | undefined {
   const name = policyNameOf(acl, id);
   return name === undefined ? BUILT_IN.find((one) => one.id === id) : policyNamed(look, name);
 }
 
 /** A policy created by the native API has no rules in Consul's syntax. */
-function policyOf(acl: AclLook, name: string, row: AclPolicyRow): Policy {
+function policyOf(acl: AclView, name: string, row: AclPolicyRow): Policy {
   const detail = policyDetail(acl, name) ?? { id: policyId(acl, name), rules: "", datacenters: [] };
   return policy({ name, ...detail }, row);
 }
@@ -115,7 +115,7 @@ export function* tokens(acl: AclRows): Generator<TokenEntry> {
   yield* acl.tokens();
 }
 
-export function tokenWith(acl: AclLook, accessor: string): TokenEntry | undefined {
+export function tokenWith(acl: AclView, accessor: string): TokenEntry | undefined {
   const row = acl.token(accessor) ?? (accessor === ANONYMOUS ? ANONYMOUS_ROW : undefined);
   return row === undefined ? undefined : [accessor, row];
 }

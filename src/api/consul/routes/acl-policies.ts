@@ -1,4 +1,4 @@
-import { unexpected, type AclLook } from "../../../app/index.ts";
+import { unexpectedResult, type AclView } from "../../../app/index.ts";
 import type { AclQueries, AclResult } from "../../../fsm/index.ts";
 import { toNativeRules } from "../acl/native-rules.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
@@ -130,7 +130,7 @@ interface Named {
 }
 
 /** The policy's name after the write. @throws ConsulError */
-function newName(look: AclLook, { id, before, given }: Named): string {
+function newName(look: AclView, { id, before, given }: Named): string {
   if (id !== undefined && before === undefined)
     throw new ConsulError(404, "Cannot find policy to update: ACL not found");
   if (id === MANAGEMENT_ID || id === READ_ONLY_ID) throw serverError(BUILT_IN);
@@ -169,5 +169,5 @@ async function deletePolicy(call: Call): Promise<Reply> {
 function checkBuiltIn(result: AclResult): void {
   if (result.kind === "acl-built-in") throw serverError(BUILT_IN);
   if (result.kind === "acl-not-found") throw new ConsulError(404, "ACL not found");
-  if (result.kind !== "acl-changed") throw unexpected(result);
+  if (result.kind !== "acl-changed") throw unexpectedResult(result);
 }

@@ -1,5 +1,5 @@
 import { tokenDetail, type TokenDetail } from "../../../acl/index.ts";
-import { hashSecret as hashOf, unexpected, type AclLook } from "../../../app/index.ts";
+import { hashSecret as hashOf, unexpectedResult, type AclView } from "../../../app/index.ts";
 import { NANOSECONDS_PER_MS } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclCommand, type AclQueries } from "../../../fsm/index.ts";
 import { identityRules } from "../acl/identity-rules.ts";
@@ -113,7 +113,7 @@ async function bootstrap(call: Call): Promise<Reply> {
   if (result.kind === "acl-bootstrapped") {
     throw new ConsulError(403, `Permission denied: ACL bootstrap no longer allowed (reset index: ${result.index})`);
   }
-  if (result.kind !== "acl-changed") throw unexpected(result);
+  if (result.kind !== "acl-changed") throw unexpectedResult(result);
   return json({ ...tokenResponse(call, accessor), ID: secret });
 }
 
@@ -193,7 +193,7 @@ function ownToken(call: Call): Reply {
 }
 
 /** The policies that a body links to by ID or name. @throws ConsulError */
-function linksOf(acl: AclQueries, look: AclLook, fields: Fields): readonly Policy[] {
+function linksOf(acl: AclQueries, look: AclView, fields: Fields): readonly Policy[] {
   const role = fields.objects("Roles")[0];
   if (role !== undefined) throw serverError(`No such ACL role with name "${role.text("Name") || role.text("ID")}"`);
   const links = fields.objects("Policies").map((link) => {
@@ -219,11 +219,11 @@ function toCommand({ detail, ...token }: Written): AclCommand<"acl-token-write">
   return { kind: "acl-token-write", ...token, detail: JSON.stringify(detail) };
 }
 
-async function editToken(call: Call, compute: (look: AclLook) => Written): Promise<void> {
+async function editToken(call: Call, compute: (look: AclView) => Written): Promise<void> {
   const result = await writeAclEdit(call, (look) => [toCommand(compute(look))]);
   if (result.kind === "acl-exists") throw serverError("Invalid Token: AccessorID is already in use");
   if (result.kind === "acl-not-found") throw new ConsulError(404, "Cannot find token to update: ACL not found");
-  if (result.kind !== "acl-changed") throw unexpected(result);
+  if (result.kind !== "acl-changed") throw unexpectedResult(result);
 }
 
 async function putToken(call: Call, known: string | undefined): Promise<Reply> {

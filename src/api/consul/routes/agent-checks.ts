@@ -1,4 +1,4 @@
-import { isHeard, localNode, retryWithoutLeader, unexpected, withoutIdempotency } from "../../../app/index.ts";
+import { isRenewed, localNode, retryWithoutLeader, unexpectedResult, withoutIdempotency } from "../../../app/index.ts";
 import { firstBytes } from "../../../base/index.ts";
 import { nodeInput, registration, SERF_HEALTH, type CheckStatus } from "../../../fsm/index.ts";
 import { readFields } from "../body.ts";
@@ -96,7 +96,7 @@ async function report(call: Call, status: CheckStatus, text: string): Promise<Re
   const { registry, clock } = call.context;
   const given = { node: check.node, checkId: check.id, status, output };
   const options = { forwards: true, confirm: withoutIdempotency(call.context, call).confirm };
-  if (await retryWithoutLeader(clock, async () => isHeard(await registry.report(given, options)))) return EMPTY;
+  if (await retryWithoutLeader(clock, async () => isRenewed(await registry.report(given, options)))) return EMPTY;
   throw new ConsulError(
     404,
     `Unknown check ID ${JSON.stringify(check.id)}. Ensure that the check ID is passed, not the check name.`,
@@ -128,7 +128,7 @@ async function register(call: Call): Promise<Reply> {
   for (const permission of permissionsForRows(context.replica.fsm.registry, command)) access.authorize(permission);
   rejectUnrunnableChecks(call, [check]);
   const result = await write(call, command);
-  if (result.kind !== "registry-registered") throw unexpected(result);
+  if (result.kind !== "registry-registered") throw unexpectedResult(result);
   return EMPTY;
 }
 

@@ -1,4 +1,4 @@
-import { localNode, unexpected } from "../../../app/index.ts";
+import { localNode, unexpectedResult } from "../../../app/index.ts";
 import {
   checkDefinition,
   checkInput,
@@ -124,7 +124,7 @@ async function register(call: Call): Promise<Reply> {
   );
   for (const command of commands) {
     const result = await write(call, command);
-    if (result.kind !== "registry-registered") throw unexpected(result);
+    if (result.kind !== "registry-registered") throw unexpectedResult(result);
   }
   return EMPTY;
 }
@@ -184,7 +184,7 @@ async function maintain(
     call,
     registration(nodeInput(node, { kind: "derived" }), { checks: [check], skipNodeUpdate: true }),
   );
-  if (result.kind !== "registry-registered") throw unexpected(result);
+  if (result.kind !== "registry-registered") throw unexpectedResult(result);
   return EMPTY;
 }
 

@@ -1,4 +1,4 @@
-import { unexpected } from "../../../app/index.ts";
+import { unexpectedResult } from "../../../app/index.ts";
 import { listText, objectText, type Rows, type Texts } from "../../../base/index.ts";
 import { registration, registryScope, type OutputGate, type RegistryMoment } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
@@ -115,7 +115,7 @@ async function register(call: Call): Promise<Reply> {
   for (const permission of permissions) access.authorize(permission);
   const result = await write(call, command);
   if (result.kind === "registry-no-service") throw serverError("Missing service registration");
-  if (result.kind !== "registry-registered") throw unexpected(result);
+  if (result.kind !== "registry-registered") throw unexpectedResult(result);
   return json(true);
 }
 

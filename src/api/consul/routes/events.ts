@@ -1,4 +1,4 @@
-import { unexpected } from "../../../app/index.ts";
+import { unexpectedResult } from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import type { UserEvent } from "../../../fsm/index.ts";
 import { readBytes } from "../body.ts";
@@ -51,7 +51,7 @@ async function fire(call: Call): Promise<Reply> {
   };
   checkFilters(event);
   const result = await write(call, { kind: "event-fire", ...event });
-  if (result.kind !== "event-fired") throw unexpected(result);
+  if (result.kind !== "event-fired") throw unexpectedResult(result);
   return json(eventFields(event));
 }
 

@@ -1,7 +1,6 @@
-import { fullSession, unexpected } from "../../../app/index.ts";
+import { lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
 import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
-import { json, type Reply } from "../reply.ts";
 import { readBytes } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
@@ -9,6 +8,7 @@ import { readList, type Allows } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import type { Query } from "../query.ts";
 import { read } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -168,7 +168,7 @@ async function deleteTree(call: ServerCall): Promise<Reply> {
   } as const;
   for (;;) {
     const result = await write(call, command);
-    if (result.kind !== "kv-delete-prefix") throw unexpected(result);
+    if (result.kind !== "kv-delete-prefix") throw unexpectedResult(result);
     if (result.more) continue;
     call.context.kvCounters["delete-tree"].increase();
     return json(true);
@@ -177,11 +177,12 @@ async function deleteTree(call: ServerCall): Promise<Reply> {
 
 /** Whether the operation succeeded. @throws ConsulError if the session does not exist */
 async function change(call: Call, operation: KeyOperation): Promise<boolean> {
-  const refused = operation.verb === "lock" ? fullSession(call.context.replica.fsm.sessions, operation) : undefined;
+  const refused =
+    operation.verb === "lock" ? lockLimitProblem(call.context.replica.fsm.sessions, operation) : undefined;
   if (refused !== undefined) throw serverError(refused);
   const result = await write(call, { kind: "txn", operations: [operation] });
   if (result.kind === "txn-done") return true;
-  if (result.kind !== "txn-failed") throw unexpected(result);
+  if (result.kind !== "txn-failed") throw unexpectedResult(result);
   // Patroni matches this prefix.
   if (result.errors[0]?.reason === "no-session") throw serverError(`invalid session "${operation.session}"`);
   return false;

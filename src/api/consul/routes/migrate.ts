@@ -1,4 +1,4 @@
-import { unexpected } from "../../../app/index.ts";
+import { unexpectedResult } from "../../../app/index.ts";
 import { checkDefinition, checkInput, commandSince, type CheckInput } from "../../../fsm/index.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
@@ -45,7 +45,7 @@ async function copy(call: ServerCall): Promise<Reply> {
   const maintenance = fields.has("Maintenance") ? [maintenanceCheck(service.id, fields.text("Maintenance"))] : [];
   const checks = [...read.checks, ...maintenance];
   const result = await write(call, { kind: "registry-copy", node, source, index, service, checks });
-  if (result.kind !== "registry-copied") throw unexpected(result);
+  if (result.kind !== "registry-copied") throw unexpectedResult(result);
   return json(result.isCopied);
 }
 

@@ -1,12 +1,12 @@
-import { moveLead, removeMember } from "../../../app/index.ts";
+import { removeMember, transferLeadership } from "../../../app/index.ts";
 import { objectText, type Rows } from "../../../base/index.ts";
 import { registryScope, SERVERS, type RegistryMoment } from "../../../fsm/index.ts";
-import { EMPTY, json, type Reply } from "../reply.ts";
 import { atLeader } from "../at-leader.ts";
 import { badRequest, serverError } from "../consul-error.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { withSnapshot } from "../registry/read-registry.ts";
+import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { peerAddress, type Server } from "../servers.ts";
 
@@ -114,7 +114,7 @@ async function transferLeader(call: Call): Promise<Reply> {
   if (id !== undefined && findServer(call, (one) => one.id === id) === undefined) {
     throw serverError(`${id} was not found in the Raft configuration`);
   }
-  await moveLead(call.context, call, id);
+  await transferLeadership(call.context, call, id);
   return json({ Success: true });
 }
 

@@ -1,8 +1,7 @@
 import type { ConsulPermission } from "../../../acl/index.ts";
-import { ApiError, localNode, retryWithoutLeader, unexpected } from "../../../app/index.ts";
+import { ApiError, localNode, retryWithoutLeader, unexpectedResult } from "../../../app/index.ts";
 import { formatGoDuration, listText, NANOSECONDS_PER_MS, parseGoDuration, type Rows } from "../../../base/index.ts";
 import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
-import { json, type Reply } from "../reply.ts";
 import { atLeader } from "../at-leader.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
@@ -10,6 +9,7 @@ import type { Fields } from "../fields.ts";
 import { readList } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";
 
@@ -86,7 +86,7 @@ async function createSession(call: Call): Promise<Reply> {
   const open = async (): Promise<Reply> => {
     const result = await write(call, { kind: "session-open", id, terms: options, binding });
     if (result.kind === "session-created") return json({ ID: id });
-    if (result.kind !== "session-unfounded") throw unexpected(result);
+    if (result.kind !== "session-unfounded") throw unexpectedResult(result);
     const { check, isCritical } = result;
     if (check === undefined) throw withoutNode;
     throw serverError(isCritical ? `Check '${check}' is in critical state` : `Missing check '${check}' registration`);
@@ -103,7 +103,7 @@ async function destroySession(call: Call): Promise<Reply> {
   authorizeWrite(call);
   const result = await write(call, { kind: "session-destroy", id: idOf(call) });
   if (result.kind === "session-destroyed" || result.kind === "session-not-found") return json(true);
-  throw unexpected(result);
+  throw unexpectedResult(result);
 }
 
 async function renewSession(call: ServerCall): Promise<Reply> {

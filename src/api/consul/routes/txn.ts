@@ -1,11 +1,11 @@
-import { fullSession, unexpected } from "../../../app/index.ts";
+import { lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
 import { isOnKey, type TxnOperation } from "../../../fsm/index.ts";
-import { json, type Reply } from "../reply.ts";
 import { parseBody, readBytes } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { Fields } from "../fields.ts";
 import { CONSISTENCY } from "../parameters.ts";
-import { consistencyOf, awaitConsistency } from "../reads.ts";
+import { awaitConsistency, consistencyOf } from "../reads.ts";
+import { json, type Reply } from "../reply.ts";
 import type { Call, Route, ServerCall } from "../route.ts";
 import { failureText } from "../txn/failure-text.ts";
 import { isReading, readKeyOperation } from "../txn/key-operation.ts";
@@ -62,7 +62,7 @@ async function transact(call: ServerCall): Promise<Reply> {
     });
     return rolledBack(call, texts);
   }
-  if (result.kind !== "txn-done") throw unexpected(result);
+  if (result.kind !== "txn-done") throw unexpectedResult(result);
   const reply = json({ Results: resultRows(call, operations, result.rows), Errors: null });
   return isRead ? { ...reply, state: { consistency } } : reply;
 }
@@ -97,7 +97,7 @@ function rejectionOf({ access, context }: Call, { operation, permissions }: Requ
   const missing = permissions.find((permission) => !access.allows(permission));
   if (missing !== undefined) return access.denial(missing);
   const isLock = isOnKey(operation) && operation.verb === "lock";
-  return isLock ? fullSession(context.replica.fsm.sessions, operation) : undefined;
+  return isLock ? lockLimitProblem(context.replica.fsm.sessions, operation) : undefined;
 }
 
 function changesNothing(operation: TxnOperation): boolean {

@@ -5,14 +5,14 @@ import { fullResponse, type ApiResponse } from "../light.ts";
 import type { App } from "../listener.ts";
 import { requestId } from "../request-id.ts";
 import { INVALID_URL } from "../request-url.ts";
+import type { BlockingRequestLimit } from "./blocking-request-limit.ts";
 import type { Cors } from "./cors.ts";
 import type { RateLimit } from "./rate-limit.ts";
-import type { WaitingLimit } from "./waiting-limit.ts";
 
 export interface Guards {
   readonly cors: Cors;
   readonly limit: RateLimit;
-  readonly waiting: WaitingLimit;
+  readonly waiting: BlockingRequestLimit;
 }
 
 const CROSS_ORIGIN = "Pages of this origin may not use the API: it is not in http.cors_origins";

@@ -1,17 +1,17 @@
 import {
+  countsForQuorum,
   freeSpaceAdvice,
-  unreachableSince,
   isUnreachable,
-  isWorking,
   leadingSince,
-  type ServerContext,
+  unreachableSince,
   type HealthReport,
+  type ServerContext,
 } from "../../../app/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
 import { failureTolerance } from "../../../cluster/index.ts";
 import { clockItems } from "./clock-problems.ts";
-import { maintenanceSentence, servicesVerdict, type Verdict } from "./services-verdict.ts";
 import { firstFailure } from "./machine-items.ts";
+import { maintenanceSentence, servicesVerdict, type Verdict } from "./services-verdict.ts";
 
 /**
  * The cluster status: loss of quorum or disk space first, then services, machines and servers. The web UI and `konsul
@@ -137,7 +137,7 @@ function serversVerdict(context: ServerContext): Verdict {
     const text = "The cluster has 1 server. If it stops, the cluster stops.";
     return { level: "ok", title: `${name} is healthy`, short: "Healthy", text, since: undefined };
   }
-  const working = voters.filter((key) => isWorking(context, status, key)).length;
+  const working = voters.filter((key) => countsForQuorum(context, status, key)).length;
   const unreachableKeys = voters.filter((key) => isUnreachable(context, status, key));
   const unreachable = unreachableKeys.map((key) => parseMemberKey(key).id);
   const first = Math.min(...unreachableKeys.map((key) => unreachableSince(context.replica, key) ?? Infinity));
@@ -147,7 +147,7 @@ function serversVerdict(context: ServerContext): Verdict {
   const who =
     unreachable.length > 2 ? `${unreachable.length} servers` : `Server${isOne ? "" : "s"} ${unreachable.join(" and ")}`;
   const lost = unreachable.length === 0 ? "" : `${who} ${isOne ? "is" : "are"} unreachable`;
-  const tolerance = failureTolerance(core, (key) => isWorking(context, status, key));
+  const tolerance = failureTolerance(core, (key) => countsForQuorum(context, status, key));
   const late = core.peers.filter(
     (one) =>
       voters.includes(one.key) &&

@@ -1,4 +1,4 @@
-import { ApiError, unexpected } from "../../../app/index.ts";
+import { ApiError, unexpectedResult } from "../../../app/index.ts";
 import type { KvResult } from "../../../fsm/index.ts";
 
 /** The errors that any write to a key can have. */
@@ -9,5 +9,5 @@ export function failureOf(result: KvResult): ApiError {
     const now = modifyIndex === 0 ? "the key does not exist" : `its modify_index is ${modifyIndex}`;
     return new ApiError("cas_conflict", `The key was not changed: ${now}`, { fields: { modify_index: modifyIndex } });
   }
-  return unexpected(result);
+  return unexpectedResult(result);
 }

@@ -1,4 +1,4 @@
-import type { Reach } from "../../../acl/index.ts";
+import type { TokenScope } from "../../../acl/index.ts";
 import { badRequest, checkPrefix, type Caller, type ServerContext } from "../../../app/index.ts";
 import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.ts";
@@ -52,7 +52,7 @@ export function keyList(
     return { ...list, fields, isOfNow: true };
   }
   if (query.flag("ending")) {
-    const fields = (gate: OutputGate, held: Reach | undefined): IncrementalFields => {
+    const fields = (gate: OutputGate, held: TokenScope | undefined): IncrementalFields => {
       const names = held && new ReadableNames(held, "kv");
       return expiringKeys(context.replica.fsm, {
         prefix,
@@ -89,13 +89,13 @@ interface Page extends KvRange {
 }
 
 function* pageOf(
-  { replica, kvMoments }: ServerContext,
+  { replica, pagingSnapshots }: ServerContext,
   { hasValues, at, ...range }: Page,
   gate: OutputGate,
 ): IncrementalFields {
   const { fsm } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
-  const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : kvMoments.at(at);
+  const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : pagingSnapshots.at(at);
   let next: Uint8Array | undefined;
   const items = function* (): Generator {
     const page = hasValues ? snapshot.pairs(range) : snapshot.names(range);
@@ -111,7 +111,7 @@ function* pageOf(
   if (index === undefined) return;
   yield ["at", index];
   // A list that fits on one page needs no snapshot.
-  if (at === 0 && next !== undefined) kvMoments.keep(index, snapshot);
+  if (at === 0 && next !== undefined) pagingSnapshots.keep(index, snapshot);
 }
 
 function entryFields(fsm: KonsulFsm, { key, row }: KvPair, gate: OutputGate): KeyFields {

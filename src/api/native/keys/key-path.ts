@@ -1,4 +1,4 @@
-import { ApiError, badRequest, checkKey, plainKey, type RequestUrl } from "../../../app/index.ts";
+import { ApiError, asciiKey, badRequest, checkKey, type RequestUrl } from "../../../app/index.ts";
 import { fromUtf8, utf8 } from "../../../base/index.ts";
 
 const KEYS = "/kv/";
@@ -58,7 +58,7 @@ export interface NamedKey {
 
 /** Decodes and validates a percent-encoded key. @throws ApiError invalid_key */
 export function parseKey(raw: string): NamedKey {
-  const plain = plainKey(raw);
+  const plain = asciiKey(raw);
   if (plain !== undefined) return { key: plain, keyText: raw };
   const key = checkKey(percentDecode(raw));
   return { key, keyText: fromUtf8(key) };

@@ -1,4 +1,4 @@
-import { BEFORE_HIT, shortText, textOf } from "../../../app/index.ts";
+import { CHARACTERS_BEFORE_MATCH, shortText, textOf } from "../../../app/index.ts";
 import { compareBytes, fromUtf8, type Clock } from "../../../base/index.ts";
 import type { KonsulFsm, KvPair, OutputGate } from "../../../fsm/index.ts";
 import type { IncrementalFields } from "../lists.ts";
@@ -135,7 +135,7 @@ function rowFields(pair: KvPair, gate: OutputGate, hit = 0): object {
   return {
     key: gate.key(fromUtf8(key)),
     size: row.value.length,
-    text: shortText(row.value, Math.max(0, hit - BEFORE_HIT)),
+    text: shortText(row.value, Math.max(0, hit - CHARACTERS_BEFORE_MATCH)),
     modify_index: row.modifyIndex,
     ...(row.lock === undefined || row.lock.session === "" ? {} : { session: row.lock.session }),
   };

@@ -1,10 +1,10 @@
 import {
+  asciiKey,
   AuditTrail,
   forwardsWrites,
-  plainKey,
   resultOf,
-  type ServerContext,
   type ApiRequest,
+  type ServerContext,
 } from "../../../app/index.ts";
 import {
   errorResponse,
@@ -41,7 +41,7 @@ export class WriteFastPath {
     if (!this.#isEnabled || url.search !== "" || method !== "PUT") return undefined;
     const { replica, clock, limits } = this.#context;
     const keyText = rawKeyOf(url.pathname);
-    const key = plainKey(keyText);
+    const key = asciiKey(keyText);
     if (key === undefined || key.length > limits.keyBytesMax) return undefined;
     if (!isPlainValue(request, limits.valueBytesMax) || replica.leadingTerm() === undefined) return undefined;
     const incoming = { startedAt: clock.now(), requestId: requestId(request) };

@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, AUTOPILOT_BODY, changeAutopilot, showAutopilot, type ServerContext } from "../../../app/index.ts";
+import { ApiError, AUTOPILOT_BODY, autopilotFields, changeAutopilot, type ServerContext } from "../../../app/index.ts";
 import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
@@ -79,7 +79,7 @@ function autopilotState(context: ServerContext): Readonly<Record<string, unknown
 }
 
 function getAutopilot(context: ServerContext, { respond }: Call): Response {
-  return respond.json(showAutopilot(context.autopilot.settings()));
+  return respond.json(autopilotFields(context.autopilot.settings()));
 }
 
 async function putAutopilot(context: ServerContext, call: Call, query: Query): Promise<Response> {

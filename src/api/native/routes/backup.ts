@@ -1,12 +1,12 @@
 import {
   ApiError,
   compareBackup,
-  damaged,
+  damagedBackupError,
   forwardsWrites,
-  inWords,
   readFailure,
   restore,
   takeBackup,
+  toRestoreError,
   writeFailure,
   type Context,
   type ServerContext,
@@ -14,8 +14,8 @@ import {
 import { commandSince } from "../../../fsm/index.ts";
 import { parameter } from "../../http/index.ts";
 import { BACKUP_REQUEST } from "../bodies/request-schemas.ts";
-import type { Query } from "../query.ts";
 import { BACKUP, RESTORE } from "../permissions.ts";
+import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { RESTORE_PREVIEW, RESTORED } from "../schemas/backup.ts";
@@ -81,7 +81,7 @@ async function restoreBackup(context: Context, call: Call, query: Query): Promis
 
 /** Runs on any server, which compares the backup with its local state. */
 async function checkBackup({ replica, clock }: Context, { caller, request, respond }: Call): Promise<Response> {
-  if (request.body === null) throw damaged("there is no body");
+  if (request.body === null) throw damagedBackupError("there is no body");
   try {
     const { header, tokens, leftOut, ...compared } = await compareBackup({ replica, clock }, request.body);
     caller.confirm();
@@ -94,6 +94,6 @@ async function checkBackup({ replica, clock }: Context, { caller, request, respo
       token_stays: caller.isOff || tokens.has(caller.actor),
     });
   } catch (cause) {
-    throw inWords(cause);
+    throw toRestoreError(cause);
   }
 }

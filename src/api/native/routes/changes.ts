@@ -70,7 +70,7 @@ const HISTORY_PARAMETERS = [
 
 async function changes(context: ServerContext, call: Call, query: Query): Promise<Response> {
   const { caller, respond } = call;
-  caller.refuseNobody();
+  caller.requireTokenOrAnonymousRules();
   refuseIfUntrusted(context.replica);
   if (HISTORY_PARAMETERS.some((name) => query.has(name))) return respond.json(await pastChanges(context, call, query));
   const id = query.raw("after");

@@ -1,4 +1,4 @@
-import { badRequest, isHeard, noInstance, write, type Context } from "../../../app/index.ts";
+import { badRequest, isRenewed, noInstance, write, type Context } from "../../../app/index.ts";
 import type { ServiceEntry } from "../../../fsm/index.ts";
 import { CHECK_REPORT_BODY, jsonBody } from "../bodies/request-schemas.ts";
 import { checkName, readCheckReport } from "../bodies/service-body.ts";
@@ -84,7 +84,7 @@ async function updateCheck(context: Context, call: Call): Promise<Response> {
   const report = await readCheckReport(request);
   caller.confirm();
   if (report.status === "passing") {
-    if (!isHeard(await context.registry.heartbeat(name, id))) throw noInstance(name, id);
+    if (!isRenewed(await context.registry.heartbeat(name, id))) throw noInstance(name, id);
   }
   if (report.status === "warning") context.registry.onWarning(name, id);
   const result = await write(context, call, { kind: "service-status", updates: [{ name, id, ...report }] });

@@ -1,9 +1,9 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   ApiError,
+  countsForQuorum,
   isUnreachable,
-  isWorking,
-  notLeading,
+  notLeaderError,
   refuseIfUntrusted,
   type Context,
   type ServerContext,
@@ -109,7 +109,7 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const voters = core.membership.voters.length;
   const quorum = Math.floor(voters / 2) + 1;
   const isLeader = core.role === "leader";
-  const isHealthy = (key: MemberKey): boolean => isWorking(context, status, key);
+  const isHealthy = (key: MemberKey): boolean => countsForQuorum(context, status, key);
   const healthy = core.membership.voters.filter(isHealthy).length;
   const leader = context.replica.leader();
   const isTimeDisputed = context.clocks.isDisputed;
@@ -186,7 +186,7 @@ const BUSY_MS = 50;
 /** Takes a snapshot on the leader, or with `local` on this node, for example to free space on its disk. */
 export async function takeSnapshot(context: Context, { respond }: Call, query: Query): Promise<Response> {
   const isLocal = query.flag("local");
-  if (!isLocal && context.replica.status().core.role !== "leader") throw notLeading(context);
+  if (!isLocal && context.replica.status().core.role !== "leader") throw notLeaderError(context);
   const { clock, limits, replica } = context;
   const deadline = clock.now() + limits.requestTimeoutMs;
   let outcome = await replica.takeSnapshot();

@@ -66,7 +66,7 @@ const EXPLAINED_MAX = 10;
 
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
-  call.caller.refuseNobody();
+  call.caller.requireTokenOrAnonymousRules();
   const seen = await leaderView(context, call);
   const { fsm } = context.replica;
   return call.respond.json({

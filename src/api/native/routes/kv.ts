@@ -389,7 +389,7 @@ async function listKeys(context: ServerContext, call: Call, query: Query): Promi
     await demandSome(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
   await prepareRead(context, call, query, { prefix: list.prefix });
   context.kvCounters.list.increase();
-  if (at === undefined || at === 0 || context.kvMoments.has(at)) return listResponse(context, call, list);
+  if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) return listResponse(context, call, list);
   const page = await remotePage(context, call);
   if (page !== undefined) return call.respond.bytes(page, { type: "application/json" });
   return call.respond.json(await pastPage(context, query, at, caller.gate));

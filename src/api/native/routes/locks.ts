@@ -1,7 +1,7 @@
 import {
   ApiError,
-  fullSession,
-  unexpected,
+  lockLimitProblem,
+  unexpectedResult,
   withoutIdempotency,
   write,
   writeOptionsOf,
@@ -23,7 +23,7 @@ export async function putLocked(
   command: SessionCommand<"lock-acquire" | "lock-release">,
 ): Promise<Response> {
   const isAcquire = command.kind === "lock-acquire";
-  const rejection = isAcquire ? fullSession(context.replica.fsm.sessions, command) : undefined;
+  const rejection = isAcquire ? lockLimitProblem(context.replica.fsm.sessions, command) : undefined;
   if (rejection !== undefined) throw new ApiError("conflict", rejection);
   const options = writeOptionsOf(context, call);
   // A retried acquisition must not replay its response: the holder may have changed. The holder can just acquire again.
@@ -48,7 +48,7 @@ function lockError(
       { fields: { session: null, retry_after_ms: result.remainingMs }, headers: { "Retry-After": String(retryAfter) } },
     );
   }
-  if (result.kind !== "lock-held") return unexpected(result);
+  if (result.kind !== "lock-held") return unexpectedResult(result);
   const holder = result.session === "" ? null : result.session;
   const message =
     kind === "lock-release" && holder === null

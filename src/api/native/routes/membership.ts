@@ -2,13 +2,13 @@ import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   badRequest,
   findMember,
-  finish,
-  moveLead,
   refuseUnknown,
   removeMember,
+  throwUnlessDone,
+  transferLeadership,
+  type ApiRequest,
   type Context,
   type ServerContext,
-  type ApiRequest,
 } from "../../../app/index.ts";
 import { fromUtf8, isObject } from "../../../base/index.ts";
 import { parseJson, readBytes } from "../../http/index.ts";
@@ -76,7 +76,7 @@ export async function promote(context: Context, call: Call): Promise<Response> {
     { kind: "update", member: voting },
     { kind: "promote", key },
   ] as const;
-  finish(await context.replica.change(changes), `${member.id} was not promoted`);
+  throwUnlessDone(await context.replica.change(changes), `${member.id} was not promoted`);
   context.logger.info("A node was promoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Promoted", node_id: member.id, status: "voter" });
 }
@@ -88,14 +88,14 @@ export async function demote(context: Context, call: Call): Promise<Response> {
     { kind: "demote", key },
     { kind: "update", member: { ...member, nonVoter: true } },
   ] as const;
-  finish(await context.replica.change(changes), `${member.id} was not demoted`);
+  throwUnlessDone(await context.replica.change(changes), `${member.id} was not demoted`);
   context.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Demoted", node_id: member.id, status: "learner" });
 }
 
 async function transfer(context: Context, call: Call): Promise<Response> {
   const to = await readTarget(call.request);
-  const hasMoved = await moveLead(context, call, to);
+  const hasMoved = await transferLeadership(context, call, to);
   return call.respond.json({ message: hasMoved ? "Leadership was transferred" : `${to} is already the leader` });
 }
 

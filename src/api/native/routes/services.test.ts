@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { NotLeading } from "../../../app/index.ts";
+import { NotLeaderError } from "../../../app/index.ts";
 import { register } from "./services.ts";
 
 test("a service without an address is never sent to a leader, which would register it with its own", async () => {
@@ -23,7 +23,7 @@ test("a service without an address is never sent to a leader, which would regist
     return register(context, { request, caller, origin: { kind: "client" } }).catch((cause: unknown) => cause);
   };
   const web = { name: "web", port: 80 };
-  expect(await failureOf({ ...web, address: "10.0.0.3" })).toBeInstanceOf(NotLeading);
+  expect(await failureOf({ ...web, address: "10.0.0.3" })).toBeInstanceOf(NotLeaderError);
   expect(await failureOf(web)).toMatchObject({ code: "no_leader" });
 });
 

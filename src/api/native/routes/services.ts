@@ -1,11 +1,11 @@
 import {
   ApiError,
-  isHeard,
+  isRenewed,
   isServer,
   localNode,
   noInstance,
-  NotLeading,
-  unexpected,
+  NotLeaderError,
+  unexpectedResult,
   write,
   writeOptionsOf,
   type Context,
@@ -127,7 +127,7 @@ async function deregister(context: Context, call: Call, query: Query): Promise<R
 
 /** After a redirect, the leader would give the service its own address. @throws unknown */
 function rejectRedirect(cause: unknown): never {
-  if (!(cause instanceof NotLeading)) throw cause;
+  if (!(cause instanceof NotLeaderError)) throw cause;
   const why = "The write could not be forwarded to the leader, so the service was not registered";
   throw new ApiError("no_leader", `${why}: retry, or give its address`, { headers: { "Retry-After": "1" } });
 }
@@ -137,7 +137,7 @@ async function heartbeat(context: Context, call: Call, query: Query): Promise<Re
   const name = nameOf(call);
   const id = idOf(query) ?? name;
   const outcome = await context.registry.heartbeat(name, id);
-  if (!isHeard(outcome)) throw noInstance(name, id);
+  if (!isRenewed(outcome)) throw noInstance(name, id);
   return respond.json({ message: "Renewed", name, id, status: outcome.status });
 }
 
@@ -194,5 +194,5 @@ function conflictOf(result: ServiceResult): ApiError {
       fields: { modify_index: modifyIndex },
     });
   }
-  return unexpected(result);
+  return unexpectedResult(result);
 }

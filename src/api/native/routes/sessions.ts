@@ -1,4 +1,4 @@
-import type { Reach } from "../../../acl/index.ts";
+import type { TokenScope } from "../../../acl/index.ts";
 import {
   ApiError,
   formatDuration,
@@ -131,7 +131,7 @@ export async function renewSession(context: ServerContext, call: Call): Promise<
 /** The permissions that filter the keys of a session. */
 interface Viewer {
   readonly gate: OutputGate;
-  readonly reach: Reach | undefined;
+  readonly reach: TokenScope | undefined;
 }
 
 function oneSession({ replica }: Context, { caller }: Call, session: SessionEntry): object {

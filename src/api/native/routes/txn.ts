@@ -5,7 +5,7 @@ import {
   checkWrittenKey,
   namesOf,
   refuseUnknown,
-  unexpected,
+  unexpectedResult,
   unknownField,
   untilReadable,
   withoutIdempotency,
@@ -92,7 +92,7 @@ export async function transact(context: ServerContext, call: Call, query: Query)
       results: result.results.map((one) => resultFields(one, result.modifyIndex, gate)),
     });
   }
-  if (result.kind !== "kv-txn-failed") throw unexpected(result);
+  if (result.kind !== "kv-txn-failed") throw unexpectedResult(result);
   const errors = result.errors.map((error) =>
     error.kind === "not-found"
       ? { operation: error.operation, error: "not_found", message: `There is no key ${fromUtf8(error.key)}` }

@@ -1,5 +1,5 @@
 import { CLUSTER_ADMIN } from "../../../acl/index.ts";
-import { ApiError, finish, notLeading, type Context } from "../../../app/index.ts";
+import { ApiError, notLeaderError, throwUnlessDone, type Context } from "../../../app/index.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, VERSION } from "../../../base/index.ts";
 import { CLUSTER_READ } from "../permissions.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
@@ -77,7 +77,7 @@ function upgradeStatus(context: Context, { respond }: Call): Response {
 
 /** Raises the cluster version to the highest one that all members support. Older releases can never join again. */
 async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Response> {
-  if (context.replica.status().core.role !== "leader") throw notLeading(context);
+  if (context.replica.status().core.role !== "leader") throw notLeaderError(context);
   const { current, reachable, behind } = versionStatus(context);
   if (reachable <= current) {
     if (behind.length === 0) return respond.json({ message: "Nothing to raise", cluster_version: current });
@@ -88,7 +88,7 @@ async function finalizeUpgrade(context: Context, { respond }: Call): Promise<Res
     ...runningMembers(context).map(({ member }) => ({ kind: "update", member }) as const),
     { kind: "raise-version", version: reachable },
   ]);
-  finish(outcome, "The cluster version was not raised");
+  throwUnlessDone(outcome, "The cluster version was not raised");
   context.logger.warn("The cluster version was raised: older releases can no longer join", {
     cluster_version: reachable,
     request_id: respond.requestId,

@@ -1,4 +1,4 @@
-import type { Reach } from "../../../acl/index.ts";
+import type { TokenScope } from "../../../acl/index.ts";
 import { ApiError, badRequest, type Context } from "../../../app/index.ts";
 import { overallStatus, registryScope, type OutputGate, type ServiceEntry } from "../../../fsm/index.ts";
 import { ageMsMaxOf, listResponse, REGISTRY, type IncrementalFields, type List } from "../lists.ts";
@@ -82,7 +82,7 @@ export async function readableServices({ caller }: Pick<Call, "caller">, query: 
 }
 
 /** A predicate for the service names that a list may include. */
-export function serviceFilter(reach: Reach | undefined): (name: string) => boolean {
+export function serviceFilter(reach: TokenScope | undefined): (name: string) => boolean {
   const names = reach && new ReadableNames(reach, "service");
   return (name) => names?.allows(name) ?? true;
 }

@@ -1,4 +1,4 @@
-import type { Described, Method } from "../../http/index.ts";
+import type { Method, RouteDescription } from "../../http/index.ts";
 import { addRoutes } from "../all-routes.ts";
 import type { RouteOptions } from "../route.ts";
 import { Router } from "../router.ts";
@@ -19,7 +19,7 @@ export interface DeclaredRoute extends Omit<RouteOptions, "responses"> {
 /** The documented routes of the native API, for tests and for the generated reference. */
 export function declaredRoutes(): readonly DeclaredRoute[] {
   const routes: DeclaredRoute[] = [];
-  const add = (method: Method, path: string, _: unknown, described?: Described): void => {
+  const add = (method: Method, path: string, _: unknown, described?: RouteDescription): void => {
     // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- `describeRoute` keeps all options of a route
     if (described !== undefined)
       routes.push({ ...described, method, path: path.replace(/:(\w+)/, "{$1}") } as DeclaredRoute);

@@ -14,7 +14,7 @@ interface Kept {
  * Snapshots of the keys that clients read page by page. One that is not used for a minute is dropped, and so is the
  * least recently used of too many. A page that is being built from it still completes, as it holds a reference.
  */
-export class KvMoments {
+export class PagingSnapshots {
   /** The least recently used is the first. */
   readonly #kept = new Map<LogIndex, Kept>();
   readonly #clock: Pick<Clock, "now" | "at">;

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { KvMoments } from "./kv-moments.ts";
+import { PagingSnapshots } from "./paging-snapshots.ts";
 
 test("a moment that is read stays, however many others begin; the one that was not read for longest goes", () => {
-  const moments = new KvMoments({ now: () => 0, at: () => ({ cancel: () => undefined }) });
+  const moments = new PagingSnapshots({ now: () => 0, at: () => ({ cancel: () => undefined }) });
   const keep = (index) => moments.keep(index, Object({ index }));
   keep(1);
   for (let index = 2; index < 40; index += 1) {
@@ -16,7 +16,7 @@ test("a moment that is read stays, however many others begin; the one that was n
 test("a moment that begins again lives for another minute", () => {
   let now = 0;
   let look = (): void => undefined;
-  const moments = new KvMoments({
+  const moments = new PagingSnapshots({
     now: () => now,
     at: (_, task) => {
       look = task;

@@ -1,7 +1,7 @@
-import { HELD_KEYS_MAX, type SessionQueries } from "../fsm/index.ts";
+import { HELD_KEYS_MAX, type SessionQueries } from "../../fsm/index.ts";
 
 /** Why the session cannot hold one more lock. Undefined: it can. */
-export function fullSession(
+export function lockLimitProblem(
   sessions: Pick<SessionQueries, "isFull">,
   { session, key }: { readonly session: string; readonly key: Uint8Array },
 ): string | undefined {

@@ -4,7 +4,7 @@ import { fullResponse, type ApiResponse } from "../light.ts";
 const EVENT_STREAM = "text/event-stream";
 
 /** Limits the blocking queries and watches that one client address has open at the same time. */
-export class WaitingLimit {
+export class BlockingRequestLimit {
   readonly #limits: { readonly addressWatchersMax: number };
   readonly #waiting = new Map<string, number>();
 

@@ -1,5 +1,5 @@
-import { plainKey, type ServerContext } from "../../app/index.ts";
-import type { KeyRoute, Routed, Target } from "./api.ts";
+import { asciiKey, type ServerContext } from "../../app/index.ts";
+import type { KeyRoute, PathRoutes, Routed } from "./api.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 
@@ -8,7 +8,7 @@ import { requestId } from "./request-id.ts";
  * The steps that it does not need would cost more than the response. Every other request takes the route of the same
  * path, which gives the same responses.
  */
-export class PlainReads {
+export class ReadFastPath {
   readonly #context: ServerContext;
   readonly #nameFrom: number;
   readonly #show: KeyRoute["show"];
@@ -16,7 +16,7 @@ export class PlainReads {
   readonly #isOn: boolean;
 
   /** `target`: the route of these paths. */
-  constructor(context: ServerContext, target: Target, show: KeyRoute["show"]) {
+  constructor(context: ServerContext, target: PathRoutes, show: KeyRoute["show"]) {
     this.#context = context;
     this.#nameFrom = target.nameAt?.from ?? 0;
     this.#show = show;
@@ -28,7 +28,7 @@ export class PlainReads {
     const { request, method, url } = routed;
     if (!this.#isOn || url.search !== "" || method !== "GET") return undefined;
     const name = url.pathname.slice(this.#nameFrom);
-    const key = plainKey(name);
+    const key = asciiKey(name);
     if (key === undefined) return undefined;
     const context = this.#context;
     const { replica, clock, kvCounters } = context;

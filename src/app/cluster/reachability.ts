@@ -1,9 +1,9 @@
-import type { MemberKey } from "../base/index.ts";
-import type { Replica } from "../replica/index.ts";
+import type { MemberKey } from "../../base/index.ts";
+import type { Replica } from "../../replica/index.ts";
 
 type Status = ReturnType<Replica["status"]>;
 
-export interface ContactTerms {
+export interface ReachabilityOptions {
   readonly health: { readonly lastContactMsMax: number };
   readonly hasFullDisk: (member: MemberKey) => boolean;
 }
@@ -13,7 +13,7 @@ export interface ContactTerms {
  * member that says that its disk is full is reachable, even if it cannot acknowledge entries.
  */
 export function isUnreachable(
-  { health, hasFullDisk }: ContactTerms,
+  { health, hasFullDisk }: ReachabilityOptions,
   { core, now, self }: Status,
   key: MemberKey,
 ): boolean {
@@ -24,6 +24,6 @@ export function isUnreachable(
 }
 
 /** Whether the member can store entries, and so counts for the quorum. */
-export function isWorking(terms: ContactTerms, status: Status, key: MemberKey): boolean {
+export function countsForQuorum(terms: ReachabilityOptions, status: Status, key: MemberKey): boolean {
   return !terms.hasFullDisk(key) && !isUnreachable(terms, status, key);
 }
