@@ -82,5 +82,5 @@ test("a deletion or a new lease in etcd deletes the copy, unless that was change
 test("says what is wrong where there is no etcd", async () => {
   const { code, problems } = await konsul(["migrate", "--from-etcd", `${next.url}/kv`], { url: next.url });
   expect([code, problems]).toEqual([1, expect.stringContaining("Cannot read the keys of etcd")]);
-  expect((await konsul(["migrate"], { url: next.url })).problems).toContain("--from or --from-etcd is needed");
+  expect((await konsul(["migrate"], { url: next.url })).problems).toContain("--from or --from-etcd is required");
 });
