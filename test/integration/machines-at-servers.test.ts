@@ -29,7 +29,7 @@ async function pretend(peer: string, name: string) {
   const server: ServerConnection = await new Promise((resolve) => {
     void new ServerConnection(
       { host, port: Number(port) },
-      { clock, connections },
+      { clock, connections, timeoutMs: 60_000 },
       {
         onReady: resolve,
         onMessage: (_, message) => message.kind === "listed" && listed.resolve(message.refusal),

@@ -2,6 +2,7 @@ import { format, repeat, type Clock, type LogIndex } from "../../base/index.ts";
 import {
   differences,
   encodeCommand,
+  registryScope,
   rowsOn,
   SERF_HEALTH,
   type Command,
@@ -94,6 +95,8 @@ export class CatalogSync {
   #isUnreachable = false;
   #retryAt = 0;
   #antiEntropyAt = 0;
+  /** The node's index in the cache when all entries were last compared. While it stays, there is nothing to repair. */
+  #comparedAt: LogIndex | undefined;
   #obstacle = "";
   #isRunning = false;
   #isDue = false;
@@ -166,13 +169,13 @@ export class CatalogSync {
 
   onListed(isListed: boolean): void {
     [this.#isListed, this.#isNewListing, this.#antiEntropyAt] = [isListed, true, 0];
-    this.#retryAt = 0;
+    [this.#retryAt, this.#comparedAt] = [0, undefined];
     this.start();
   }
 
   /** Call this when the whole cache was replaced, as after a restore. */
   onFullSync(): void {
-    this.#antiEntropyAt = 0;
+    [this.#antiEntropyAt, this.#comparedAt] = [0, undefined];
     this.start();
   }
 
@@ -202,19 +205,26 @@ export class CatalogSync {
   }
 
   async #antiEntropy(): Promise<void> {
-    const { clock, cache, catalog, name } = this.#options;
+    const { clock, cache } = this.#options;
     // An unlisted agent goes on sending: the tokens of its services may allow it to take over the node of its name.
     const mayCompare = this.#isListed === true && (await this.#local.prepare());
-    if (mayCompare && cache.isReady) {
-      const keys = new Set([...this.#local.keys(), ...this.#synced.keys(), ...keysOf(rowsOn(catalog.registry, name))]);
-      for (const key of keys) this.#compare(key);
-    } else if (mayCompare && !cache.isUnreadable) return;
+    if (mayCompare && cache.isReady) this.#compareAll();
+    else if (mayCompare && !cache.isUnreadable) return;
     else {
       // Without a cache, nothing shows whether the node has kept its services.
       if (this.#isNewListing) this.#synced.clear();
       for (const key of this.#isNewListing ? this.#local.keys() : this.#denied.keys()) this.#unsynced.add(key);
     }
     [this.#isNewListing, this.#antiEntropyAt] = [false, clock.now() + ANTI_ENTROPY_MS];
+  }
+
+  #compareAll(): void {
+    const { cache, catalog, name } = this.#options;
+    const index = catalog.registry.indexOf(registryScope.nodeHealth(name));
+    if (index === this.#comparedAt && this.#denied.size === 0) return;
+    const keys = new Set([...this.#local.keys(), ...this.#synced.keys(), ...keysOf(rowsOn(catalog.registry, name))]);
+    for (const key of keys) this.#compare(key);
+    this.#comparedAt = cache.index >= this.writtenTo ? index : undefined;
   }
 
   #compare(key: EntryKey): void {
