@@ -45,6 +45,8 @@ export interface Forwarder {
 export interface ClientAgentParts {
   /** Its node, as it registers it. The cache may not have it yet. */
   readonly node: () => Pick<NodeInput, "name" | "id" | "address" | "meta">;
+  /** The address of a native registration that has none; undefined: that of its node. */
+  readonly serviceAddress: () => string | undefined;
   /** The peer address of any server; undefined: it knows none. */
   readonly serverAddress: () => string | undefined;
   /** Connects to the server at this peer address. Returns why that failed. */

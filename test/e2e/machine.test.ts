@@ -77,6 +77,6 @@ test("a machine that dies is critical with all that runs there", async () => {
   const body = JSON.stringify({ Node: "m1", Address: "a", Service: { Service: "web" } });
   expect((await fetch(`${url}/v1/catalog/register`, { method: "PUT", body })).status).toBe(200);
   machine.child.kill("SIGKILL");
-  await until("the client agent is critical", async () => (await states()).includes('"critical"'));
+  await until("the client agent is critical", async () => (await states()).includes('"state":"critical"'));
   expect(await (await fetch(`${url}/v1/health/service/web?passing`)).json()).toEqual([]);
 });

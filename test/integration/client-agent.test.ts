@@ -113,6 +113,14 @@ test.concurrent("it takes overridden tags from the catalog, and its alias checks
   await untilTag(second, "edited");
 });
 
+test.concurrent("on its server's host, a native registration defaults to the address that the agent listens on", async () => {
+  const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
+  const agent = await startMachine(peers, { "raft.node_name": "m1", host: ["127.0.0.1", "127.0.2.1"], "dns.port": 0 });
+  expect((await agent.call("PUT /register", { name: "web", port: 80 })).status).toBe(200);
+  const { instances } = await untilBody(leader, "GET /services/web", (body) => body.instances);
+  expect(instances).toMatchObject([{ address: "127.0.2.1" }]);
+});
+
 test("service files in JSON have either format, extensions any case, and other files are named", async () => {
   const files = temporaryFolder();
   const check = { name: "port", tcp: "127.0.0.1:1", failure_threshold: 2 };

@@ -119,7 +119,7 @@ test("machines that vanish together are held, and one that vanishes alone is cri
   expect(await count()).toEqual({ here: 11, held: 12, critical: 1 });
   const { items } = (await nodes[0].call("GET /cluster/attention")).body;
   expect(items.map(({ kind, title }) => [kind, title])).toEqual([
-    ["machines_held", "12 machines are silent at once"],
+    ["machines_held", "Suspected partition: 12 machines are disconnected"],
     ["machine_silent", "1 machine is unreachable"],
   ]);
   clearInterval(pinging);

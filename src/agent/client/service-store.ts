@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { decodeCheckedRecord, encodeCheckedRecord, format, isObject, messageOf, type Clock } from "../../base/index.ts";
@@ -74,7 +74,7 @@ export class ServiceStore {
     const path = directory === undefined ? undefined : join(directory, SNAPSHOT);
     this.#journal = directory === undefined ? undefined : join(directory, JOURNAL);
     this.#snapshot = new StateFile(path, (why) => this.#warn(why));
-    if (this.#snapshot.read((fields) => this.#load(fields, path ?? "")) === undefined) this.entries.clear();
+    if (this.#snapshot.read((fields) => this.#load(fields)) === undefined) this.entries.clear();
     this.compact();
   }
 
@@ -115,14 +115,14 @@ export class ServiceStore {
     });
   }
 
-  #load(fields: ReadonlyMap<string, unknown>, path: string): true {
+  #load(fields: ReadonlyMap<string, unknown>): true {
     const { clock, name } = this.#options;
     const bootedAt = clock.wall() - uptime() * 1000;
     const isVersion3 = !fields.has("entries");
-    // That release records no stop. Within one boot its results count as current, so that an upgrade causes no outage.
-    const stoppedAt = isVersion3 && statSync(path).mtimeMs > bootedAt ? clock.wall() : fields.get("stoppedAt");
+    // That release records no times. Its results count as current once, so that an upgrade causes no outage.
+    const stoppedAt = isVersion3 ? clock.wall() : fields.get("stoppedAt");
     if (typeof stoppedAt === "number" && stoppedAt > bootedAt) this.stoppedAt = stoppedAt;
-    const read = isVersion3 ? fromVersion3(fields, this.stoppedAt ?? 0) : undefined;
+    const read = isVersion3 ? fromVersion3(fields, clock.wall()) : undefined;
     for (const entry of read?.entries ?? textsOf(fields.get("entries")).map(fromText)) this.#set(entry);
     this.#replay(fields.get("generation"));
     const isOther = (one: unknown): one is string =>

@@ -231,6 +231,7 @@ class ClientAgent implements Agent {
         const address = nodeAddress(config, this.#link.connection?.localAddress);
         return { name: config.raft.nodeName, id: this.#id, ...agentNodeFields(address, config.nodeMeta) };
       },
+      serviceAddress: () => serviceAddress(config, this.#link.connection?.localAddress),
       serverAddress: () => this.#addresses.all[0],
       join: async (address) => this.#join(address),
     };
@@ -328,13 +329,21 @@ class ClientAgent implements Agent {
   }
 }
 
+/** The address of this machine's node: by default, the one from which it reaches its server. */
+function nodeAddress(config: Config, localAddress: string | undefined): string {
+  if (config.httpAdvertiseAddress !== "") return config.httpAdvertiseAddress;
+  return localAddress ?? specificHost(config) ?? "127.0.0.1";
+}
+
 /**
- * The address of this machine's node: by default, the one from which it reaches its server. If that is a loopback
- * address or not known yet, it says less than a specific address in `host`.
+ * The address of a native registration that has none; undefined: that of the node. An agent on its server's host may
+ * connect from 127.0.0.1 whatever its own address is, and then `host` says more.
  */
-function nodeAddress({ httpAdvertiseAddress, hosts }: Config, localAddress: string | undefined): string {
-  if (httpAdvertiseAddress !== "") return httpAdvertiseAddress;
-  if (localAddress !== undefined && !isLoopback(localAddress)) return localAddress;
-  const specific = hosts.find((host) => isIP(host) !== 0 && !["0.0.0.0", "::", "127.0.0.1", "::1"].includes(host));
-  return specific ?? localAddress ?? "127.0.0.1";
+function serviceAddress(config: Config, localAddress: string | undefined): string | undefined {
+  const isVague = config.httpAdvertiseAddress === "" && localAddress !== undefined && isLoopback(localAddress);
+  return isVague ? specificHost(config) : undefined;
+}
+
+function specificHost({ hosts }: Config): string | undefined {
+  return hosts.find((host) => isIP(host) !== 0 && !["0.0.0.0", "::", "127.0.0.1", "::1"].includes(host));
 }

@@ -18,8 +18,6 @@ export function warningsOf(
     warnings.push(`A server stays a member when it stops, so these have no effect: ${ofClients.join(", ")}`);
   if (config.isClient && settings.has("node_id"))
     warnings.push(`${settings.named("node_id")} has no effect on a client agent: its ID is derived from its key`);
-  if (config.isClient && config.raft.joinAddresses.length === 0)
-    warnings.push("Without server = true this is a client agent, and without retry_join it waits for consul join");
   const tokens = ["acl.tokens.default", "acl_token"].filter((name) => settings.text(name) !== undefined);
   if (config.acl.isEnabled && tokens.length > 0)
     warnings.push(

@@ -88,7 +88,7 @@ export function serviceRoutes(router: Router): void {
 
 export async function register(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
-  const address = localAddress(context, call);
+  const address = context.clientAgent?.serviceAddress() ?? localAddress(context, call);
   const read = await readRegistration(request, { ...context.services, address });
   const { name, id, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);

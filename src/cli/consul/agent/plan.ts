@@ -53,7 +53,10 @@ export function planOf(args: Args, { problemOf, isPart = false }: PlanOptions): 
   const lacks = [scriptProblem(settings, registrations)].filter((one) => one !== undefined);
   const [first] = lacks;
   if (first !== undefined && (!isPart || settings.has("server"))) throw new SettingsError(first);
-  const isOpen = isPart && !["server", "retry_join", "start_join"].some((name) => settings.has(name));
+  const hasJoins = settings.has("retry_join") || settings.has("start_join");
+  const isOpen = isPart && !settings.has("server") && !hasJoins;
+  if (!isServerIn(settings, isDev) && !hasJoins)
+    lacks.push("Without server = true this is a client agent, and without retry_join it waits for consul join");
   const loaded = loadSettings(settings, { isDev, isServer: isServerIn(settings, isDev), isOpen });
   // `validate` only warns, because the directory is often given as a flag.
   const isStateless = !isDev && settings.text("data_dir") === undefined;
