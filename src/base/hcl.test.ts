@@ -52,7 +52,7 @@ describe("parseHcl", () => {
     ]);
   });
 
-  test("keeps each entry of a name that stands twice, with its line, and tells blocks from values", () => {
+  test("keeps each entry of a name that appears twice, with its line, and tells blocks from values", () => {
     const of = (text) => parseHcl(text).entries.map(({ name, line, isBlock }) => [name, line, isBlock]);
     expect(of("a = <<E\n1\nE\na {}\n/*\n*/ a = {}\r\na b { c = 1 }")).toEqual([
       ["a", 1, false],
@@ -109,8 +109,8 @@ describe("parseHcl", () => {
 
 test.each([
   ['{"a": 1, "b": {"a": [{"a": 2}, {"a": 3}]}}', undefined],
-  ['{"rules": "x", "other": 1, "rules": "y"}', '"rules" stands twice in one object'],
-  ['{"in": [1, {"templated_policies": 1, "TemplatedPolicies": 2}]}', '"TemplatedPolicies" stands twice in one object'],
+  ['{"rules": "x", "other": 1, "rules": "y"}', '"rules" appears twice in one object'],
+  ['{"in": [1, {"templated_policies": 1, "TemplatedPolicies": 2}]}', '"TemplatedPolicies" appears twice in one object'],
   [`{"a": ${"[".repeat(60)}${"]".repeat(60)}}`, expect.stringContaining("at most")],
   ["", undefined],
 ])("the repetition in %j is %p", (text, problem) => expect(repetitionIn(text)).toEqual(problem));

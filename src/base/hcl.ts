@@ -35,7 +35,7 @@ export function parseHcl(text: string): HclBody {
 }
 
 /**
- * Says which name stands twice in an object of this JSON text, in any spelling that fields may have. `JSON.parse` keeps
+ * Says which name appears twice in an object of this JSON text, in any spelling that fields may have. `JSON.parse` keeps
  * the last value alone, which may be the one that allows. Undefined: none does.
  */
 export function repetitionIn(json: string): string | undefined {
@@ -54,7 +54,7 @@ export function repetitionIn(json: string): string | undefined {
     const known = new Set<string>();
     for (const { name, value: inner } of value.entries) {
       const folded = foldName(name);
-      if (known.has(folded)) return `${JSON.stringify(name)} stands twice in one object`;
+      if (known.has(folded)) return `${JSON.stringify(name)} appears twice in one object`;
       known.add(folded);
       values.push(inner);
     }

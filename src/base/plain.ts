@@ -10,7 +10,7 @@ export interface PlainObject {
 
 /**
  * The same value as JSON has it. Blocks of HCL with the same name become a list. @throws SyntaxError with the line of
- * any other name that stands twice
+ * any other name that appears twice
  */
 export function plain(value: HclValue): Plain {
   if (value instanceof HclBody) return plainObject(value);
@@ -31,7 +31,7 @@ export function plainObject({ entries }: HclBody): PlainObject {
 /** Of two values for one name, one would be lost. @throws SyntaxError with the line */
 export function refuseTwice(sameName: readonly HclEntry[]): void {
   const second = sameName.length > 1 ? sameName.findLast(({ isBlock }) => !isBlock) : undefined;
-  if (second !== undefined) throw new SyntaxError(`line ${second.line}: ${second.name} stands twice`);
+  if (second !== undefined) throw new SyntaxError(`line ${second.line}: ${second.name} appears twice`);
 }
 
 export function isPlainObject(value: Plain | undefined): value is PlainObject {

@@ -208,7 +208,7 @@ describe("access control of one node", () => {
     const twice = '{"rules": [{"resource": "kv", "prefix": "a", "capabilities": ["deny"], "capabilities": ["read"]}]}';
     const headers = { "X-Konsul-Token": root };
     const refused = await fetch(`${node.url}/acl/policies/twice`, { method: "PUT", headers, body: twice });
-    expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining("stands twice")]);
+    expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining("appears twice")]);
     expect((await call(node, root, "PUT /acl/policies/ops", { rules: [] })).status).toBe(200);
     // A byte order mark, a byte that is no UTF-8, a percent sign with nothing behind it.
     for (const name of ["%EF%BB%BFops", "ops%FF", "ops%"]) {

@@ -45,7 +45,7 @@ beforeAll(async () => {
 
 afterAll(stopAgents);
 
-test("a token for the agent is taken where the agent needs none, and refused where it would have no effect", async () => {
+test("a token for the agent is taken where the agent needs none, and rejected where it would have no effect", async () => {
   const taken = async (kind: string, Token = root) => put(`agent/token/${kind}`, { Token });
   expect((await taken("agent")).status).toBe(200);
   for (const [kind, why] of [
@@ -210,7 +210,7 @@ describe("rules", () => {
     expect(Object.keys((await ask("catalog/services", { token: body.SecretID })).body)).toContain("api");
   });
 
-  test("a templated policy gives the rights of its template, and another data centre's none", async () => {
+  test("a templated policy gives the permissions of its template, and another datacenter's none", async () => {
     const TemplatedPolicies = [{ TemplateName: "builtin/service", TemplateVariables: { Name: "shop" } }];
     const { body } = await put("acl/token", { TemplatedPolicies });
     expect(body.TemplatedPolicies).toEqual(TemplatedPolicies);
@@ -228,7 +228,7 @@ describe("rules", () => {
     expect(unknown.status).toBe(500);
   });
 
-  test("lists of roles and login methods are empty, and a token with a role is refused", async () => {
+  test("lists of roles and login methods are empty, and a token with a role is rejected", async () => {
     for (const path of ["acl/roles", "acl/auth-methods", "acl/binding-rules"])
       expect((await ask(path)).body).toEqual([]);
     expect((await ask("acl/templated-policies")).body).toEqual({});
@@ -237,7 +237,7 @@ describe("rules", () => {
     expect([refused.status, refused.text]).toEqual([500, 'No such ACL role with name "ops"']);
   });
 
-  test("a rule in another encoding is refused, as it would protect another name", async () => {
+  test("a rule in another encoding is rejected, as it would protect another name", async () => {
     const policy = JSON.stringify({ Name: "latin", Rules: 'key_prefix "geheim-für/" { policy = "deny" }' });
     const latin = await put("acl/policy", new Uint8Array(Buffer.from(policy, "latin1")));
     expect([latin.status, latin.text]).toEqual([400, "Request decode failed: the body is not UTF-8"]);
@@ -247,7 +247,7 @@ describe("rules", () => {
     expect((await put("acl/policy", `\ufeff${policy}`)).body.Rules).toContain("geheim-für/");
   });
 
-  test("a broken rule is refused when the policy is written", async () => {
+  test("a broken rule is rejected when the policy is written", async () => {
     for (const Rules of ['key "a" { policy = "all" }', 'key "a" {', 'room "a" { policy = "read" }']) {
       const { status, text } = await put("acl/policy", { Name: "broken", Rules });
       expect([status, text]).toEqual([500, expect.stringContaining("Invalid Policy: ")]);
@@ -272,7 +272,7 @@ describe("tokens", () => {
     ])
       expect(await put("acl/policy", `{"Name": "twice", "${first}": ${deny}, "${second}": ${read}}`)).toMatchObject({
         status: 400,
-        text: expect.stringContaining(`"${second}" stands twice`),
+        text: expect.stringContaining(`"${second}" appears twice`),
       });
   });
 
@@ -287,7 +287,7 @@ describe("tokens", () => {
     expect(await ask("kv/a/x", { token: "unknown" })).toMatchObject({ status: 403, text: "ACL not found" });
   });
 
-  test("a read equals the answer to the write, and a read-only token sees no secret", async () => {
+  test("a read equals the response to the write, and a read-only token sees no secret", async () => {
     const AccessorID = crypto.randomUUID();
     const made = await put("acl/token", { AccessorID, SecretID: crypto.randomUUID(), Description: "ci" });
     expect((await ask(`acl/token/${AccessorID}`)).body).toEqual(made.body);
@@ -329,7 +329,7 @@ describe("tokens", () => {
     );
   });
 
-  test("a policy comes back with its data centres, and one for others alone is refused", async () => {
+  test("a policy comes back with its datacenters, and one for others alone is rejected", async () => {
     const made = await put("acl/policy", { Name: "here", Rules: "", Datacenters: ["dc1"] });
     expect((await ask(`acl/policy/${made.body.ID}`)).body.Datacenters).toEqual(["dc1"]);
     expect((await put("acl/policy", { Name: "there", Rules: "", Datacenters: ["dc2"] })).status).toBe(500);
@@ -340,7 +340,7 @@ describe("tokens", () => {
     expect((await ask("acl/token/self", { token: secret })).body.SecretID).toBe(secret);
   });
 
-  test("a built-in policy stays, and so do the rights of its tokens", async () => {
+  test("a built-in policy stays, and so do the permissions of its tokens", async () => {
     for (const at of [1, 2]) {
       const answer = await ask(`acl/policy/00000000-0000-0000-0000-00000000000${at}`, { method: "DELETE" });
       expect([answer.status, answer.text]).toEqual([500, "Changes of built-in policies are not permitted"]);
@@ -358,7 +358,7 @@ describe("tokens", () => {
     expect((await ask("acl/token/self", { token: secret })).body).toMatchObject({ AccessorID: id, SecretID: secret });
   });
 
-  test("the native API knows the same tokens and their rights", async () => {
+  test("the native API knows the same tokens and their permissions", async () => {
     const { SecretID } = await tokenWith('key_prefix "c/" { policy = "write" }');
     const headers = { "x-konsul-token": SecretID };
     expect((await agent.call("PUT /kv/c/x", "v", headers)).status).toBe(200);

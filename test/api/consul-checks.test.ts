@@ -59,7 +59,7 @@ describe("no way in passes over what a check asks for", () => {
   });
 });
 
-test("a value that is too long for the registry is refused with its limit, as a fault of the request", async () => {
+test("a value that is too long for the registry is rejected with its limit, as a fault of the request", async () => {
   const { status, text } = await put("agent/check/register", { Name: "long", TTL: "30s", Notes: "x".repeat(70_000) });
   expect([status, text]).toEqual([400, expect.stringContaining("4096")]);
 });

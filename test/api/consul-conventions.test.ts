@@ -13,7 +13,7 @@ test("errors of Consul's API are plain text, whole and unadorned", async () => {
   expect([other.status, other.text]).toEqual([500, "No path to datacenter"]);
 });
 
-test("a wrong method is refused with a list of the right ones, which OPTIONS returns, too", async () => {
+test("a wrong method is rejected with a list of the right ones, which OPTIONS returns, too", async () => {
   const wrong = await agent.call("PUT /v1/status/leader");
   expect([wrong.status, wrong.headers.get("allow")]).toEqual([405, "OPTIONS,GET"]);
   const asked = await agent.call("OPTIONS /v1/status/leader");
@@ -45,7 +45,7 @@ test("a read that may be answered from a cache says that it was, and other clust
   expect((await agent.call("GET /v1/health/service/consul?peer=other")).body).toEqual([]);
 });
 
-test("a path without its name is refused", async () => {
+test("a path without its name is rejected", async () => {
   for (const [path, text] of [
     ["catalog/service/", "Missing service name"],
     ["catalog/node/", "Missing node name"],
@@ -62,7 +62,7 @@ test("usage counts the registrations", async () => {
   expect(Usage.dc1).toMatchObject({ Nodes: 1, Services: 1, ServiceInstances: 1, BillableServiceInstances: 0 });
 });
 
-test("the OpenAPI document has the parameters, the bodies and the rights of Consul's routes", async () => {
+test("the OpenAPI document has the parameters, the bodies and the permissions of Consul's routes", async () => {
   const { paths } = (await agent.call("GET /swagger/json")).body;
   const { get, put } = paths["/v1/kv/{key}"];
   const names = get.parameters.map(({ name }) => name);

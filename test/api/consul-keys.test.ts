@@ -107,7 +107,7 @@ test("one store: the native API sees the lock of a Consul client, and its fencin
   expect((await agent.call("GET /v1/kv/shared")).body[0]).toMatchObject({ LockIndex: 2, Session: next });
 });
 
-test("a lock without a session that is there is refused with the words that clients look for", async () => {
+test("a lock without a session that is there is rejected with the messages that clients match", async () => {
   const gone = await agent.call("PUT /v1/kv/lock2?acquire=4d0c", "a");
   expect([gone.status, gone.text]).toEqual([500, 'invalid session "4d0c"']);
   expect((await agent.call("PUT /v1/kv/lock2?acquire=", "a")).text).toBe("missing session");
@@ -132,7 +132,7 @@ test("a value may have 524288 bytes and not one more", async () => {
   expect(refused.text).toBe("Request body is too large (524289 bytes), max size: 524288 bytes.");
 });
 
-test("a compressed value is refused, as readers would get the compressed bytes", async () => {
+test("a compressed value is rejected, as readers would get the compressed bytes", async () => {
   const headers = { "Content-Encoding": "gzip" };
   const refused = await agent.call("PUT /v1/kv/gz", Bun.gzipSync(Buffer.from("text")), headers);
   expect([refused.status, refused.text]).toEqual([415, expect.stringContaining("The body is encoded as gzip")]);
@@ -168,7 +168,7 @@ test("a recursive delete takes a prefix, or everything", async () => {
   expect((await agent.call("GET /v1/kv/?recurse")).status).toBe(404);
 });
 
-test("a plain read of a key has the same answer as one that takes the longer way", async () => {
+test("a plain read of a key has the same response as one that takes the longer way", async () => {
   await untilRegistered(agent);
   const holder = await session();
   await agent.call(`PUT /v1/kv/way/locked?acquire=${holder}&flags=3304740253564472344`, "v");

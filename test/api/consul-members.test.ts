@@ -1,4 +1,4 @@
-// What operators do to the servers through Consul's API: any server takes it, with the rights of its client.
+// What operators do to the servers through Consul's API: any server takes it, with the permissions of its client.
 import { afterAll, expect, test } from "bun:test";
 import { until } from "../until.ts";
 import { startCluster, stopAgents } from "./agent.ts";

@@ -27,7 +27,7 @@ test("the log is streamed at a level of the reader's own, with the level in brac
   expect(agent.log()).not.toContain("Answered");
 });
 
-test("?logjson gives objects, and an unknown level is refused", async () => {
+test("?logjson gives objects, and an unknown level is rejected", async () => {
   const [first, ...others] = (await linesUntil("?loglevel=DEBUG&logjson", "/v1/status/leader")).map(JSON.parse);
   expect(first).toMatchObject({ "@level": "info", "@message": "The lines of the log follow" });
   expect(others.at(-1)).toMatchObject({ "@level": "debug", "@message": "Answered", status: 200 });

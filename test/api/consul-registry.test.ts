@@ -90,7 +90,7 @@ describe("the agent", () => {
     });
   });
 
-  test("refuses names and ids that no path can have", async () => {
+  test("rejects names and ids that no path can have", async () => {
     const before = (await ask("catalog/services")).body;
     const sidecar = { Name: "beside", Connect: { SidecarService: { Name: ".." } } };
     for (const service of [{ Name: ".." }, { Name: "." }, { Name: "web", ID: ".." }, sidecar])
@@ -123,7 +123,7 @@ describe("the agent", () => {
     expect((await ask("agent/health/service/id/web1")).status).toBe(429);
   });
 
-  test("reports unknown names with the words that clients compare", async () => {
+  test("reports unknown names with the messages that clients match", async () => {
     expect(await put("agent/service/deregister/none")).toMatchObject({
       status: 404,
       text: 'Unknown service ID "none". Ensure that the service ID is passed, not the service name.',
@@ -188,7 +188,7 @@ describe("the catalog", () => {
     expect((await ask("catalog/node/none")).body).toBeNull();
   });
 
-  test("takes nothing for another data centre", async () => {
+  test("takes nothing for another datacenter", async () => {
     for (const path of ["catalog/register", "catalog/deregister"]) {
       const refused = await put(path, { Datacenter: "dc2", Node: "db2", Address: "127.19.0.2" });
       expect([refused.status, refused.text]).toEqual([500, "No path to datacenter"]);
@@ -196,7 +196,7 @@ describe("the catalog", () => {
     expect((await put("catalog/register", { ...outside, Datacenter: "dc7" })).status).toBe(200);
   });
 
-  test("filters, and refuses a filter that it does not understand", async () => {
+  test("filters, and rejects a filter that it does not understand", async () => {
     const ids = async (path: string) => (await ask(path)).body.map((row) => row.Node?.Node ?? row.Node);
     expect(await ids(`catalog/nodes?filter=${encodeURIComponent('Meta.rack == "a"')}`)).toEqual(["db1"]);
     expect(await ids("catalog/nodes?node-meta=rack:a")).toEqual(["db1"]);
@@ -221,7 +221,7 @@ describe("the catalog", () => {
     expect(Object.keys((await ask("catalog/services")).body)).toEqual(["consul", "db", "native", "shop", "web"]);
   });
 
-  test("a waiting read wakes for its own service alone", async () => {
+  test("a blocking query wakes for its own service alone", async () => {
     const { headers } = await ask("health/service/db");
     const index = headers.get("x-consul-index");
     const waiting = ask(`health/service/db?index=${index}&wait=20s`);

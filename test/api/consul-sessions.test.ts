@@ -57,7 +57,7 @@ test("a session ends two TTLs after its last renewal, as clients count on it", a
   expect((await leader.call(`GET /sessions/${ID}`)).body).toMatchObject({ ttl: "30s" });
 });
 
-test("terms that cannot be are refused with the words that clients look for", async () => {
+test("terms that cannot be are rejected with the messages that clients match", async () => {
   for (const [body, text] of [
     [{ TTL: "5s" }, "Invalid Session TTL '5000000000', must be between [10s=24h0m0s]"],
     [{ TTL: "soon" }, "Session TTL 'soon' invalid: "],
@@ -68,7 +68,7 @@ test("terms that cannot be are refused with the words that clients look for", as
   }
 });
 
-test("the end of a session frees its lock, wakes the key's waiting readers, and delays the next holder", async () => {
+test("the end of a session frees its lock, wakes the key's blocking queryers, and delays the next holder", async () => {
   const { ID: first } = (await leader.call("PUT /v1/session/create", { LockDelay: "1s" })).body;
   const { ID: second } = (await leader.call("PUT /v1/session/create")).body;
   expect((await follower.call(`PUT /v1/kv/lock?acquire=${first}`, "a")).text).toBe("true");
@@ -103,7 +103,7 @@ test("a check of type session passes while its node has the session that it name
   expect((await other.call(`GET /v1/session/info/${second}`)).body).toEqual([]);
 });
 
-test("with access control, a session is renewed on every server, with the right for it alone", async () => {
+test("with ACLs, a session is renewed on every server, with the right for it alone", async () => {
   const { nodes, token } = await startCluster({ "acl.enabled": true });
   for (const node of nodes) {
     await untilRegistered(node, token);

@@ -32,7 +32,7 @@ test("a transaction writes all or nothing, and its results have no values", asyn
   expect(done.headers.get("x-consul-index")).toBeNull();
 });
 
-test("every operation is tried, and each failure is listed with its place and Consul's words", async () => {
+test("every operation is tried, and each failure is listed with its place and Consul's messages", async () => {
   await txn(set("e/a", "1"));
   const failed = await txn(
     { Verb: "cas", Key: "e/a", Value: base64("2"), Index: 1 },
@@ -103,7 +103,7 @@ test("a transaction of reads alone is a read, and writes nothing to the log", as
   expect((await txn(...Array.from({ length: 128 }, () => ({ Verb: "get-or-empty", Key: "r/x" })))).status).toBe(200);
 });
 
-test("an invalid or oversized transaction is refused with the words that clients look for", async () => {
+test("an invalid or oversized transaction is rejected with the messages that clients match", async () => {
   const many = await txn(...Array.from({ length: 129 }, () => set("m", "1")));
   expect([many.status, many.text]).toEqual([413, "Transaction contains too many operations (129 > 128)"]);
   const bad = await agent.call("PUT /v1/txn", "{");
@@ -225,7 +225,7 @@ describe("on nodes, services and checks", () => {
     expect((await agent.call("GET /v1/kv/x/undone")).status).toBe(404);
   });
 
-  test("compares with the index of the row, and fails with Consul's words", async () => {
+  test("compares with the index of the row, and fails with Consul's messages", async () => {
     const done = await mixed(
       node("set", { Node: "ext", Address: "127.2.2.2" }),
       service("set", { ID: "c1", Service: "cas" }),
@@ -280,7 +280,7 @@ describe("on nodes, services and checks", () => {
   });
 });
 
-test("a transaction that reads more than a server can copy at once is refused", async () => {
+test("a transaction that reads more than a server can copy at once is rejected", async () => {
   await agent.call("PUT /v1/kv/large/a", "x".repeat(512 * 1024));
   await agent.call("PUT /v1/kv/large/b", "x");
   const reads = async (count: number) =>

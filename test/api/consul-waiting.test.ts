@@ -10,7 +10,7 @@ const read = async (path: string) => {
   return { ...answer, index: Number(answer.headers.get("x-consul-index")) };
 };
 
-test("wait alone does not wait, and an unknown index or wait is refused", async () => {
+test("wait alone does not wait, and an unknown index or wait is rejected", async () => {
   await agent.call("PUT /v1/kv/a", "1");
   expect((await read("a?wait=10m")).status).toBe(200);
   expect((await read("a?wait=10m&index=0")).status).toBe(200);
@@ -38,7 +38,7 @@ test("a wait ends with a change, and a deletion is one though all that is left i
   const changed = await waiting;
   expect(changed.body.map(({ Key }) => Key)).toEqual(["w/a"]);
   expect(changed.index).toBeGreaterThan(index);
-  // The change came before this read, so the answer comes at once.
+  // The change came before this read, so the response comes at once.
   expect((await read(`w/?recurse&index=${index}&wait=60s`)).index).toBe(changed.index);
   expect((await read("w/b")).index).toBe(changed.index);
   const created = read(`w/b?index=${changed.index}&wait=60s`);
@@ -74,7 +74,7 @@ test("a change wakes only the waiting clients that it concerns", async () => {
   expect((await Promise.all(waits)).map(({ body }) => body[0].Key)).toContain("many/99");
 });
 
-test("a client address may have no more waiting reads than the settings say", async () => {
+test("a client address may have no more blocking queries than the settings say", async () => {
   const limited = await startAgent({ "limits.max_watchers_per_address": 1 });
   const index = (await limited.call("GET /v1/kv/a")).headers.get("x-consul-index");
   const waits = [1, 2].map(async () => limited.call(`GET /v1/kv/a?index=${index}&wait=60s`));

@@ -82,7 +82,7 @@ test("each declared flag is asked for by the code of its command", async () => {
   expect(untried).toEqual([]);
 });
 
-test("a flag without effect is named, and one that guards or filters is refused", async () => {
+test("a flag without effect is named, and one that guards or filters is rejected", async () => {
   for (const { name, flags, usage } of COMMANDS) {
     for (const [flag, { kind, ignored, rejected }] of Object.entries(flags)) {
       if (ignored === undefined && rejected === undefined) continue;

@@ -23,7 +23,7 @@ afterAll(async () => {
 const consul = async (...words: readonly string[]) => captured(async () => runConsul(words));
 const save = (name: string, bytes: string | Uint8Array) => writeFileSync(join(folder, name), bytes);
 
-test("files in another encoding are refused by name, as other data than theirs would be stored", async () => {
+test("files in another encoding are rejected by name, as other data than theirs would be stored", async () => {
   const keys = '[{ "key": "für", "flags": 0, "value": "" }]';
   const service = 'service { name = "für" }';
   for (const [words, name, text] of [
@@ -78,7 +78,7 @@ test("files that are missing, empty or broken are named with the cause", async (
   }
 });
 
-test("words that would have another effect than the wanted one are refused by name", async () => {
+test("words that would have another effect than the wanted one are rejected by name", async () => {
   save("port.hcl", 'service { name = "web" address = "10.0.0.1:80" }');
   const at = `-http-addr=${process.env["CONSUL_HTTP_ADDR"]}`;
   for (const [line, problem] of [
@@ -139,7 +139,7 @@ test("debug ends also if its duration is over before the agent's log begins", as
   ]);
 });
 
-test("a key that no path can name is refused, as its path would delete all keys", async () => {
+test("a key that no path can name is rejected, as its path would delete all keys", async () => {
   expect((await consul("kv", "put", "kept", "1"))[0]).toBe(0);
   for (const words of [
     ["delete", "-recurse", "a/.."],
@@ -149,7 +149,7 @@ test("a key that no path can name is refused, as its path would delete all keys"
   expect(await consul("kv", "get", "kept")).toEqual([0, "1\n", ""]);
 });
 
-test("a service identity may name the data centres where it counts", async () => {
+test("a service identity may name the datacenters where it counts", async () => {
   const { url, call } = await startAgent({ "acl.enabled": true });
   const { secret } = (await call("POST /acl/bootstrap")).body;
   const create = ["acl", "token", "create", `-http-addr=${url}`, `-token=${secret}`, "-format=json"];
@@ -171,7 +171,7 @@ test("an agent that cannot be reached is explained in words, not in codes of the
   expect(problems).toContain("it has no TLS on this port, or requires a client certificate");
 });
 
-test("members are sorted, filtered, and named with their data centre on request", async () => {
+test("members are sorted, filtered, and named with their datacenter on request", async () => {
   const { nodes } = await startCluster();
   const at = `-http-addr=${nodes[2].url}`;
   const names = async (...words: readonly string[]) => {

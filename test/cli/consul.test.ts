@@ -167,7 +167,7 @@ test("a watch that is told to stop takes its handler along, and that is no failu
   );
 });
 
-test("words that Consul does not know are refused by their name", async () => {
+test("words that Consul does not know are rejected by their name", async () => {
   expect(await consul("kv", "get", "-recursive", "a")).toEqual([1, "", "flag provided but not defined: -recursive\n"]);
   expect(await consul("nonsense")).toEqual([127, "", expect.stringContaining("Usage: consul <command>")]);
   expect(await consul("version")).toEqual([0, "Consul v1.21.0\n", ""]);

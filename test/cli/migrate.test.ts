@@ -102,7 +102,7 @@ test("what was changed here since the last copy stays, and is told", async () =>
 });
 
 test("one thing that cannot be copied is named, and does not keep back the others", async () => {
-  // As Consul since 1.21.5, which refuses to name a key with a blank. One service has a check that Konsul refuses.
+  // As Consul since 1.21.5, which rejects to name a key with a blank. One service has a check that Konsul rejects.
   const proxy = Bun.serve({
     port: 0,
     hostname: "127.0.0.1",

@@ -10,7 +10,7 @@ import {
   isExpired,
   isFutureIndex,
   minIndexOf,
-  nextChange,
+  waitForChange,
 } from "./reads.ts";
 import type { Reply } from "./reply.ts";
 import { acceptsGzip, GZIP_BYTES_MIN } from "./respond.ts";
@@ -50,7 +50,7 @@ export async function readList(call: Call, query: ListQuery): Promise<Reply> {
       const { reply, index, stateIndex } = await listReply(call, query);
       if (isLast || index > known) return { ...reply, state: { index, consistency } };
       unchangedTo = stateIndex;
-    } else await nextChange(call, query.scope, end);
+    } else await waitForChange(call, query.scope, end);
   }
 }
 

@@ -73,7 +73,7 @@ export async function readUntil(
   const consistency = consistencyOf(call);
   const end = deadlineOf(call);
   await awaitConsistency(call, consistency);
-  while (!holds() && !isExpired(call, end)) await nextChange(call, scope, end);
+  while (!holds() && !isExpired(call, end)) await waitForChange(call, scope, end);
   return consistency;
 }
 
@@ -88,7 +88,7 @@ export function isExpired({ context, request }: Call, end: number): boolean {
 }
 
 /** Waits for the next change in the scope. */
-export async function nextChange(call: Call, scope: StateScope, end: number): Promise<void> {
+export async function waitForChange(call: Call, scope: StateScope, end: number): Promise<void> {
   const { replica, clock } = call.context;
   const { signal } = call.request;
   const blocking = { scope, index: replica.fsm.stateIndex, waitMs: end - clock.now() };

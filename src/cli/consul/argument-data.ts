@@ -13,16 +13,16 @@ export function argumentBytes(given: string): Uint8Array {
 /** The text, in any supported encoding. @throws CommandFailed */
 export function argumentText(given: string): string {
   if (given === "-") return readText(given);
-  return given.startsWith("@") ? textIn(given.slice(1)) : given;
+  return given.startsWith("@") ? readTextOf(given.slice(1)) : given;
 }
 
 /** The text of a file, in any supported encoding. @throws CommandFailed */
-export function textIn(file: string): string {
+export function readTextOf(file: string): string {
   return valueOrFail(readTextFile(file));
 }
 
 /** For data that may be large. @throws CommandFailed */
-export function fileIn(file: string): Blob {
+export function openBlob(file: string): Blob {
   return readOrFail(file, () => {
     accessSync(file, constants.R_OK);
     return Bun.file(file);

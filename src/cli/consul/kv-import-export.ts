@@ -3,7 +3,7 @@ import { apiCommand } from "./api-command.ts";
 import { string, type Command } from "./declaration.ts";
 import { argumentText } from "./argument-data.ts";
 import { normalizeKey, validateNewKey } from "./key.ts";
-import { pairsAt } from "./kv.ts";
+import { fetchPairs } from "./kv.ts";
 import { out } from "./output.ts";
 import type { Args } from "./args.ts";
 
@@ -26,7 +26,7 @@ export const KV_FILE_COMMANDS: readonly Command[] = [
 
 async function exportKeys(client: ConsulClient, args: Args): Promise<void> {
   const prefix = args.positionals[0] ?? args.one("prefix") ?? "";
-  const pairs = await pairsAt(client, normalizeKey(prefix), true);
+  const pairs = await fetchPairs(client, normalizeKey(prefix), true);
   const rows = pairs.map(
     ({ Key, Flags, Value }) =>
       `\t{\n\t\t"key": ${JSON.stringify(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": ${JSON.stringify(Value ?? "")}\n\t}`,

@@ -63,7 +63,7 @@ export const KV_COMMANDS: readonly Command[] = [
 ];
 
 /** The pairs at a key, or below a prefix. */
-export async function pairsAt(client: ConsulClient, key: string, isPrefix: boolean): Promise<readonly Pair[]> {
+export async function fetchPairs(client: ConsulClient, key: string, isPrefix: boolean): Promise<readonly Pair[]> {
   const response = await client.request(keyPath(key), { query: isPrefix ? { recurse: "" } : {}, expected: [404] });
   return response.status === 404 ? [] : requireBody<readonly Pair[]>(response.value);
 }
@@ -78,7 +78,7 @@ async function get(client: ConsulClient, args: Args): Promise<number> {
     if (names.status !== 404) for (const name of requireBody<readonly string[]>(names.value)) out(name);
     return 0;
   }
-  const pairs = await pairsAt(client, key, isList);
+  const pairs = await fetchPairs(client, key, isList);
   if (pairs.length === 0 && !isList) {
     printError(`Error! No key exists at: ${key}`);
     return 1;

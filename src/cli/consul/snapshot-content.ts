@@ -85,7 +85,7 @@ function sizeText(bytes: number): string {
 }
 
 /** A table with a total below it. */
-export function tableOf(head: string, stats: Stats): string {
+export function statsTable(head: string, stats: Stats): string {
   const line = ["----", "----", "----"];
   const rows = stats.sorted.map(({ Name, Count, Sum }) => [Name, String(Count), sizeText(Sum)]);
   const all = [[head, "Count", "Size"], line, ...rows, line, ["Total", "", sizeText(stats.total)]];

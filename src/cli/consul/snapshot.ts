@@ -11,11 +11,11 @@ import {
 } from "../index.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
-import { fileIn } from "./argument-data.ts";
+import { openBlob } from "./argument-data.ts";
 import { boolean, FORMAT, number, string, wantsJson, type Command } from "./declaration.ts";
 import { normalizeKey } from "./key.ts";
 import { out, printError } from "./output.ts";
-import { SnapshotContent, tableOf } from "./snapshot-content.ts";
+import { SnapshotContent, statsTable } from "./snapshot-content.ts";
 
 export const SNAPSHOT_COMMANDS: readonly Command[] = [
   apiCommand({
@@ -31,7 +31,7 @@ export const SNAPSHOT_COMMANDS: readonly Command[] = [
     usage: "FILE",
     run: async (client, args) => {
       const [file = ""] = args.positionals;
-      const body = fileIn(file);
+      const body = openBlob(file);
       await check(file);
       const leftOut = (await client.done("snapshot", { body })).get("x-konsul-left-out");
       out("Restored snapshot");
@@ -106,13 +106,13 @@ async function inspect(args: Args): Promise<void> {
     ? { depth: Number(args.one("kvdepth") ?? "2"), prefix: normalizeKey(args.one("kvfilter") ?? "") }
     : undefined;
   const content = new SnapshotContent(keys);
-  fileIn(file);
+  openBlob(file);
   const { id, size, index, term, version } = await read(file, content);
   const meta = { ID: id, Size: size, Index: index, Term: term, Version: version };
   const [stats, keyStats] = [content.types.sorted, keys === undefined ? null : content.keys.sorted];
   const totals = { TotalSize: content.types.total, TotalSizeKV: content.keys.total };
   if (isJson) return out(JSON.stringify({ Meta: meta, Stats: stats, StatsKV: keyStats, ...totals }, undefined, 3));
   const head = Object.entries(meta).map(([name, value]) => ` ${name.padEnd(13)}${value}`);
-  out([...head, "", tableOf("Type", content.types)].join("\n"));
-  if (keyStats !== null) out(`\n${tableOf("Key Name", content.keys)}`);
+  out([...head, "", statsTable("Type", content.types)].join("\n"));
+  if (keyStats !== null) out(`\n${statsTable("Key Name", content.keys)}`);
 }

@@ -37,9 +37,7 @@ const BUILT_IN = "00000000-0000-0000-0000-";
 const OFF = 401;
 
 /** Copies policies and tokens, if both clusters have ACLs enabled. */
-export async function copyAccess(
-  migration: Migration,
-): Promise<{ readonly policies: number; readonly tokens: number }> {
+export async function copyAcls(migration: Migration): Promise<{ readonly policies: number; readonly tokens: number }> {
   const { from, to, differences } = migration;
   const theirs = await from.request("acl/policies", { expected: [OFF] });
   if (theirs.status === OFF) return { policies: 0, tokens: 0 };

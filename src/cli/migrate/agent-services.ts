@@ -10,7 +10,7 @@ import {
   type SourceNode,
 } from "./catalog-types.ts";
 import { healthPath, serviceIdentity, type OwnCatalog } from "./own-catalog.ts";
-import { attempt, noteAll, type Migration } from "./run.ts";
+import { attempt, addDifference, type Migration } from "./run.ts";
 import {
   isReportedTo,
   isRunnable,
@@ -192,7 +192,7 @@ export class AgentServices {
   }
 
   report(): void {
-    const note = (names: readonly string[], sentence: string): void => noteAll(this.#migration, names, sentence);
+    const note = (names: readonly string[], sentence: string): void => addDifference(this.#migration, names, sentence);
     note(this.#renamed, "services have the ID of another one, so their copies have the node name appended");
     note(this.#waiting, `services keep their copied status for ${STAND_IN_TTL}, until they are registered in Konsul`);
     note(

@@ -1,6 +1,6 @@
 import { keyPath } from "../consul-api/client.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
-import { noteAll, type Run } from "./run.ts";
+import { addDifference, type Run } from "./run.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 
 /** The cluster that keys are copied from. */
@@ -36,7 +36,7 @@ export class Deletions {
     const deleted = new Set<string>();
     if (revision < (record.indexOf([id]) ?? 0)) {
       const doubt = "its revision is lower than at the last run, so it may have lost data";
-      noteAll(this.#migration, copies, `keys are missing in the source and were not deleted, because ${doubt}`);
+      addDifference(this.#migration, copies, `keys are missing in the source and were not deleted, because ${doubt}`);
       return deleted;
     }
     record.noteSame([id], revision);

@@ -5,7 +5,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { EtcdConnection } from "./etcd-connection.ts";
 import { copyKeys, type CopiedKeys, type KeysToCopy } from "./keys.ts";
-import { noteAll, type Run } from "./run.ts";
+import { addDifference, type Run } from "./run.ts";
 import type { Pair } from "./read-keys.ts";
 
 interface EtcdPair {
@@ -77,7 +77,7 @@ class EtcdKeys implements Pick<KeysToCopy, "names" | "pairs"> {
       }
       hasMore = more === true;
     }
-    noteAll(this.#run, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
+    addDifference(this.#run, binary, "keys were not copied, because they are not UTF-8 text without NUL bytes");
     return names;
   }
 

@@ -4,7 +4,7 @@ import { hasNoDotSegments, keyPath, type ConsulClient } from "../consul-api/clie
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { OwnRow } from "./copy-record.ts";
 import { Deletions, type Source } from "./deletions.ts";
-import { attempt, noteAll, type Run } from "./run.ts";
+import { attempt, addDifference, type Run } from "./run.ts";
 import { KeyReader, type Pair } from "./read-keys.ts";
 import { isRecordKey } from "./record-keys.ts";
 import { Skipped } from "./skipped.ts";
@@ -91,8 +91,8 @@ export async function copyKeys(migration: Run, from: KeysToCopy): Promise<Copied
   const lasting = known.difference(new Set(expiring));
   const deleted = (await deletions?.follow(owned.filter((name) => !lasting.has(name)))) ?? new Set();
   const others = owned.filter((name) => !known.has(name) && !deleted.has(name));
-  noteAll(migration, others, "keys are only in Konsul");
-  noteAll(
+  addDifference(migration, others, "keys are only in Konsul");
+  addDifference(
     migration,
     expiring,
     "keys end with a TTL, lease or session and were not copied, as the copies would never expire",

@@ -5,7 +5,7 @@ import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { printResult } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
-import { copyAccess } from "./acls.ts";
+import { copyAcls } from "./acls.ts";
 import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd } from "./etcd.ts";
@@ -57,7 +57,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
 const NOTHING = { policies: 0, tokens: 0, services: 0 };
 
 async function copyFromConsul(migration: Migration) {
-  const access = await copyAccess(migration);
+  const access = await copyAcls(migration);
   // A run that is killed leaves doubt only about the kind that it was copying.
   await migration.record.save("running");
   const keys = await copyKeys(migration, keysOfConsul(migration.from));

@@ -32,7 +32,7 @@ export async function attempt(migration: Run, what: string, copy: () => Promise<
 }
 
 /** Records a difference that several items share, with the first few names. */
-export function noteAll({ differences }: Run, names: readonly string[], sentence: string): void {
+export function addDifference({ differences }: Run, names: readonly string[], sentence: string): void {
   if (names.length === 0) return;
   const some = names
     .toSorted()

@@ -10,7 +10,7 @@ import {
 } from "./catalog-types.ts";
 import type { Reason } from "./copy-record.ts";
 import { healthPath, OwnCatalog, serviceIdentity } from "./own-catalog.ts";
-import { attempt, noteAll, type Migration } from "./run.ts";
+import { attempt, addDifference, type Migration } from "./run.ts";
 import { Skipped } from "./skipped.ts";
 
 interface NodeServices {
@@ -45,7 +45,7 @@ export async function copyServices(migration: Migration): Promise<number> {
   external.skipped.report();
   catalog.report();
   agents.report();
-  noteAll(migration, withoutServices, "nodes run a Consul agent without services, and were not copied");
+  addDifference(migration, withoutServices, "nodes run a Consul agent without services, and were not copied");
   return count;
 }
 

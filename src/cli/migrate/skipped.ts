@@ -1,5 +1,5 @@
 import type { Identity, OwnRow, Reason } from "./copy-record.ts";
-import { noteAll, type Run } from "./run.ts";
+import { addDifference, type Run } from "./run.ts";
 
 /** An item of the source. */
 export interface Candidate {
@@ -38,9 +38,13 @@ export class Skipped {
 
   report(verb = "changed"): void {
     const [migration, plural, { changed, deleted, unknown }] = [this.#migration, this.#plural, this.#names];
-    noteAll(migration, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
-    noteAll(migration, deleted, `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`);
+    addDifference(migration, changed, `${plural} were ${verb} in Konsul since the last copy, and stay`);
+    addDifference(
+      migration,
+      deleted,
+      `${plural} were deleted in Konsul, and stay deleted (--overwrite copies them again)`,
+    );
     const doubt = "an earlier run may have copied them before they were deleted in Konsul";
-    noteAll(migration, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
+    addDifference(migration, unknown, `${plural} were not copied, because ${doubt} (--overwrite copies them)`);
   }
 }

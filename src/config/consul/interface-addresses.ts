@@ -27,7 +27,7 @@ function defaultInterface(): string | undefined {
 
 type Test = (one: InterfaceAddress) => boolean;
 
-/** @throws SyntaxError if one is no network */
+/** @throws SyntaxError if one is not a network */
 export function isWithin(networks: readonly string[]): Test {
   const list = new BlockList();
   for (const network of networks) {

@@ -177,7 +177,7 @@ export class Settings {
   #addOnce(name: string, value: Plain, { file, line }: { readonly file: string; readonly line: number }): void {
     const known = this.#inFile.get(name);
     if (known !== undefined && isLostIn(known, value))
-      throw new SyntaxError(`line ${line}: ${name.replace(/\.\*$/, "")} stands twice`);
+      throw new SyntaxError(`line ${line}: ${name.replace(/\.\*$/, "")} appears twice`);
     this.#inFile.set(name, joined(known, value));
     this.add(name, value, `${file} line ${line}`);
   }

@@ -1,6 +1,6 @@
 import { isObject } from "../../../base/index.ts";
 import { readTar } from "./tar.ts";
-import { STATE, zipped } from "./snapshot-archive.ts";
+import { STATE_FILE, pipeThroughCodec } from "./snapshot-archive.ts";
 
 /** A snapshot's metadata. */
 export interface ArchiveSummary {
@@ -24,10 +24,10 @@ export async function readArchive(
   const texts = new Map<string, string>();
   let size = 0;
   async function* state(): AsyncGenerator<Uint8Array> {
-    for await (const { name, bytes } of readTar(zipped(archive, new DecompressionStream("gzip")))) {
+    for await (const { name, bytes } of readTar(pipeThroughCodec(archive, new DecompressionStream("gzip")))) {
       const hash = hashes.get(name) ?? new Bun.CryptoHasher("sha256");
       hashes.set(name, hash.update(bytes));
-      if (!name.startsWith(STATE)) {
+      if (!name.startsWith(STATE_FILE)) {
         texts.set(name, (texts.get(name) ?? "") + Buffer.from(bytes).toString("latin1"));
         continue;
       }
@@ -50,7 +50,8 @@ function checkSums(hashes: ReadonlyMap<string, Bun.CryptoHasher>, sums: string):
       .split("\n")
       .map((line) => [line.slice(66), line.slice(0, 64)]),
   );
-  for (const name of ["meta.json", STATE]) if (!named.has(name)) throw new RangeError(`it has no checksum of ${name}`);
+  for (const name of ["meta.json", STATE_FILE])
+    if (!named.has(name)) throw new RangeError(`it has no checksum of ${name}`);
   for (const [name, sum] of named)
     if (hashes.get(name)?.digest("hex") !== sum) throw new RangeError(`the checksum of ${name} is wrong`);
 }

@@ -8,7 +8,7 @@ import { readTar, TAR_END, tarEntry, type TarFile } from "./tar.ts";
  */
 const FILE_BYTES_MAX = 64 * 1024 * 1024;
 /** The first file of the state; more are numbered. */
-export const STATE = "state.bin";
+export const STATE_FILE = "state.bin";
 
 export interface SnapshotSummary {
   readonly index: number;
@@ -31,7 +31,10 @@ export function toSnapshotArchive(
     yield entry({ name: "meta.json", bytes: utf8(`${JSON.stringify(meta)}\n`) });
     let [parts, size, number]: [Uint8Array[], number, number] = [[], 0, 0];
     const take = (): Uint8Array<ArrayBuffer> => {
-      const file = { name: number === 0 ? STATE : `${STATE}.${number}`, bytes: new Uint8Array(Buffer.concat(parts)) };
+      const file = {
+        name: number === 0 ? STATE_FILE : `${STATE_FILE}.${number}`,
+        bytes: new Uint8Array(Buffer.concat(parts)),
+      };
       [parts, size, number] = [[], 0, number + 1];
       return entry(file);
     };
@@ -44,7 +47,7 @@ export function toSnapshotArchive(
     yield new Uint8Array(tarEntry({ name: "SHA256SUMS", bytes: utf8(sums.join("")) }, timeSeconds));
     yield TAR_END;
   }
-  return zipped(byteStream(files()), new CompressionStream("gzip"));
+  return pipeThroughCodec(byteStream(files()), new CompressionStream("gzip"));
 }
 
 /**
@@ -57,8 +60,8 @@ export function fromSnapshotArchive(
 ): ReadableStream<Uint8Array> {
   async function* state(): AsyncGenerator<Uint8Array> {
     try {
-      const unzipped = zipped(archive, new DecompressionStream("gzip"));
-      for await (const { name, bytes } of readTar(unzipped)) if (name.startsWith(STATE)) yield bytes;
+      const unzipped = pipeThroughCodec(archive, new DecompressionStream("gzip"));
+      for await (const { name, bytes } of readTar(unzipped)) if (name.startsWith(STATE_FILE)) yield bytes;
     } catch (cause) {
       onCorrupt(messageOf(cause));
       throw new DOMException("The archive is damaged", "AbortError");
@@ -68,7 +71,7 @@ export function fromSnapshotArchive(
 }
 
 /** Copies each chunk, because the runtime's types reject buffers that could be shared memory. */
-export function zipped(
+export function pipeThroughCodec(
   stream: ReadableStream<Uint8Array>,
   transform: CompressionStream | DecompressionStream,
 ): ReadableStream<Uint8Array> {

@@ -26,29 +26,29 @@ const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
 
 /** @throws ConsulError if the check could not be run as specified */
 export function rejectUnsupported(fields: Fields): void {
-  for (const [field, rejection] of UNSUPPORTED) if (fields.isSet(field)) throw invalid(rejection);
+  for (const [field, rejection] of UNSUPPORTED) if (fields.isSet(field)) throw invalidCheck(rejection);
   fields.rejectUnknown(`${FIELDS} ${[...UNSUPPORTED.keys()].join(" ")}`);
 }
 
 /** Reads a duration; 0 if it is missing. @throws ConsulError */
-export function msOf(fields: Fields, name: string): number {
+export function durationMsOf(fields: Fields, name: string): number {
   const nanoseconds = fields.duration(name) ?? 0;
   const value = fields.value(name);
-  if (nanoseconds < 0) throw invalid(`${name} must not be negative`);
+  if (nanoseconds < 0) throw invalidCheck(`${name} must not be negative`);
   // In Consul's API a number is nanoseconds, so a value this small is a mistake.
   if (typeof value === "number" && nanoseconds > 0 && nanoseconds < NANOSECONDS_PER_MS)
-    throw invalid(`${name} is ${value} nanoseconds: write "${value}s" for seconds`);
+    throw invalidCheck(`${name} is ${value} nanoseconds: write "${value}s" for seconds`);
   return Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
 }
 
 /** Reads a non-negative integer; 0 if it is missing. @throws ConsulError */
 export function countOf(fields: Fields, name: string, countMax = COUNT_MAX): number {
   const count = fields.number(name);
-  if (count < 0 || count > countMax) throw invalid(`${name} must be from 0 to ${countMax}`);
+  if (count < 0 || count > countMax) throw invalidCheck(`${name} must be from 0 to ${countMax}`);
   return count;
 }
 
-export function invalid(why: string): ConsulError {
+export function invalidCheck(why: string): ConsulError {
   return badRequest(`Invalid check: ${why}`);
 }
 

@@ -1,7 +1,7 @@
 import { checkDefinition, type CheckDefinition, type CheckInput, type CheckKind } from "../../../fsm/index.ts";
 import { badRequest } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
-import { countOf, invalid, msOf, rejectUnsupported } from "./check-fields.ts";
+import { countOf, invalidCheck, durationMsOf, rejectUnsupported } from "./check-fields.ts";
 
 const TIMEOUT_MS = 10_000;
 const SCRIPT_TIMEOUT_MS = 30_000;
@@ -87,9 +87,11 @@ export function readAgentCheck(fields: Fields, { id, name, serviceId }: CheckDef
 function readKind(fields: Fields): readonly [CheckKind, type: string, target: string] {
   const kinds = KINDS.filter(([field]) => fields.isSet(field));
   const found = kinds[0];
-  if (found === undefined) throw invalid("one of TTL, HTTP, TCP, UDP, GRPC, H2PING, Args and AliasService is needed");
+  if (found === undefined)
+    throw invalidCheck("one of TTL, HTTP, TCP, UDP, GRPC, H2PING, Args and AliasService is needed");
   const [field, kind, type] = found;
-  if (new Set(kinds.map(([, one]) => one)).size > 1) throw invalid("it has the fields of more than one check type");
+  if (new Set(kinds.map(([, one]) => one)).size > 1)
+    throw invalidCheck("it has the fields of more than one check type");
   if (kind === "script" || kind === "ttl") return [kind, type, ""];
   return [kind, type, fields.text(kind === "alias" ? "AliasService" : field)];
 }
@@ -99,14 +101,14 @@ function times(
   kind: CheckKind,
   type: string,
 ): Pick<CheckDefinition, "intervalMs" | "timeoutMs" | "ttlMs" | "deregisterAfterMs"> {
-  const ttlMs = msOf(fields, "TTL");
-  const intervalMs = msOf(fields, "Interval");
-  const timeoutMs = msOf(fields, "Timeout");
-  const deregisterAfterMs = msOf(fields, "DeregisterCriticalServiceAfter");
-  if (kind === "ttl" && intervalMs > 0) throw invalid("Interval and TTL cannot both be specified");
-  if (kind === "ttl" && ttlMs < TTL_MS_MIN) throw invalid('TTL must be at least one second, such as "30s"');
+  const ttlMs = durationMsOf(fields, "TTL");
+  const intervalMs = durationMsOf(fields, "Interval");
+  const timeoutMs = durationMsOf(fields, "Timeout");
+  const deregisterAfterMs = durationMsOf(fields, "DeregisterCriticalServiceAfter");
+  if (kind === "ttl" && intervalMs > 0) throw invalidCheck("Interval and TTL cannot both be specified");
+  if (kind === "ttl" && ttlMs < TTL_MS_MIN) throw invalidCheck('TTL must be at least one second, such as "30s"');
   const isTimed = kind !== "ttl" && kind !== "alias";
-  if (isTimed && intervalMs <= 0) throw invalid(`Interval must be > 0 for ${type} checks`);
+  if (isTimed && intervalMs <= 0) throw invalidCheck(`Interval must be > 0 for ${type} checks`);
   return {
     intervalMs: isTimed ? Math.max(INTERVAL_MS_MIN, intervalMs) : kind === "alias" ? INTERVAL_MS_MIN : 0,
     timeoutMs: timeoutMs || (kind === "script" ? SCRIPT_TIMEOUT_MS : TIMEOUT_MS),
@@ -120,7 +122,7 @@ function thresholds(
 ): Pick<CheckDefinition, "successBeforePassing" | "failuresBeforeWarning" | "failuresBeforeCritical"> {
   const critical = countOf(fields, "FailuresBeforeCritical");
   const warning = countOf(fields, "FailuresBeforeWarning") || critical;
-  if (warning > critical) throw invalid("FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
+  if (warning > critical) throw invalidCheck("FailuresBeforeWarning can't be higher than FailuresBeforeCritical");
   return {
     successBeforePassing: countOf(fields, "SuccessBeforePassing"),
     failuresBeforeWarning: warning,
@@ -130,7 +132,7 @@ function thresholds(
 
 function httpOptions(fields: Fields): Pick<CheckDefinition, "method" | "headers" | "body" | "followsRedirects"> {
   const method = fields.text("Method") || "GET";
-  if (!TOKEN.test(method)) throw invalid(`Method must be a word, not ${JSON.stringify(method)}`);
+  if (!TOKEN.test(method)) throw invalidCheck(`Method must be a word, not ${JSON.stringify(method)}`);
   return {
     method,
     headers: headersOf(fields),
@@ -149,12 +151,12 @@ function usesTls(fields: Fields, kind: CheckKind): boolean {
 function headersOf(fields: Fields): CheckDefinition["headers"] {
   const value = fields.value("Header") ?? {};
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw invalid("Header must be a map of lists");
+    throw invalidCheck("Header must be a map of lists");
   return Object.entries(value).map(([name, texts]: [string, unknown]) => {
     const list: readonly unknown[] = Array.isArray(texts) ? texts : [texts];
     const values = list.filter((text) => typeof text === "string");
     if (!TOKEN.test(name) || values.length < list.length || values.some((text) => /[^\t\x20-\x7e\x80-\xff]/.test(text)))
-      throw invalid(`Header ${JSON.stringify(name)} cannot be sent in a request`);
+      throw invalidCheck(`Header ${JSON.stringify(name)} cannot be sent in a request`);
     return [name, values] as const;
   });
 }

@@ -37,12 +37,12 @@ export async function localRegistry<Row>(
   id: string,
 ): Promise<Reply> {
   const text = (allows: Allows, gate: OutputGate): Texts<ListMetadata> =>
-    withSnapshot(call, (snapshot) => objectText(by(id, registryRows(call, snapshot, list(allows, gate)))));
+    withSnapshot(call, (snapshot) => objectText(keyedBy(id, registryRows(call, snapshot, list(allows, gate)))));
   return localList(call, { scope: registryScope.everything, text });
 }
 
 /** Pairs each row with its key. */
-export function* by(id: string, rows: Rows<Fields>): Rows<readonly [string, Fields]> {
+export function* keyedBy(id: string, rows: Rows<Fields>): Rows<readonly [string, Fields]> {
   for (const row of rows) yield row === undefined ? undefined : [String(row[id]), row];
 }
 

@@ -72,7 +72,7 @@ export function serviceFields(instance: InstanceRow, gate: OutputGate): Json {
 }
 
 /** An instance with its node in one flat row, as `catalog/service` shows it. */
-export function flatFields({ instance, node }: LocatedInstance, datacenter: string, gate: OutputGate): Json {
+export function catalogServiceFields({ instance, node }: LocatedInstance, datacenter: string, gate: OutputGate): Json {
   const { Kind = "", Proxy = {}, Connect = {}, SocketPath = "", Locality = null, Ports } = extraOf(instance);
   const tagged = taggedAddresses(instance);
   return {

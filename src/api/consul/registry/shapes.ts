@@ -15,7 +15,7 @@ export const NODE = object({
   ModifyIndex: number,
 });
 
-export const FLAT = object({
+export const CATALOG_SERVICE = object({
   ID: string,
   Node: string,
   Address: string,

@@ -10,10 +10,10 @@ import { readList, type Allows } from "../lists.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
 import { allowsInstance, checkPermission, instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
-import { by, readRegistry, registryRows, withSnapshot, type Fields as Row } from "../registry/read-registry.ts";
+import { keyedBy, readRegistry, registryRows, withSnapshot, type Fields as Row } from "../registry/read-registry.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";
-import { flatFields, nodeFields, serviceFields } from "../registry/rows.ts";
-import { FLAT, NODE, SERVICE } from "../registry/shapes.ts";
+import { catalogServiceFields, nodeFields, serviceFields } from "../registry/rows.ts";
+import { CATALOG_SERVICE, NODE, SERVICE } from "../registry/shapes.ts";
 import { permissionsToRegister } from "../registry/write-permissions.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
@@ -72,7 +72,7 @@ export const CATALOG_ROUTES: readonly Route[] = [
     missingNameError: "Missing node name",
     summary: "A node with its services, by ID",
     query: INSTANCES,
-    handle: (call) => onNode(call, { absent: null, list: (rows) => objectText(by("ID", rows)) }),
+    handle: (call) => onNode(call, { absent: null, list: (rows) => objectText(keyedBy("ID", rows)) }),
   },
   {
     method: "GET",
@@ -148,10 +148,12 @@ async function nodes(call: Call): Promise<Reply> {
 async function instances(call: Call): Promise<Reply> {
   const matches = instanceMatcher(call);
   return readRegistry(call, registryScope.service(call.name), (allows, gate) => ({
-    shape: FLAT,
+    shape: CATALOG_SERVICE,
     find: (snapshot) => snapshot.instances(call.name),
     show: (placed) =>
-      matches(placed) && allowsInstance(allows, placed) ? flatFields(placed, call.context.datacenter, gate) : undefined,
+      matches(placed) && allowsInstance(allows, placed)
+        ? catalogServiceFields(placed, call.context.datacenter, gate)
+        : undefined,
   }));
 }
 
@@ -169,7 +171,7 @@ function* tagsByService(
   snapshot: RegistryMoment,
   gate: OutputGate,
 ): Generator<TagsOfService | undefined> {
-  const [matches, passesFilter] = [instanceMatcher(call), filterOf(call, FLAT)];
+  const [matches, passesFilter] = [instanceMatcher(call), filterOf(call, CATALOG_SERVICE)];
   const hasFilter = call.query.has("filter");
   let name = "";
   let tags: Set<string> | undefined;
@@ -181,7 +183,7 @@ function* tagsByService(
     yield isNext ? known() : undefined;
     if (isNext) [name, tags] = [instance.service, undefined];
     if (!matches(placed) || !allows({ resource: "service", level: "read", name })) continue;
-    if (hasFilter && !passesFilter(flatFields(placed, call.context.datacenter, gate))) continue;
+    if (hasFilter && !passesFilter(catalogServiceFields(placed, call.context.datacenter, gate))) continue;
     tags ??= new Set();
     for (const tag of instance.tags) tags.add(tag);
   }

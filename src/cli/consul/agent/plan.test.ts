@@ -155,10 +155,10 @@ describe("roles and defaults of Consul", () => {
 
 test("a duplicate key is rejected with its line, and blocks and lists of several files are merged", () => {
   for (const [text, why] of [
-    ['{"service": {"name": "a"},\n"service": {"name": "b"}}', "line 2: service stands twice"],
-    ['acl { default_policy = "deny" }\nacl { default_policy = "allow" }', "line 2: acl.default_policy stands twice"],
-    ['node_meta { a = "1" }\nnode_meta { a = "2" }', "line 2: node_meta stands twice"],
-    ['service { name = "a" port = 1\nport = 2 }', "line 2: port stands twice"],
+    ['{"service": {"name": "a"},\n"service": {"name": "b"}}', "line 2: service appears twice"],
+    ['acl { default_policy = "deny" }\nacl { default_policy = "allow" }', "line 2: acl.default_policy appears twice"],
+    ['node_meta { a = "1" }\nnode_meta { a = "2" }', "line 2: node_meta appears twice"],
+    ['service { name = "a" port = 1\nport = 2 }', "line 2: port appears twice"],
   ])
     expect(() => plan("-dev", text)).toThrow(why);
   const both = plan(
