@@ -6,7 +6,7 @@ export {
   CLUSTER_ADMIN,
   clusterWidePermission,
   hasPermission,
-  reachOf,
+  tokenScopeOf,
   type Capability,
   type TokenScope,
 } from "./native-permissions.ts";

@@ -19,7 +19,7 @@ export function hasPermission(
 }
 
 /** What the present rules of a token open. */
-export function reachOf(
+export function tokenScopeOf(
   acl: AclQueries,
   token: TokenPolicies,
   { resource, isAllowedByDefault }: { readonly resource: "kv" | "service"; readonly isAllowedByDefault: boolean },

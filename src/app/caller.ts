@@ -1,4 +1,4 @@
-import { hasPermission, reachOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
+import { hasPermission, tokenScopeOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
 import { pause, type Clock } from "../base/index.ts";
 import {
   ANONYMOUS,
@@ -204,9 +204,9 @@ export class Caller {
     return hasPermission(replica.fsm.acl, token, { need, isAllowedByDefault: access.isAllowedByDefault });
   }
 
-  reachOf(token: TokenPolicies, resource: "kv" | "service"): TokenScope {
+  tokenScopeOf(token: TokenPolicies, resource: "kv" | "service"): TokenScope {
     const { replica, access } = this.#context;
-    return reachOf(replica.fsm.acl, token, { resource, isAllowedByDefault: access.isAllowedByDefault });
+    return tokenScopeOf(replica.fsm.acl, token, { resource, isAllowedByDefault: access.isAllowedByDefault });
   }
 
   /** Whether the client also has this permission. Call `demand` first. */
@@ -247,7 +247,7 @@ export class Caller {
     const { identity } = this;
     if (this.isOff) return { rules: "", beginnings: [""], may: () => true };
     if (identity === undefined) return { rules: "", beginnings: [], may: () => false };
-    return this.reachOf(identity, resource);
+    return this.tokenScopeOf(identity, resource);
   }
 
   /**
@@ -317,7 +317,7 @@ export class Caller {
       this.#expiresAt = identity.expiresAt;
       decide(identity);
     }
-    this.#allowing = identity && this.reachOf(identity, "kv");
+    this.#allowing = identity && this.tokenScopeOf(identity, "kv");
   }
 
   /** Why this node cannot know what is still allowed; undefined: it knows. */

@@ -39,7 +39,7 @@ export {
 } from "./failures.ts";
 export { askServer } from "./forward/ask-server.ts";
 export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
-export { fieldsIn, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
+export { forwardedJsonOf, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackup } from "./insight/backup-records.ts";
 export { causeOf, LOOK_BACK_MS, oldestFirst, type Cause } from "./insight/common-cause.ts";
@@ -55,7 +55,7 @@ export {
 export { freeSpaceAdvice } from "./insight/disk-advice.ts";
 export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
 export { Insight } from "./insight/insight.ts";
-export { conditionSince, DAY_MS, dayOfService, eventsIn, sinceIn, type Day } from "./insight/last-day.ts";
+export { conditionSince, currentStateSince, DAY_MS, dayOfService, eventsIn, type Day } from "./insight/last-day.ts";
 export { recentChanges, type RecentChanges, type RecentChangesQuery } from "./insight/recent-changes.ts";
 export {
   elections,
@@ -84,7 +84,15 @@ export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
 export { pastOutages, type PastOutage } from "./past/past-outages.ts";
 export { rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
-export { checkKnown, historyOf, indexOf, isoOf, knownSince, whileKnown, type Use } from "./past/point-in-time.ts";
+export {
+  checkKnown,
+  historyOf,
+  indexOf,
+  isoOf,
+  knownSince,
+  whileKnown,
+  type PointInTimeUse,
+} from "./past/point-in-time.ts";
 export { planRevert, ttlOf, type SkipReason } from "./past/revert-plan.ts";
 export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
@@ -107,7 +115,7 @@ export {
   list,
   namesOf,
   object,
-  refuseUnknown,
+  rejectUnknownFields,
   text,
   unknownField,
   type ObjectSchema,

@@ -2,17 +2,17 @@ import { ByteReader, ByteWriter, copyBytes, readU32, type LogIndex } from "../ba
 import { KEYS_TABLE, type Erasure } from "../fsm/index.ts";
 
 /** How a time relates to an entry: it is `exact`, or the entry was written at an unknown time `before` or `after` it. */
-export type Dating = (typeof DATINGS)[number];
-const DATINGS = ["exact", "before", "after"] as const;
+export type TimeAccuracy = (typeof TIME_ACCURACIES)[number];
+const TIME_ACCURACIES = ["exact", "before", "after"] as const;
 
 /** When an entry was written. */
-export interface EntryTime {
+export interface EntryTimestamp {
   /** Ms since 1970. */
   readonly time: number;
-  readonly dating: Dating;
+  readonly dating: TimeAccuracy;
 }
 
-export interface DatedEntry extends EntryTime {
+export interface DatedEntry extends EntryTimestamp {
   readonly index: LogIndex;
   /** The accessor ID of the token with which it was written; empty: none. */
   readonly by: string;
@@ -91,7 +91,7 @@ export class BatchWriter {
     this.#writer
       .u8(ENTRY)
       .u53(index)
-      .u53(dating === "exact" ? time : time + DATINGS.indexOf(dating) * DATING_UNIT)
+      .u53(dating === "exact" ? time : time + TIME_ACCURACIES.indexOf(dating) * DATING_UNIT)
       .text(by);
   }
 
@@ -177,7 +177,7 @@ export function* readBatch(bytes: Uint8Array, filter: ChangeFilter = {}): Genera
 }
 
 /** A change without its rows. The key is given by its offsets in the batch. */
-export interface ChangePlace extends EntryTime {
+export interface ChangePlace extends EntryTimestamp {
   readonly index: LogIndex;
   readonly table: number;
   readonly keyFrom: number;
@@ -268,8 +268,8 @@ export function cutBatch(bytes: Uint8Array, { afterIndex, until }: IndexRange): 
   };
 }
 
-function datingOf(storedTime: number): Dating {
-  return storedTime < DATING_UNIT ? "exact" : (DATINGS[Math.floor(storedTime / DATING_UNIT)] ?? "after");
+function datingOf(storedTime: number): TimeAccuracy {
+  return storedTime < DATING_UNIT ? "exact" : (TIME_ACCURACIES[Math.floor(storedTime / DATING_UNIT)] ?? "after");
 }
 
 function containsAny(key: Uint8Array, texts: readonly string[]): boolean {

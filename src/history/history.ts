@@ -7,7 +7,7 @@ import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { HistoryThread } from "./history-thread.ts";
 import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
-import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRows, OldRowsQuery } from "./scan.ts";
+import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRowsPage, OldRowsQuery } from "./scan.ts";
 import type { IndexTime } from "./times-table.ts";
 import type { Backfill, HistoryLimits, HistoryState } from "./worker-protocol.ts";
 
@@ -129,7 +129,7 @@ export class History {
     return this.#thread.call("changes", query);
   }
 
-  async rows(query: OldRowsQuery): Promise<OldRows> {
+  async rows(query: OldRowsQuery): Promise<OldRowsPage> {
     await this.#flushed();
     return this.#thread.call("rows", query);
   }

@@ -3,7 +3,7 @@ import { SQLiteError } from "bun:sqlite";
 import { messageOf } from "../base/index.ts";
 import { goBehindOtherThreads } from "../storage/index.ts";
 import { UnsupportedFormat } from "./history-file.ts";
-import { RetainedHistory } from "./retained-history.ts";
+import { RetainedHistory } from "./retention.ts";
 import { findBatches } from "./scan.ts";
 import { Segments } from "./segments.ts";
 import type { Op, WorkerCalls, WorkerRequest, WorkerResponse } from "./worker-protocol.ts";

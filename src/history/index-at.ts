@@ -1,6 +1,6 @@
 import type { LogIndex } from "../base/index.ts";
 import { RECORDED_TABLES } from "../fsm/index.ts";
-import { eachChange, type Dating } from "./batch.ts";
+import { eachChange, type TimeAccuracy } from "./batch.ts";
 import type { Segments } from "./segments.ts";
 
 /** The state at a time of day. */
@@ -21,10 +21,9 @@ export function indexAt(segments: Segments, time: number, now: number): IndexAt 
   const { timeline } = segments.clock;
   const { floor, floorTime } = segments;
   const isAfterFloor = floorTime !== undefined && timeline.timeOf(floor, floorTime) <= time;
-  let last: { readonly index: LogIndex; readonly time: number; readonly dating: Dating } | undefined = isAfterFloor
-    ? { index: floor, time: floorTime, dating: "exact" }
-    : undefined;
-  let next: Dating | undefined;
+  let last: { readonly index: LogIndex; readonly time: number; readonly dating: TimeAccuracy } | undefined =
+    isAfterFloor ? { index: floor, time: floorTime, dating: "exact" } : undefined;
+  let next: TimeAccuracy | undefined;
   for (const bytes of segments.read({
     afterIndex: Math.max(floor, searchStart(segments, time)),
     until: segments.until,

@@ -1,7 +1,7 @@
 import { fromUtf8, isSameBytes, type LogIndex } from "../base/index.ts";
 import { readKvRow, readRecorded, RECORDED_TABLES } from "../fsm/index.ts";
 import { readBatch, type IndexRange } from "./batch.ts";
-import { findOldRows, firstRows, type OldRow, type OldRows, type OldRowsQuery } from "./scan.ts";
+import { findOldRows, firstRows, type OldRow, type OldRowsPage, type OldRowsQuery } from "./scan.ts";
 import type { Segments } from "./segments.ts";
 
 /** The result of one search, large enough for many pages. */
@@ -31,7 +31,7 @@ export class RowPages {
     this.#segments = segments;
   }
 
-  *find(query: OldRowsQuery): Generator<undefined, OldRows> {
+  *find(query: OldRowsQuery): Generator<undefined, OldRowsPage> {
     if (query.limit > PAGE_MAX || isSameBytes(query.from, query.prefix)) return yield* this.#rows(query);
     const windows = this.#windows;
     const at = windows.findIndex((one) => covers(one, query));
@@ -56,7 +56,7 @@ export class RowPages {
     this.#windows.splice(0, Infinity, ...used);
   }
 
-  *#rows(query: OldRowsQuery): Generator<undefined, OldRows> {
+  *#rows(query: OldRowsQuery): Generator<undefined, OldRowsPage> {
     const { rows, next } = yield* findOldRows(this.#segments, query);
     return { rows: query.wantsTtls === true ? yield* withTtls(this.#segments, rows, query) : rows, next };
   }
@@ -99,7 +99,7 @@ function hasPage(window: Window, query: OldRowsQuery): boolean {
   return window.next === undefined || pageOf(window, query).next !== window.next;
 }
 
-function pageOf({ rows, next }: Window, query: OldRowsQuery): OldRows {
+function pageOf({ rows, next }: Window, query: OldRowsQuery): OldRowsPage {
   const start = positionOf(rows, query.from);
   const page = firstRows(rows.slice(start, start + query.limit + 1), query);
   return { rows: page.rows, next: page.next ?? next };

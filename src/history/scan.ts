@@ -68,7 +68,7 @@ export function* findChanges(segments: Segments, query: ChangeQuery): Generator<
   return { changes, hasMore: false };
 }
 
-export interface OldRows {
+export interface OldRowsPage {
   /** In the order of their keys. */
   readonly rows: readonly OldRow[];
   /** The first key that the limits left out; undefined: none. */
@@ -76,7 +76,7 @@ export interface OldRows {
 }
 
 /** The rows that changed after an index, as they were at it. All other rows are unchanged. */
-export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator<undefined, OldRows> {
+export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator<undefined, OldRowsPage> {
   const { afterIndex, until, table, prefix, from } = query;
   const found = new FirstRows(query);
   for (const bytes of segments.read({ afterIndex, until })) {
@@ -98,7 +98,7 @@ function withChange(known: OldRow | undefined, change: RowChange): OldRow {
 type PageLimits = Pick<OldRowsQuery, "limit" | "bytesMax">;
 
 /** As many of the sorted rows as the limits allow, and at least one. */
-export function firstRows(sorted: readonly OldRow[], { limit, bytesMax = FOUND_BYTES_MAX }: PageLimits): OldRows {
+export function firstRows(sorted: readonly OldRow[], { limit, bytesMax = FOUND_BYTES_MAX }: PageLimits): OldRowsPage {
   let size = 0;
   const end = sorted.findIndex((row, at) => {
     size += rowSize(row);
@@ -131,7 +131,7 @@ class FirstRows {
   }
 
   /** Drops the rows beyond the limits. */
-  cut(): OldRows {
+  cut(): OldRowsPage {
     const sorted = [...this.#rows].toSorted(([a], [b]) => (a < b ? -1 : 1));
     const { rows, next } = firstRows(
       sorted.map(([, row]) => row),

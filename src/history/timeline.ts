@@ -1,5 +1,5 @@
 import type { LogIndex } from "../base/index.ts";
-import type { EntryTime } from "./batch.ts";
+import type { EntryTimestamp } from "./batch.ts";
 
 /** Times that differ by less count as equal: a leader corrects its offset only once it is a second off. */
 export const CLOCK_TOLERANCE_MS = 2000;
@@ -65,7 +65,7 @@ export class Timeline {
     this.#periods.push({ from: 0, trustedUntil, latest, trustsBounds });
   }
 
-  correct<Entry extends EntryTime & { readonly index: LogIndex }>(entry: Entry): Entry {
+  correct<Entry extends EntryTimestamp & { readonly index: LogIndex }>(entry: Entry): Entry {
     const period = this.#periods.find(({ from }) => from <= entry.index);
     if (period === undefined) return entry;
     if (entry.time <= period.trustedUntil && (entry.dating !== "before" || period.trustsBounds)) return entry;

@@ -4,7 +4,7 @@ import type { Batch, IndexRange } from "./batch.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import type { IndexAt } from "./index-at.ts";
-import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRows, OldRowsQuery } from "./scan.ts";
+import type { BatchQuery, ChangeQuery, FoundBatches, FoundChanges, OldRowsPage, OldRowsQuery } from "./scan.ts";
 import type { IndexTime } from "./times-table.ts";
 
 /** Retention limits. */
@@ -61,7 +61,7 @@ export interface WorkerCalls {
   state: { readonly request: undefined; readonly response: HistoryState };
   indexAt: { readonly request: number; readonly response: IndexAt };
   changes: { readonly request: ChangeQuery; readonly response: FoundChanges };
-  rows: { readonly request: OldRowsQuery; readonly response: OldRows };
+  rows: { readonly request: OldRowsQuery; readonly response: OldRowsPage };
   health: { readonly request: HealthQuery; readonly response: FoundHealth };
   /** The index for each minute, after an index. */
   times: { readonly request: LogIndex; readonly response: readonly IndexTime[] };

@@ -5,7 +5,7 @@ export type { CallMember, MemberCallOutcome } from "./forward-writes.ts";
 export { REMOVED_MESSAGE, type Freshness } from "./freshness.ts";
 export { LeaderLoop } from "./leader-loop.ts";
 export { LeaseKeeper, type LeaseKeeperOptions } from "./lease-keeper.ts";
-export type { ListMetadata } from "./list-text.ts";
+export type { ListMetadata } from "./serialized-list.ts";
 export { MachineKeeper } from "./machine-keeper.ts";
 export {
   machineAnswerFormat,

@@ -1,6 +1,6 @@
 import { utf8, type Clock, type LogIndex, type Texts } from "../base/index.ts";
 import type { KonsulFsm, StateScope } from "../fsm/index.ts";
-import { ListText, type ListMetadata } from "./list-text.ts";
+import { SerializedList, type ListMetadata } from "./serialized-list.ts";
 import { StepQueue } from "./step-queue.ts";
 
 /** The total size of the cached lists. */
@@ -36,7 +36,7 @@ export interface ListRequest {
 }
 
 export interface FoundList {
-  readonly text: ListText;
+  readonly text: SerializedList;
   /** The list is as it was after this index. */
   readonly stateIndex: LogIndex;
 }
@@ -58,11 +58,11 @@ export function cacheKeyOf({ url }: Pick<Request, "url">): string {
 interface Running {
   /** The index at which the list is read; undefined: it has not begun. */
   stateIndex: LogIndex | undefined;
-  readonly text: Promise<ListText>;
+  readonly text: Promise<SerializedList>;
 }
 
 interface Cached {
-  readonly text: ListText;
+  readonly text: SerializedList;
   readonly isOfNow: boolean;
   readonly begunAt: number;
   /** Until then it may be served stale. */
@@ -119,7 +119,7 @@ export class SharedLists {
   }
 
   /** Nothing that the list depends on has changed up to now. */
-  async #found(list: ListText | Promise<ListText>): Promise<FoundList> {
+  async #found(list: SerializedList | Promise<SerializedList>): Promise<FoundList> {
     const { stateIndex } = this.#fsm;
     const text = await list;
     return { text, stateIndex: Math.max(stateIndex, text.stateIndex) };
@@ -134,8 +134,8 @@ export class SharedLists {
     return ageMsMax !== undefined && now < reusableUntil && now - begunAt <= ageMsMax;
   }
 
-  async #make(request: ListRequest): Promise<ListText> {
-    const { promise, resolve, reject } = Promise.withResolvers<ListText>();
+  async #make(request: ListRequest): Promise<SerializedList> {
+    const { promise, resolve, reject } = Promise.withResolvers<SerializedList>();
     const running: Running = { stateIndex: undefined, text: promise };
     this.#running.set(request.key, running);
     this.#queue.run(this.#steps(request, running, resolve), (failure) => {
@@ -148,7 +148,7 @@ export class SharedLists {
   *#steps(
     { key, write, isOfNow = false, ageMsMax }: ListRequest,
     running: Running,
-    done: (text: ListText) => void,
+    done: (text: SerializedList) => void,
   ): Generator<undefined, void> {
     const { stateIndex } = this.#fsm;
     running.stateIndex = stateIndex;
@@ -167,7 +167,7 @@ export class SharedLists {
       yield;
     }
     if (text !== "") pieces.push(utf8(text));
-    const made = new ListText({ stateIndex, note: step.value }, pieces, this.#queue);
+    const made = new SerializedList({ stateIndex, note: step.value }, pieces, this.#queue);
     const now = this.#clock.now();
     const reusableUntil = count < LONG_STEPS ? now : now + REUSE_FACTOR * (now - begunAt);
     if (!isOfNow || ageMsMax !== undefined) this.#cache(key, { text: made, isOfNow, begunAt, reusableUntil });

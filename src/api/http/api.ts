@@ -125,7 +125,7 @@ export function apiOf(apis: readonly Api[], path: string): Api {
 }
 
 /** Rejects a request before it reaches a route, in the format of its API. `url` undefined: the host is invalid. */
-export function refuseEarly(
+export function rejectBeforeRouting(
   apis: readonly Api[],
   { request, url }: { readonly request: ApiRequest; readonly url: Pick<RequestUrl, "pathname"> | undefined },
   failure: Failure,

@@ -1,4 +1,4 @@
-import { ApiError, type Failure, type ApiRequest } from "../../app/index.ts";
+import { ApiError, type ApiRequest, type Failure } from "../../app/index.ts";
 import { countNested, encodingProblem, fromUtf8, messageOf, parseExact, readStream } from "../../base/index.ts";
 
 /** Several times the nesting of the largest transaction or policy. */
@@ -36,7 +36,7 @@ export function readBytes(
 }
 
 /** @throws ApiError unsupported_media_type */
-export function refuseEncoded({ headers }: ApiRequest): void {
+export function rejectContentEncoding({ headers }: ApiRequest): void {
   const problem = encodingProblem(headers);
   if (problem !== undefined)
     throw new ApiError("unsupported_media_type", problem, { headers: { "Accept-Encoding": "identity" } });

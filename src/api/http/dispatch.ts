@@ -2,7 +2,7 @@ import { ApiError, Caller, Failure, noRoute, type Context, type RequestContext }
 import { assert } from "../../base/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import type { Routed, Stage } from "./api.ts";
-import { refuseEncoded } from "./body.ts";
+import { rejectContentEncoding } from "./body.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
 import { hasBody, type Endpoint } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
@@ -92,7 +92,7 @@ function requestContextOf(context: Context, { request, method, url, target, effe
 function run(execute: Execute, routed: Routed, incoming: RequestContext): ApiResponse | Promise<ApiResponse> {
   const { endpoint, method, request } = routed;
   if (endpoint === undefined) throw noEndpoint(routed);
-  if (hasBody(method)) refuseEncoded(request);
+  if (hasBody(method)) rejectContentEncoding(request);
   const response = execute(endpoint, incoming);
   return response instanceof Promise ? response.then((late) => checked(incoming, late)) : checked(incoming, response);
 }

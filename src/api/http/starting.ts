@@ -1,5 +1,5 @@
 import { ApiError, type RequestUrl } from "../../app/index.ts";
-import { apiOf, refuseEarly, type Api, type Joining } from "./api.ts";
+import { apiOf, rejectBeforeRouting, type Api, type Joining } from "./api.ts";
 import { requestId } from "./request-id.ts";
 import { badHost, RequestUrls } from "./request-url.ts";
 
@@ -29,7 +29,7 @@ export function createStartingApp(
   return {
     fetch: (request) => {
       const url = urls.of(request.url);
-      if (url === undefined) return refuseEarly(apis, { request, url }, badHost());
+      if (url === undefined) return rejectBeforeRouting(apis, { request, url }, badHost());
       const probe = probeOf(url.pathname);
       if (probe === "live") return probed(request, 200, { status: "live" });
       const { code, reason, joining } = waiting();
@@ -43,7 +43,7 @@ export function createStartingApp(
       if (own !== undefined) return probed(request, 200, own);
       const headers = { "Retry-After": "1" };
       const failure = new ApiError(code, `Nothing was done, because ${reason}: use another one`, { headers });
-      return refuseEarly(apis, { request, url }, failure);
+      return rejectBeforeRouting(apis, { request, url }, failure);
     },
   };
 }
@@ -55,7 +55,11 @@ async function join(
 ): Promise<Response> {
   const problem = await askAt(address);
   if (problem === undefined) return new Response("", { headers: { "X-Request-Id": requestId(request) } });
-  return refuseEarly(apis, { request, url }, new ApiError("conflict", `No node responds at ${address}: ${problem}`));
+  return rejectBeforeRouting(
+    apis,
+    { request, url },
+    new ApiError("conflict", `No node responds at ${address}: ${problem}`),
+  );
 }
 
 function probed(request: Request, status: number, body: object): Response {

@@ -1,4 +1,4 @@
-import { askServer, canForward, fieldsIn, refuseIfUntrusted, type ServerContext } from "../../app/index.ts";
+import { askServer, canForward, forwardedJsonOf, refuseIfUntrusted, type ServerContext } from "../../app/index.ts";
 import type { MemberKey } from "../../base/index.ts";
 import type { Call, Handle } from "./route.ts";
 
@@ -39,5 +39,5 @@ export async function serverView(
   query: { readonly server?: MemberKey; readonly path: string },
 ): Promise<Fields | undefined> {
   const response = await askServer(context, call, { ...query, timeoutMs: TIMEOUT_MS });
-  return response?.status === 200 ? fieldsIn(response) : undefined;
+  return response?.status === 200 ? forwardedJsonOf(response) : undefined;
 }

@@ -5,7 +5,7 @@ import type { AclNeed } from "../../fsm/index.ts";
 import { listsOnlyNames } from "./keys/key-list.ts";
 import { decodeName } from "./keys/key-path.ts";
 import { Query } from "./query.ts";
-import type { Call, Needs } from "./route.ts";
+import type { Call, RequiredPermission } from "./route.ts";
 import { splitCheckId } from "./services/check-id.ts";
 
 export const CLUSTER_READ = clusterWidePermission("cluster", "read");
@@ -84,6 +84,6 @@ function underPrefix(query: Query): readonly [list: AclNeed, read: AclNeed] {
 }
 
 /** Operator actions are logged with their actor and outcome. */
-export function isOperatorAction(needs: Needs): boolean {
+export function isOperatorAction(needs: RequiredPermission): boolean {
   return needs === CLUSTER_ADMIN || needs === BACKUP || needs === ACL_ADMIN || needs === RESTORE;
 }

@@ -13,7 +13,7 @@ export const READABLE = parameter(
 type Resource = "kv" | "service";
 
 /** Denies a client that can read nothing under this prefix. @throws ApiError (or rejects with one) */
-export async function demandSome(
+export async function requireAnyReadable(
   caller: Caller,
   resource: Resource,
   { prefix, needs }: { readonly prefix: string; readonly needs: readonly AclNeed[] },

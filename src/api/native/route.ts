@@ -15,7 +15,7 @@ export interface Call extends RequestContext {
  * case the caller needs some permission of this kind before the body is read, and the handler checks the exact ones. No
  * response is sent without a check.
  */
-export type Needs =
+export type RequiredPermission =
   | "open"
   | { readonly checkedByHandler: Pick<AclNeed, "resource" | "capability"> }
   | ((call: Call) => readonly AclNeed[]);
@@ -28,7 +28,7 @@ export type ResponseBody = Schema | Required<DescribedResponse>;
 
 /** Everything about a route besides its path and its handler. */
 export interface RouteOptions extends RouteTraits {
-  readonly needs: Needs;
+  readonly needs: RequiredPermission;
   readonly summary: string;
   /** Describes the parameter in the path. */
   readonly name?: string;

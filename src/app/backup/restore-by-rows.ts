@@ -19,8 +19,8 @@ const PATIENCE_AT_FIRST_MS = 5000;
 const ASK_AGAIN_MS = 100;
 
 /** A write of the restore was rejected, or its outcome is unknown. */
-export class NotWritten extends Error {
-  override readonly name = "NotWritten";
+export class RestoreWriteFailed extends Error {
+  override readonly name = "RestoreWriteFailed";
   readonly outcome: Exclude<WriteOutcome, { readonly kind: "done" }>;
 
   constructor(outcome: Exclude<WriteOutcome, { readonly kind: "done" }>) {
@@ -52,7 +52,7 @@ export class RestoreByRows {
     this.#id = id;
   }
 
-  /** @throws BackupDamaged, RestoreFailed, NotWritten */
+  /** @throws BackupDamaged, RestoreFailed, RestoreWriteFailed */
   async run(body: AsyncIterable<Uint8Array>, rows: BackupRows): Promise<RestoreResult> {
     const id = this.#id;
     let header: BackupHeader | undefined;
@@ -90,7 +90,7 @@ export class RestoreByRows {
     const stateBytes = replica.fsm.stagedBytes();
     // The last write before a backup may have taken the state past the limit.
     if (stateBytes <= stateBytesMax + txnBytesMax) return;
-    throw new NotWritten({ kind: "refused", refusal: { kind: "state-full", stateBytes, stateBytesMax } });
+    throw new RestoreWriteFailed({ kind: "refused", refusal: { kind: "state-full", stateBytes, stateBytesMax } });
   }
 
   /** Tries until there is an outcome. `isDone` finds out from a state that is up to date. */
@@ -102,7 +102,7 @@ export class RestoreByRows {
       const outcome = await replica.write(command, { forwards: true, confirm: () => void (isDone() || confirm()) });
       if (outcome.kind === "done") return outcome.result;
       const isOver = clock.now() > deadline || (outcome.kind === "refused" && !isPassing(outcome.refusal.kind));
-      if (isOver) throw new NotWritten(outcome);
+      if (isOver) throw new RestoreWriteFailed(outcome);
       await pause(clock, ASK_AGAIN_MS);
       if (outcome.kind === "refused") continue;
       const failure = await replica.prepareRead({ isConsistent: true });

@@ -15,7 +15,7 @@ import type { RequestContext } from "../request-context.ts";
 import { resultOf } from "../write.ts";
 import { BackupDamaged } from "./backup-format.ts";
 import { restoreByParts } from "./restore-by-parts.ts";
-import { NotWritten, RestoreByRows } from "./restore-by-rows.ts";
+import { RestoreByRows, RestoreWriteFailed } from "./restore-by-rows.ts";
 
 /**
  * Restores a backup through the log. Its parts are staged, the whole is checked, and one last entry replaces the
@@ -45,7 +45,7 @@ export async function restore(
     return { ...result, leftOut };
   } catch (cause) {
     await context.replica.write({ kind: "restore-abort", id }, { forwards: true });
-    throw cause instanceof NotWritten ? writeFailure(cause.outcome) : toRestoreError(cause);
+    throw cause instanceof RestoreWriteFailed ? writeFailure(cause.outcome) : toRestoreError(cause);
   }
 }
 

@@ -3,7 +3,7 @@ import { pause, type MemberKey } from "../../base/index.ts";
 import { isServer, type Context, type ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
 import { forwardToLeader } from "../forward/at-leader.ts";
-import { failureIn } from "../forward/messages.ts";
+import { forwardedErrorOf } from "../forward/messages.ts";
 import type { RequestContext } from "../request-context.ts";
 import { refuseIfQuorumAtRisk } from "./members.ts";
 
@@ -58,7 +58,7 @@ async function askForRemoval(context: Context, incoming: RequestContext, id: str
   const deadline = context.clock.now() + context.limits.requestTimeoutMs / 2;
   for (let mayHaveHappened = false; ;) {
     const failure = await forwardToLeader(context, incoming, removal).then(
-      (response) => (response.status === 200 ? undefined : failureIn(response)),
+      (response) => (response.status === 200 ? undefined : forwardedErrorOf(response)),
       (cause: unknown) => {
         if (cause instanceof ApiError) return cause;
         throw cause;

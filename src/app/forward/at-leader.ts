@@ -4,7 +4,7 @@ import { ApiError } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
 import { isWithoutLeader, retryWithoutLeader } from "../retry.ts";
-import { toForwarded, type Forwardable, type Outgoing } from "./messages.ts";
+import { toForwarded, type Forwardable, type RequestOverrides } from "./messages.ts";
 
 /** The leader got the request, and its response did not arrive. */
 class LostResponse extends ApiError {}
@@ -14,7 +14,7 @@ export interface LeaderWork<T> {
   /** Does the work on this node. @throws Failure, also if this node is not the leader */
   readonly here: () => Promise<T>;
   /** Called before each forward. @throws Failure */
-  readonly request: () => Outgoing;
+  readonly request: () => RequestOverrides;
   /** The API's own "not the leader" response: earlier releases have no other way to say it. */
   readonly isNotLeader: (response: ForwardedResponse) => boolean;
   /** @throws Failure */
@@ -57,7 +57,7 @@ export async function atLeader<T>(context: Context, incoming: Forwardable, work:
 export async function forwardToLeader(
   { forwarder, tracing }: Pick<Context, "forwarder" | "tracing">,
   incoming: Forwardable,
-  outgoing: Outgoing,
+  outgoing: RequestOverrides,
 ): Promise<ForwardedResponse> {
   refuseIfCancelled(incoming.request);
   const span = tracing?.start("konsul.forward", { parent: tracing.active()?.traceparent, kind: "client" });

@@ -25,7 +25,7 @@ const DROPPED_HEADERS = new Set(["connection", "content-length", "date", "keep-a
 const FORWARDED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What is sent in place of the client's own method, path and headers. */
-export interface Outgoing {
+export interface RequestOverrides {
   readonly method?: string;
   /** With its query. */
   readonly path?: string;
@@ -38,10 +38,10 @@ export interface Outgoing {
 export type Forwardable = Pick<RequestContext, "request" | "method" | "url" | "requestId" | "effect" | "origin">;
 
 /** A request for another server on behalf of this client, whose permissions that server checks itself. */
-export function toForwarded(incoming: Forwardable, outgoing: Outgoing): ForwardedRequest {
+export function toForwarded(incoming: Forwardable, outgoing: RequestOverrides): ForwardedRequest {
   const { request, url } = incoming;
   const { method = incoming.method, path = `${url.pathname}${url.search}`, body = EMPTY_BYTES } = outgoing;
-  const own: Outgoing["headers"] = { "x-request-id": incoming.requestId, ...outgoing.headers };
+  const own: RequestOverrides["headers"] = { "x-request-id": incoming.requestId, ...outgoing.headers };
   const headers = FORWARDED_HEADERS.flatMap((name): [string, string][] => {
     const value = own[name] ?? request.headers.get(name);
     return value === null ? [] : [[name, value]];
@@ -64,14 +64,14 @@ export function toResponse({ status, headers, body }: ForwardedResponse): Respon
 }
 
 /** The error that another server returned in the native API. */
-export function failureIn(response: ForwardedResponse): ApiError {
-  const { error, message, request_id: _, ...fields } = fieldsIn(response) ?? {};
+export function forwardedErrorOf(response: ForwardedResponse): ApiError {
+  const { error, message, request_id: _, ...fields } = forwardedJsonOf(response) ?? {};
   const code = isErrorCode(error) ? error : "internal";
   return new ApiError(code, String(message), { status: response.status, fields });
 }
 
 /** Undefined: the body is not a JSON object. */
-export function fieldsIn({ body }: ForwardedResponse): Readonly<Record<string, unknown>> | undefined {
+export function forwardedJsonOf({ body }: ForwardedResponse): Readonly<Record<string, unknown>> | undefined {
   try {
     const found: unknown = JSON.parse(new TextDecoder().decode(body));
     return isObject(found) ? found : undefined;

@@ -56,11 +56,11 @@ const ADDRESS =
 const SIGNS: Readonly<Record<Cause["kind"], (failure: Failure) => Iterable<string>>> = {
   machine: ({ check, node }) => (check === SERF_HEALTH ? [node] : []),
   address: ({ output }) => new Set(output.slice(0, 1000).match(ADDRESS)),
-  text: ({ output }) => (isKnownStatus(output) && textSign(output) !== "" ? [textSign(output)] : []),
+  text: ({ output }) => (isKnownStatus(output) && outputSignature(output) !== "" ? [outputSignature(output)] : []),
 };
 
 /** The first line of an output without its numbers, such as durations and counters. */
-export function textSign(output: string): string {
+export function outputSignature(output: string): string {
   return firstLine(output).replaceAll(/\d+/g, "0").trim();
 }
 

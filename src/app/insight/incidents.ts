@@ -56,7 +56,7 @@ export class HealthReporter {
   constructor(options: HealthReporterOptions) {
     this.#options = options;
     this.#scan = new SharedScan(options.clock, async () => {
-      const found = await inSteps(options.replica, this.#build());
+      const found = await runInSteps(options.replica, this.#build());
       return { found, count: found.states.reduce((sum, { instances }) => sum + instances, 0) };
     });
   }
@@ -138,7 +138,7 @@ export function instanceAt(registry: RegistryQueries, address: string): PlacedIn
 }
 
 /** Runs a long computation without blocking the event loop, and returns its result. */
-export async function inSteps<Result>(
+export async function runInSteps<Result>(
   { lists }: Pick<Replica, "lists">,
   work: Generator<undefined, Result>,
 ): Promise<Result> {

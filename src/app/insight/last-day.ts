@@ -2,7 +2,7 @@ import type { Clock, LogIndex } from "../../base/index.ts";
 import type { PlacedInstance } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { rewindHealth, HealthRewinder, type InstanceEvent, type PastService } from "../past/health-rewinder.ts";
+import { HealthRewinder, rewindHealth, type InstanceEvent, type PastService } from "../past/health-rewinder.ts";
 import type { Period } from "../past/state-timeline.ts";
 import { conditionOf, type Condition } from "./condition.ts";
 import { SharedScan } from "./shared-scan.ts";
@@ -69,7 +69,7 @@ export function dayOfService({ from }: Day, { line }: PastService): readonly Per
 }
 
 /** The start of a timeline's current state; undefined: before the day began. */
-export function sinceIn({ from }: Day, line: readonly Period[]): number | undefined {
+export function currentStateSince({ from }: Day, line: readonly Period[]): number | undefined {
   const [, since = from, to] = line.at(-1) ?? [];
   return to === null && since > from ? since : undefined;
 }

@@ -7,15 +7,15 @@ import {
   endOf,
   groupByCause,
   oldestFirst,
-  textSign,
+  outputSignature,
   type Cause,
 } from "../insight/common-cause.ts";
-import { inSteps, instanceAt } from "../insight/incidents.ts";
-import { rewindHealth, HealthRewinder, type PastService } from "./health-rewinder.ts";
-import type { Period } from "./state-timeline.ts";
-import { historyOf, knownSince, whileKnown } from "./point-in-time.ts";
-import { failuresOf, type PastFailure } from "./past-failures.ts";
+import { instanceAt, runInSteps } from "../insight/incidents.ts";
+import { HealthRewinder, rewindHealth, type PastService } from "./health-rewinder.ts";
 import { mergeShortPeriods } from "./merge-short-periods.ts";
+import { failuresOf, type PastFailure } from "./past-failures.ts";
+import { historyOf, knownSince, whileKnown } from "./point-in-time.ts";
+import type { Period } from "./state-timeline.ts";
 
 /** A period during which an outage affected a service, and the service's state. Times are in Unix ms. */
 export interface Impact {
@@ -81,7 +81,7 @@ export async function pastOutages(
     const services = [...rewinder.services.values()].filter(({ name }) => name !== SERVERS && mayRead(name));
     if (isComplete) await findStarts(context, rewinder, { until: since, services });
     const overlaps = ({ from, to }: Pick<Impact, "from" | "to">): boolean => from < first.until && to >= first.since;
-    const outages = await inSteps(context.replica, outagesOf(context, services));
+    const outages = await runInSteps(context.replica, outagesOf(context, services));
     return {
       outages: outages.filter(overlaps).toSorted((a, b) => b.from - a.from || b.index - a.index),
       overlaps,
@@ -136,7 +136,7 @@ function* outagesOf(
     failures.filter(({ maintenance }) => maintenance === undefined),
     { instanceAt: (address) => instanceAt(replica.fsm.registry, address)?.instance },
   );
-  const separate = runsBy(others, ({ service, output }) => `${service}\0${textSign(output)}`);
+  const separate = runsBy(others, ({ service, output }) => `${service}\0${outputSignature(output)}`);
   const failing: States = new Map(
     services.map(({ name, line }) => [name, mergeShortPeriods(line.stretches(0)).filter(isOutage)]),
   );

@@ -7,7 +7,7 @@ import { ApiError } from "../errors.ts";
  * What a point in time is needed for. `state`: keys are read or reverted as they were then, so it must be known exactly.
  * `difference`: the same, but before the cluster's first change counts as empty. `list`: it only limits a list of changes.
  */
-export type Use = "state" | "difference" | "list";
+export type PointInTimeUse = "state" | "difference" | "list";
 
 /** @throws ApiError if this server has no history */
 export function historyOf({ history }: Pick<ServerContext, "history">): History {
@@ -19,7 +19,11 @@ export function historyOf({ history }: Pick<ServerContext, "history">): History 
 }
 
 /** The index of the state at a point in time. @throws ApiError if that is not known */
-export async function indexOf(context: ServerContext, point: PointInTime, use: Use = "state"): Promise<LogIndex> {
+export async function indexOf(
+  context: ServerContext,
+  point: PointInTime,
+  use: PointInTimeUse = "state",
+): Promise<LogIndex> {
   if (point.kind === "index") return point.index;
   const history = historyOf(context);
   if (point.agoMs === 0 || point.timeMs >= context.clock.wall()) return context.replica.fsm.stateIndex;

@@ -3,7 +3,7 @@ import { toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { printResult, table, text } from "../terminal/output.ts";
 
-export async function upgrade(args: ParsedArgs): Promise<number> {
+export async function upgradeStatus(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/upgrade");
   const { cluster_version: current, next_version: next, members, behind } = body;
   const rows = (Array.isArray(members) ? members : []).map((one: unknown) => {

@@ -55,7 +55,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     },
   ),
   agentCommand("cluster upgrade", "Show the cluster version and the release of each member", {
-    load: async () => (await import("../cluster/upgrade.ts")).upgrade,
+    load: async () => (await import("../cluster/upgrade.ts")).upgradeStatus,
   }),
   agentCommand("cluster join", "Add a waiting server to the cluster", {
     flags: [

@@ -4,7 +4,7 @@ import type { Skipped } from "./bulk-change.ts";
 import { holderOf, toEntry, type Entry } from "./entry.ts";
 import { KeyPages } from "./key-pages.ts";
 
-export interface Portable {
+export interface PortableKey {
   readonly entry: Entry;
   readonly index: number;
 }
@@ -18,7 +18,7 @@ interface Reading {
 }
 
 /** The keys under a prefix with their TTLs, page by page, as of one point in time. @throws CommandFailed */
-export async function* portableKeys(client: Client, reading: Reading): AsyncGenerator<readonly Portable[]> {
+export async function* portableKeys(client: Client, reading: Reading): AsyncGenerator<readonly PortableKey[]> {
   const { prefix, isConsistent, limit, onSkip } = reading;
   let expiring: ReadonlyMap<unknown, unknown> | undefined;
   for await (const items of new KeyPages(client).all({ prefix, ...(isConsistent && { consistent: "true" }) }, limit)) {

@@ -2,17 +2,17 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { deleteKeys, exportKeys, transferKeys } from "../api/bulk-keys.ts";
 import { mayDo } from "../api/permissions.ts";
-import { to as addressOf } from "../router.ts";
-import { recordAction, type Action } from "../state/undo.ts";
-import { selectedKeys, clearSelection } from "../state/selected-keys.ts";
-import { usePermissions } from "../state/permissions.ts";
 import { errorMessage } from "../api/request.ts";
-import { plural } from "../text/numbers.tsx";
+import { to as addressOf } from "../router.ts";
+import { usePermissions } from "../state/permissions.ts";
+import { clearSelection, selectedKeys } from "../state/selected-keys.ts";
+import { recordAction, type Action } from "../state/undo.ts";
 import { download } from "../text/download.ts";
+import { plural } from "../text/numbers.tsx";
 import { skippedText } from "../text/skipped.ts";
-import { UndoNotice } from "./undo-notice.tsx";
-import type { Planned } from "./import-export.tsx";
 import { ConfirmDialog } from "./confirm-dialog.tsx";
+import type { PlannedImport } from "./import-export.tsx";
+import { UndoNotice } from "./undo-notice.tsx";
 
 /** A bar at the bottom of the window while keys are selected, and after they were deleted. */
 export function Selection({ prefix }: { readonly prefix: string }): JSX.Element | null {
@@ -77,7 +77,7 @@ export function Selection({ prefix }: { readonly prefix: string }): JSX.Element 
 }
 
 interface ImportDialogOptions {
-  readonly planned: Planned | Error;
+  readonly planned: PlannedImport | Error;
   readonly onClose: () => void;
 }
 

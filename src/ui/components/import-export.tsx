@@ -31,14 +31,14 @@ export function ExportButton({ prefix }: { readonly prefix: string }): JSX.Eleme
   );
 }
 
-export interface Planned {
+export interface PlannedImport {
   readonly name: string;
   readonly isConsul: boolean;
   readonly plan: ImportPlan;
 }
 
 /** Reads a file and shows the changes that it would make, before anything is written. */
-export function ImportButton({ onPlan }: { readonly onPlan: (planned: Planned | Error) => void }): JSX.Element {
+export function ImportButton({ onPlan }: { readonly onPlan: (planned: PlannedImport | Error) => void }): JSX.Element {
   const field = useRef<HTMLInputElement>(null);
   const read = async (): Promise<void> => {
     const file = field.current?.files?.[0];

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { isAllowed, mayDo, allowedSubprefix, type Permissions } from "../api/permissions.ts";
-import { ExportButton, ImportButton, type Planned } from "../components/import-export.tsx";
+import { allowedSubprefix, isAllowed, mayDo, type Permissions } from "../api/permissions.ts";
+import { ExportButton, ImportButton, type PlannedImport } from "../components/import-export.tsx";
 import { lazy } from "../components/lazy.tsx";
 import { ReadOnly } from "../components/read-only.tsx";
 import { Breadcrumbs } from "../components/tree.tsx";
@@ -20,7 +20,7 @@ export function KeysHeader({
   /** Undefined while loading. */
   readonly permissions: Permissions | undefined;
 }): JSX.Element {
-  const [planned, setPlanned] = useState<Planned | Error | undefined>(undefined);
+  const [planned, setPlanned] = useState<PlannedImport | Error | undefined>(undefined);
   const [isMoving, setMoving] = useState(false);
   return (
     <>

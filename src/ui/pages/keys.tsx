@@ -1,21 +1,21 @@
 import type { FunctionComponent, JSX } from "preact";
 import { useState } from "preact/hooks";
+import { shellWord } from "../../base/shell-word.ts";
 import { searchKeys, type Found } from "../api/keys.ts";
-import { mayDo, allowedSubprefix, type Permissions } from "../api/permissions.ts";
+import { allowedSubprefix, mayDo, type Permissions } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
-import { ImportButton, type Planned } from "../components/import-export.tsx";
-import { lazy } from "../components/lazy.tsx";
-import { FilterBar } from "../components/filter-bar.tsx";
-import { AllKeys, FoundKeys, KeyListHeader, totalOf, useRows, type KeyFilterOptions } from "../components/key-list.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { FilterBar } from "../components/filter-bar.tsx";
+import { ImportButton, type PlannedImport } from "../components/import-export.tsx";
+import { AllKeys, FoundKeys, KeyListHeader, totalOf, useRows, type KeyFilterOptions } from "../components/key-list.tsx";
+import { lazy } from "../components/lazy.tsx";
 import { Tree } from "../components/tree.tsx";
-import { query, updateQuery, to } from "../router.ts";
-import { useLive } from "../state/live.ts";
-import { usePermissions } from "../state/permissions.ts";
+import { query, to, updateQuery } from "../router.ts";
 import { useDebounced } from "../state/debounce.ts";
 import { useFullSearch } from "../state/full-search.ts";
+import { useLive } from "../state/live.ts";
+import { usePermissions } from "../state/permissions.ts";
 import { GroupedNumber } from "../text/numbers.tsx";
-import { shellWord } from "../../base/shell-word.ts";
 import { ImportDialog, KeysHeader } from "./keys-header.tsx";
 
 const Selection = lazy(async () => (await import("../components/bulk-key-actions.tsx")).Selection, true);
@@ -136,7 +136,7 @@ function List({ prefix, total }: { readonly prefix: string; readonly total: numb
 }
 
 function NoKey({ permissions }: { readonly permissions: Permissions | undefined }): JSX.Element {
-  const [planned, setPlanned] = useState<Planned | Error | undefined>(undefined);
+  const [planned, setPlanned] = useState<PlannedImport | Error | undefined>(undefined);
   // Keys may exist under prefixes that the token cannot read.
   const [readable, writable] = [permissions?.may.get("read")?.below[0], allowedSubprefix(permissions, "write")];
   return (

@@ -8,7 +8,7 @@ import { to } from "../router.ts";
 const NAMES_DOWN_MAX = 300;
 
 /** Service names in columns, for healthy services. */
-export function Directory({ services }: { readonly services: readonly Service[] }): JSX.Element {
+export function ServiceDirectory({ services }: { readonly services: readonly Service[] }): JSX.Element {
   if (services.length > NAMES_DOWN_MAX) return <WideDirectory services={services} />;
   return (
     <ul class="directory">

@@ -3,19 +3,19 @@ import { useMemo, useRef } from "preact/hooks";
 import type { Attention, Incident, Interval } from "../api/cluster.ts";
 import { readServices, type Service } from "../api/services.ts";
 import { Command } from "../components/copy.tsx";
-import { Timeline, TimelineHeader } from "../components/timeline.tsx";
+import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
-import { EmptyState, Placeholder } from "../components/empty-state.tsx";
+import { Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
-import { query, updateQuery, to } from "../router.ts";
+import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { attention } from "../state/poll.ts";
+import { causeText } from "../text/causes.ts";
 import { plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
-import { Directory } from "./service-directory.tsx";
+import { ServiceDirectory } from "./service-directory.tsx";
 import { serviceFilter, wordsOf } from "./service-filter.ts";
-import { causeText } from "../text/causes.ts";
 
 const STATES = ["down", "hurt", "warning", "maintenance", "passing"] as const;
 const LABELS: Readonly<Record<string, string>> = {
@@ -143,7 +143,7 @@ function Found({ services }: { readonly services: readonly Service[] }): JSX.Ele
               )}
             </span>
           </header>
-          <Directory services={healthy} />
+          <ServiceDirectory services={healthy} />
         </section>
       )}
     </>

@@ -1,5 +1,5 @@
 import { ApiError } from "../../../app/index.ts";
-import { refuseEarly, type Api } from "../api.ts";
+import { rejectBeforeRouting, type Api } from "../api.ts";
 import type { App } from "../listener.ts";
 
 /**
@@ -22,7 +22,8 @@ export function refuseForeignHosts(
       const { url } = request;
       if (allowed !== "" && url.startsWith(allowed)) return app.fetch(request, listener);
       const { origin, hostname, pathname } = URL.canParse(url) ? new URL(url) : NO_URL;
-      if (isForeign(hostname, known)) return refuseEarly(apis, { request, url: { pathname } }, foreign(hostname));
+      if (isForeign(hostname, known))
+        return rejectBeforeRouting(apis, { request, url: { pathname } }, foreign(hostname));
       allowed = origin === "" ? "" : `${origin}/`;
       return app.fetch(request, listener);
     },

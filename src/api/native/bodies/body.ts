@@ -2,9 +2,9 @@ import {
   ApiError,
   badRequest,
   namesOf,
-  refuseUnknown,
-  type ObjectSchema,
+  rejectUnknownFields,
   type ApiRequest,
+  type ObjectSchema,
 } from "../../../app/index.ts";
 import { isBase64, isObject, utf8, type LogIndex } from "../../../base/index.ts";
 import { isJson, parseJson, readBytes } from "../../http/index.ts";
@@ -31,7 +31,7 @@ export async function readFields(
 export function fieldsOf(bytes: Uint8Array, schema: ObjectSchema): Readonly<Record<string, unknown>> {
   const body = parseJson(bytes);
   if (!isObject(body)) throw badRequest("body", `must be a JSON object with fields out of ${namesOf(schema)}`);
-  refuseUnknown(body, schema);
+  rejectUnknownFields(body, schema);
   return body;
 }
 
@@ -42,7 +42,7 @@ export async function readValue(request: ApiRequest, valueBytesMax: number): Pro
   }
   const body = parseJson(await readBytes(request, valueBytesMax * JSON_GROWTH + 4096));
   if (!isObject(body)) throw badRequest("body", 'must be an object such as {"value": "text"}');
-  refuseUnknown(body, KEY_BODY);
+  rejectUnknownFields(body, KEY_BODY);
   return {
     value: checkSize(valueOf(body), valueBytesMax),
     flags: parseFlags(body["flags"]),

@@ -1,15 +1,15 @@
-import { utf8, type LogIndex } from "../../../base/index.ts";
 import {
   LOOK_BACK_MS,
   recentChanges,
+  rowAfter,
+  type Caller,
   type RecentChanges,
   type RecentChangesQuery,
-  type Caller,
   type ServerContext,
-  rowAfter,
 } from "../../../app/index.ts";
-import { authorOf } from "../past/versions.ts";
+import { utf8, type LogIndex } from "../../../base/index.ts";
 import type { History } from "../../../history/index.ts";
+import { authorOf } from "../past/versions.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -19,7 +19,7 @@ export interface ChangeFields {
 }
 
 /** Which changes can explain an outage. */
-export type Suspects = Pick<RecentChangesQuery, "names" | "withOthers">;
+export type SuspectChangeFilter = Pick<RecentChangesQuery, "names" | "withOthers">;
 
 /** Each name is searched for in each changed key. */
 const NAMES_MAX = 200;
@@ -28,7 +28,7 @@ const NAMES_MAX = 200;
 export function suspectsOf(
   cause: { readonly kind: string; readonly name: string },
   services: readonly string[],
-): Suspects {
+): SuspectChangeFilter {
   return cause.kind === "machine"
     ? { names: [cause.name], withOthers: false }
     : { names: services.slice(0, NAMES_MAX), withOthers: true };
@@ -43,7 +43,11 @@ const CACHED_MAX = 200;
 export async function changesBefore(
   context: ServerContext,
   caller: Caller,
-  { since, index, ...suspects }: Suspects & { readonly since: number | undefined; readonly index?: LogIndex },
+  {
+    since,
+    index,
+    ...suspects
+  }: SuspectChangeFilter & { readonly since: number | undefined; readonly index?: LogIndex },
 ): Promise<ChangeFields | undefined> {
   if (since === undefined) return undefined;
   const found = await cached(context, [since, index, suspects], async (history) => {

@@ -1,6 +1,6 @@
 import type { ServerContext } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
-import type { Item } from "./item.ts";
+import type { AttentionItem } from "./attention-item.ts";
 
 const ADVICE = "Synchronise the clocks of all servers with a time service such as chrony.";
 const UNITS = [
@@ -10,7 +10,7 @@ const UNITS = [
 ] as const;
 
 /** Clocks of servers that differ by more than a minute. */
-export function clockItems({ clocks, replica }: Pick<ServerContext, "clocks" | "replica">): readonly Item[] {
+export function clockItems({ clocks, replica }: Pick<ServerContext, "clocks" | "replica">): readonly AttentionItem[] {
   const deviations = clocks.deviations().map(({ key, aheadMs }) => {
     const { id } = parseMemberKey(key);
     return { id, text: `The clock of ${id} is ${spanText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}` };

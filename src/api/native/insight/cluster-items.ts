@@ -1,8 +1,7 @@
-import { DAY_MS, freeSpaceAdvice, unreachableSince, isUnreachable, type ServerContext } from "../../../app/index.ts";
+import { DAY_MS, freeSpaceAdvice, isUnreachable, unreachableSince, type ServerContext } from "../../../app/index.ts";
 import { parseMemberKey } from "../../../base/index.ts";
-
+import type { AttentionItem } from "./attention-item.ts";
 import { clockItems } from "./clock-problems.ts";
-import type { Item } from "./item.ts";
 
 const FULL_SHARE = 0.8;
 /** A disk is filling up if it is below both limits: a small one may be nearly empty. */
@@ -10,7 +9,7 @@ const FREE_BYTES_MIN = 2 * 1024 ** 3;
 const FREE_SHARE_MIN = 0.25;
 
 /** Unreachable and lagging servers, and risks that would soon stop the cluster. */
-export function clusterItems(context: ServerContext): readonly Item[] {
+export function clusterItems(context: ServerContext): readonly AttentionItem[] {
   return [
     ...serverItems(context),
     ...spaceItems(context),
@@ -20,7 +19,7 @@ export function clusterItems(context: ServerContext): readonly Item[] {
   ];
 }
 
-function* serverItems(context: ServerContext): IterableIterator<Item> {
+function* serverItems(context: ServerContext): IterableIterator<AttentionItem> {
   const { replica, health, insight } = context;
   const status = replica.status();
   const { core } = status;
@@ -69,7 +68,7 @@ function* serverItems(context: ServerContext): IterableIterator<Item> {
   }
 }
 
-function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): IterableIterator<Item> {
+function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): IterableIterator<AttentionItem> {
   const { self } = replica.status();
   const server = parseMemberKey(self).id;
   const { freeBytes: free, sizeBytes } = insight.space() ?? { freeBytes: Infinity, sizeBytes: 0 };
@@ -100,7 +99,7 @@ function* spaceItems({ replica, insight, limits, hasFullDisk }: ServerContext): 
 /** As early as the alert `KonsulCertificateExpiry`. */
 const CERTIFICATE_MS_MIN = 14 * DAY_MS;
 
-function* certificateItems({ certificateEnds, clock, replica }: ServerContext): IterableIterator<Item> {
+function* certificateItems({ certificateEnds, clock, replica }: ServerContext): IterableIterator<AttentionItem> {
   for (const { use, subject, at } of certificateEnds()) {
     const leftMs = at - clock.wall();
     if (leftMs > CERTIFICATE_MS_MIN) continue;
@@ -117,7 +116,7 @@ function* certificateItems({ certificateEnds, clock, replica }: ServerContext): 
   }
 }
 
-function* settingItems({ unrunChecks, replica }: ServerContext): IterableIterator<Item> {
+function* settingItems({ unrunChecks, replica }: ServerContext): IterableIterator<AttentionItem> {
   const { count, reason } = unrunChecks();
   if (count > 0) {
     yield {

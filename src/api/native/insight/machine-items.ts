@@ -1,6 +1,6 @@
-import type { ServerContext, HealthReport } from "../../../app/index.ts";
-import { nameList, type Item } from "./item.ts";
+import type { HealthReport, ServerContext } from "../../../app/index.ts";
 import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
+import { nameList, type AttentionItem } from "./attention-item.ts";
 
 /** The predicate for one machine, and for several. */
 const TITLES: Readonly<Record<string, readonly [one: string, more: string]>> = {
@@ -21,7 +21,7 @@ export function* machineItems(
   { machines, replica }: Pick<ServerContext, "machines" | "replica">,
   { incidents }: HealthReport,
   seesServices: boolean,
-): IterableIterator<Item> {
+): IterableIterator<AttentionItem> {
   const { held, critical: dead } = machines.silent();
   const explained = new Set(incidents.filter(({ kind }) => kind === "machine").map(({ sign }) => sign));
   if (held.length > 0) {

@@ -1,8 +1,8 @@
 import {
   conditionSince,
+  currentStateSince,
   dayOfService,
   healthOfEntry,
-  sinceIn,
   worse,
   type Context,
   type Day,
@@ -53,7 +53,7 @@ export class ServiceDetails {
     return {
       status: condition,
       state: condition === "critical" ? (this.#served.has(name) ? "hurt" : "down") : condition,
-      since: iso((hasChanged ? sinceIn(this.#day, day) : undefined) ?? since),
+      since: iso((hasChanged ? currentStateSince(this.#day, day) : undefined) ?? since),
       output: line,
       ...(condition === "passing" ? {} : { day: day.length > 0 ? day : [[condition, this.#day.from, null]] }),
     };
@@ -74,7 +74,7 @@ export function instanceDetail(context: Context, day: Day, entry: ServiceEntry):
   return {
     status,
     // In the first moments of a cluster its state has no dates yet.
-    since: iso(sinceIn(day, line ?? []) ?? sinceOf(context, entry) ?? line?.at(-1)?.[1] ?? undefined),
+    since: iso(currentStateSince(day, line ?? []) ?? sinceOf(context, entry) ?? line?.at(-1)?.[1] ?? undefined),
     day: line ?? [[status, day.from, null]],
     machine: context.replica.fsm.registry.instance(entry.name, entry.id)?.node.name ?? "",
   };

@@ -1,13 +1,13 @@
-import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
 import {
   firstLine,
-  oldestFirst,
-  type HealthReport,
   isDrained,
+  oldestFirst,
   type CurrentFailure,
+  type HealthReport,
   type ServiceState,
 } from "../../../app/index.ts";
-import { nameList, type Item } from "./item.ts";
+import { SERF_HEALTH, type KonsulFsm } from "../../../fsm/index.ts";
+import { nameList, type AttentionItem } from "./attention-item.ts";
 
 const SERVICES_MAX = 100;
 
@@ -15,7 +15,7 @@ const SERVICES_MAX = 100;
  * An item for each failing service, the worst first. If some of its failures belong to no incident, the item reports
  * those, with their own start.
  */
-export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly Item[] {
+export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly AttentionItem[] {
   const grouped = new Set(incidents.flatMap(({ failures }) => failures));
   const failing = states
     .filter(({ level }) => level !== "maintenance")
@@ -78,11 +78,11 @@ function reasonText({ check, checkName: name, node, output }: CurrentFailure): s
 }
 
 /** Services that have no usable instance because of a maintenance: by node, or else one by one. */
-export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: HealthReport): readonly Item[] {
+export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: HealthReport): readonly AttentionItem[] {
   const common = { level: "warning", command: null } as const;
   const ofNodes = maintenance
     .filter(({ services }) => services.length > 0)
-    .map(({ name, reason, since, services }): Item => ({
+    .map(({ name, reason, since, services }): AttentionItem => ({
       ...common,
       kind: "machine_maintenance",
       subject: { machine: name },
@@ -93,7 +93,7 @@ export function maintenanceItems(fsm: KonsulFsm, { states, maintenance }: Health
   const named = new Set(maintenance.flatMap(({ services }) => services));
   const ofServices = states
     .filter(({ name, level, counts }) => level === "maintenance" && isDrained(counts) && !named.has(name))
-    .map(({ name, failures }): Item => {
+    .map(({ name, failures }): AttentionItem => {
       // The service became unavailable when its last instance did.
       const last = failures.toSorted(oldestFirst).at(-1);
       return {

@@ -1,5 +1,5 @@
 import { causeOf, type Cause, type HealthReport, type Incident, isDrained } from "../../../app/index.ts";
-import { nameList } from "./item.ts";
+import { nameList } from "./attention-item.ts";
 
 /** The cluster status as a headline. */
 export interface Verdict {

@@ -1,4 +1,11 @@
-import { badRequest, indexOf, isoOf, type Context, type ServerContext, type Use } from "../../../app/index.ts";
+import {
+  badRequest,
+  indexOf,
+  isoOf,
+  type Context,
+  type PointInTimeUse,
+  type ServerContext,
+} from "../../../app/index.ts";
 import { parsePointInTime, type LogIndex, type PointInTime } from "../../../base/index.ts";
 import type { Query } from "../query.ts";
 
@@ -42,7 +49,7 @@ export async function indexParameter(
   context: ServerContext,
   query: Query,
   name: string,
-  use: Use = "state",
+  use: PointInTimeUse = "state",
 ): Promise<LogIndex | undefined> {
   const point = timeParameter(context, query, name);
   return point && indexOf(context, point, use);

@@ -31,7 +31,7 @@ import { versionsOf } from "../past/versions.ts";
 import { toDelete, toList, toListAll, toRevert } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import { Query } from "../query.ts";
-import { demandSome, READABLE } from "../readable.ts";
+import { READABLE, requireAnyReadable } from "../readable.ts";
 import type { Responder } from "../respond.ts";
 import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
@@ -386,7 +386,7 @@ async function listKeys(context: ServerContext, call: Call, query: Query): Promi
   const { caller } = call;
   const list = keyList(context, query, { at, caller });
   if (query.flag("readable"))
-    await demandSome(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
+    await requireAnyReadable(caller, "kv", { prefix: fromUtf8(list.prefix), needs: toListAll(query) });
   await prepareRead(context, call, query, { prefix: list.prefix });
   context.kvCounters.list.increase();
   if (at === undefined || at === 0 || context.pagingSnapshots.has(at)) return listResponse(context, call, list);

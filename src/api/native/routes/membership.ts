@@ -2,7 +2,7 @@ import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   badRequest,
   findMember,
-  refuseUnknown,
+  rejectUnknownFields,
   removeMember,
   throwUnlessDone,
   transferLeadership,
@@ -108,7 +108,7 @@ async function readTarget(request: ApiRequest): Promise<string | undefined> {
   if (bytes.length === 0) return undefined;
   const body = parseJson(bytes);
   if (!isObject(body)) throw badRequest("body", 'must be empty, or an object such as {"to": "node-2"}');
-  refuseUnknown(body, TRANSFER_BODY);
+  rejectUnknownFields(body, TRANSFER_BODY);
   const { to } = body;
   if (to !== undefined && typeof to !== "string") throw badRequest("to", "must be a node ID");
   return to;

@@ -48,7 +48,7 @@ async function tokenPermissions(context: Context, { caller, respond }: Call, que
   const name = query.raw("name") ?? "";
   const identity = { accessor, policies: names };
   const isNamed = resource === "kv" || resource === "service";
-  const { beginnings } = isNamed ? caller.reachOf(identity, resource) : { beginnings: [] };
+  const { beginnings } = isNamed ? caller.tokenScopeOf(identity, resource) : { beginnings: [] };
   const longer = [...new Set(beginnings)].filter((one) => one.startsWith(name) && one !== name).toSorted();
   const decisions = ACL_CAPABILITIES[resource].flatMap((capability) => {
     if (capability === "deny") return [];

@@ -4,7 +4,7 @@ import {
   checkKey,
   checkWrittenKey,
   namesOf,
-  refuseUnknown,
+  rejectUnknownFields,
   unexpectedResult,
   unknownField,
   untilReadable,
@@ -51,7 +51,7 @@ export async function transact(context: ServerContext, call: Call, query: Query)
   const bytesMax = context.limits.txnBytesMax;
   if (!isJson(call.request)) throw new ApiError("unsupported_media_type", "A transaction is sent as application/json");
   const body = parseJson(await readBytes(call.request, JSON_GROWTH * bytesMax + 65_536));
-  if (isObject(body)) refuseUnknown(body, TXN_BODY);
+  if (isObject(body)) rejectUnknownFields(body, TXN_BODY);
   const list: unknown = isObject(body) ? body["operations"] : undefined;
   if (!Array.isArray(list) || list.length === 0)
     throw badRequest("operations", "must be a list with at least one operation");

@@ -5,7 +5,7 @@ import { ageMsMaxOf, listResponse, REGISTRY, type IncrementalFields, type List }
 import { onEveryService } from "../permissions.ts";
 import { prepareRead } from "../prepare-read.ts";
 import type { Query } from "../query.ts";
-import { demandSome, ReadableNames } from "../readable.ts";
+import { ReadableNames, requireAnyReadable } from "../readable.ts";
 import type { Call } from "../route.ts";
 
 /** One instance per step. Undefined: a step whose instance does not match. */
@@ -77,7 +77,7 @@ function filterOf(query: Query): (entry: ServiceEntry) => boolean {
 /** With `?readable`, limits a list to the services that the client can read. @throws ApiError (or rejects with one) */
 export async function readableServices({ caller }: Pick<Call, "caller">, query: Query): Promise<Pick<List, "reach">> {
   if (!query.flag("readable")) return {};
-  await demandSome(caller, "service", { prefix: "", needs: onEveryService("service")() });
+  await requireAnyReadable(caller, "service", { prefix: "", needs: onEveryService("service")() });
   return { reach: () => caller.reach("service") };
 }
 

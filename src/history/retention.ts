@@ -4,7 +4,7 @@ import { eachChange, readBatch, withoutErased, type Batch, type IndexRange } fro
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { indexAt, type IndexAt } from "./index-at.ts";
 import { RowPages } from "./row-pages.ts";
-import { findChanges, type ChangeQuery, type FoundChanges, type OldRows, type OldRowsQuery } from "./scan.ts";
+import { findChanges, type ChangeQuery, type FoundChanges, type OldRowsPage, type OldRowsQuery } from "./scan.ts";
 import { hashOfKey } from "./segment-summary.ts";
 import type { Segments } from "./segments.ts";
 import type { ClockReading } from "./timeline.ts";
@@ -12,7 +12,7 @@ import type { IndexTime } from "./times-table.ts";
 import type { HistoryLimits, HistoryState, WorkerCalls } from "./worker-protocol.ts";
 
 /**
- * The stored changes as readers may see them: with corrected times, without erased values, and without those that are
+ * Applies the retention. Readers see the stored changes with corrected times, without erased values, and without those
  * older than `history.keep`. Those are hidden at once, and deleted only when the clock can be trusted.
  */
 export class RetainedHistory {
@@ -109,7 +109,7 @@ export class RetainedHistory {
     return { changes: changes.map((change) => timeline.correct(change)), hasMore };
   }
 
-  *rows(query: OldRowsQuery): Generator<undefined, OldRows> {
+  *rows(query: OldRowsQuery): Generator<undefined, OldRowsPage> {
     const { rows, next } = yield* this.#pages.find(this.#visible(query));
     const { timeline } = this.segments.clock;
     return { rows: rows.map((row) => ({ ...row, last: timeline.correct(row.last) })), next };

@@ -15,7 +15,7 @@ export interface ListMetadata {
 }
 
 /** A list as JSON, shared by any number of readers. A slow reader retains the chunks, not the state. */
-export class ListText {
+export class SerializedList {
   /** The state index at which the list was read. */
   readonly stateIndex: LogIndex;
   readonly note: ListMetadata;
@@ -25,7 +25,7 @@ export class ListText {
   #zipped: Promise<readonly Uint8Array[]> | undefined;
 
   constructor(
-    { stateIndex, note }: Pick<ListText, "stateIndex" | "note">,
+    { stateIndex, note }: Pick<SerializedList, "stateIndex" | "note">,
     pieces: readonly Uint8Array[],
     queue: Pick<StepQueue, "pass">,
   ) {

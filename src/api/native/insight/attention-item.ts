@@ -1,7 +1,7 @@
 import type { ServiceLevel } from "../../../app/index.ts";
 
 /** A problem that needs an operator's attention. */
-export interface Item {
+export interface AttentionItem {
   readonly kind: string;
   readonly level: "warning" | "critical";
   readonly subject: { readonly server?: string; readonly service?: string; readonly machine?: string };
