@@ -66,7 +66,7 @@ function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: 
   const missing = silent.length === 0 ? "" : `; unreachable: ${silent.join(", ")}`;
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
-  return `Waiting for ${expect} empty nodes to start a cluster: ${pristine.length + 1} are here${missing}${different}`;
+  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${missing}${different}`;
 }
 
 /** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */

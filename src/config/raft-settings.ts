@@ -70,7 +70,7 @@ export const RAFT = {
     key: "raft.node_name",
     computeDefault: hostname,
     flag: "node-name",
-    help: "display name of this node; unset: the host name",
+    help: "name of this node in the catalog and in DNS; unset: the host name",
   }),
   bindAddress: BIND_ADDRESS,
   advertiseAddress: text({

@@ -11,7 +11,7 @@ import { startThreeNodes } from "./three-nodes.ts";
 afterEach(cleanUp);
 
 const WORKS = /^0 /;
-const SEND_TOKEN = /send a token|Pass a token with --token/;
+const SEND_TOKEN = /send a token|Pass a token.* with --token/;
 const SEE_SILENT = /konsul cluster status/;
 const STALE = /--stale/;
 const MAKE_ROOM = /Delete keys/;

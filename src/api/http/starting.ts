@@ -14,7 +14,7 @@ export interface NotServingReason {
 
 export const WAITING_FOR_CLUSTER: NotServingReason = {
   code: "no_leader",
-  reason: "this node waits to become part of a cluster",
+  reason: "this node is waiting to form or join a cluster",
 };
 
 /** A member serves again once it has read its data. */

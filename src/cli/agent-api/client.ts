@@ -122,7 +122,8 @@ export function toCommandError(cause: unknown, method = "GET"): unknown {
   const { code, message, status, details } = cause;
   if ("text" in details) return new CommandFailed(`The agent responded with status ${status}`);
   if (code === "invalid_response") return new CommandFailed(message);
-  const hint = status === 401 || status === 403 ? ". Pass a token with --token or KONSUL_TOKEN" : "";
+  const wanted = code === "permission_denied" ? "a token that has the permission," : "a token";
+  const hint = status === 401 || status === 403 ? `. Pass ${wanted} with --token or KONSUL_TOKEN` : "";
   return new CommandFailed(`${message} (${code})${hint}`);
 }
 

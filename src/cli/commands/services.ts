@@ -90,7 +90,7 @@ export const MACHINE_COMMANDS: readonly Command[] = [
         { name: "NAME", help: "name or address of the node: a client agent, a server or an external node" },
       ],
       flags: MAINTENANCE_FLAGS,
-      note: "With ACLs, the token needs cluster:read and write access to the node. Only services that it can read are named.",
+      note: "With ACLs, the token needs cluster:admin, or cluster:read and a node rule with write in Consul's syntax. Only services that it can read are named.",
       load: async () => (await import("../maintenance.ts")).machineMaintenance,
     },
   ),
