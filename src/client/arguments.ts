@@ -36,7 +36,7 @@ export function checkOptions<Options extends object>(
   known: readonly (keyof Options & string)[],
   what = "options",
 ): void {
-  if (kindOf(options) !== "an object") throw new TypeError(`${what} must be an object: it is ${kindOf(options)}`);
+  checkObject(what, options);
   for (const [name, value] of Object.entries(options)) {
     if (!known.some((one) => one === name))
       throw new TypeError(`Unknown field "${name}" in ${what}: use ${known.join(", ")}`);
@@ -64,6 +64,11 @@ export function checkName(name: string, text: unknown): string {
 
 export function checkFunction(name: string, value: unknown): void {
   if (typeof value !== "function") throw new TypeError(`${name} must be a function: it is ${kindOf(value)}`);
+}
+
+/** A Map has no fields, so its entries would be ignored. */
+export function checkObject(name: string, value: unknown): void {
+  if (kindOf(value) !== "an object") throw new TypeError(`${name} must be an object: it is ${kindOf(value)}`);
 }
 
 export function checkList(name: string, list: unknown): void {
@@ -104,6 +109,7 @@ function shown(value: unknown): string {
 function kindOf(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   if (Array.isArray(value)) return "an array";
+  if (value instanceof Map) return "a Map";
   if (value instanceof AbortSignal) return "an AbortSignal";
   return typeof value === "object" ? "an object" : `a ${typeof value}`;
 }

@@ -1,6 +1,6 @@
 import { ConnectionError } from "./connection-error.ts";
-import { isTransient, type KonsulError } from "./errors.ts";
-import { errorOf, withQuery, type Reply } from "./reply.ts";
+import { isTransient, KonsulError } from "./errors.ts";
+import { errorOf, notAnAgent, withQuery, type Reply } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
 
@@ -57,6 +57,12 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       });
       const { status, headers } = reply;
       if (status >= 300 && status !== 404) throw errorOf(reply);
+      // A proxy without a backend responds with 404, which must not look like a deleted key or an empty service.
+      if (isForeign(reply)) {
+        transport.skip(reply.url);
+        const error = notAnAgent(reply);
+        throw index === undefined ? error : new KonsulError("unreachable", error.message, { status });
+      }
       const isSameCluster = headers.get("x-konsul-cluster") === cluster;
       reading = await read(reply, waitMs > 1 && isSameCluster && performance.now() - sentAt >= waitMs);
       // An agent without a leader learns of no changes, and another one may.
@@ -78,6 +84,10 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     yield reading.state;
     if (isPolled || index === undefined) await sleep(POLL_MS, signal);
   }
+}
+
+function isForeign({ status, headers }: Reply): boolean {
+  return status === 404 && !headers.has("x-konsul-index") && !headers.has("x-consul-index");
 }
 
 /** Leaves out each state that equals the one before it. */

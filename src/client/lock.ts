@@ -55,6 +55,7 @@ export class Lock {
         throw error;
       }
       await claim.end();
+      wait.forgetTaken();
       await wait.afterFailure(new KonsulError("timeout", `The session for the lock ${request.key} was lost`));
     }
   }
@@ -91,6 +92,11 @@ class Wait {
     [this.#taken, this.#failures, this.#isReported] = [error, 0, false];
     if (this.leftMs === 0) throw error;
     if (isFirst) this.#request.onTaken?.();
+  }
+
+  /** After an outage that outlasted a session, the holder that was seen before it may be gone as well. */
+  forgetTaken(): void {
+    this.#taken = undefined;
   }
 
   report(error: KonsulError): void {

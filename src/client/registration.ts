@@ -1,4 +1,4 @@
-import { checkInteger, checkList, checkName, checkOptions, toMs, type Duration } from "./arguments.ts";
+import { checkInteger, checkList, checkName, checkObject, checkOptions, toMs, type Duration } from "./arguments.ts";
 import type { Context } from "./context.ts";
 import { hasCode, toError } from "./errors.ts";
 import { withQuery } from "./reply.ts";
@@ -137,6 +137,7 @@ function toInstance(definition: ServiceDefinition, addressCount: number): Instan
   checkName("name", name);
   checkName("id", id);
   checkList("checks", checks);
+  checkObject("meta", rest.meta ?? {});
   if (checkInteger("port", rest.port, 0) === undefined) throw new TypeError("port is required");
   if (rest.address === undefined && addressCount > 1)
     throw new TypeError("address is required with several agents: the default is that of whichever one responds");

@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { until } from "../../test/until.ts";
 import { createPrng } from "../base/index.ts";
 import { keyPages } from "./key-pages.ts";
@@ -72,7 +72,8 @@ test("a request leaves an agent that hangs, follows the redirect with its token,
     async ({ hostname }, { headers, signal }) => {
       seen.push(`${hostname} ${headers.get("x-konsul-token")}`);
       if (hostname === "a.invalid") return hang(signal);
-      if (hostname === "b.invalid") return Response.redirect("http://leader.invalid/kv", 307);
+      if (hostname === "b.invalid")
+        return new Response(null, { status: 307, headers: { ...HEADERS, Location: "http://leader.invalid/kv" } });
       return json({ modify_index: 7 });
     },
     { timeout: "100ms" },
@@ -159,4 +160,73 @@ test("a write whose agent dies is unknown, also when an earlier read left a conn
   const { kv } = new Konsul({ addresses: [`127.0.0.1:${server.port}`], timeout: "200ms" });
   await until("the key is read", async () => kv.get("k").catch(() => undefined));
   expect(await kv.put("k", "v").catch((error) => error.name)).toBe("OutcomeUnknownError");
+});
+
+test("the token follows an agent's redirect, but not a proxy's to another host, nor any from HTTPS to HTTP", async () => {
+  const isFollowed = async (Location: string, headers: object) => {
+    let hasArrived = false;
+    const respond = ({ pathname }: URL) => {
+      if (pathname === "/kv") return new Response(null, { status: 307, headers: { ...headers, Location } });
+      hasArrived = true;
+      return json({ modify_index: 7 });
+    };
+    const { kv } = clientOf(respond, { addresses: ["https://a.invalid"], timeout: "20ms" });
+    await kv.put("k", "v").catch(() => {});
+    return hasArrived;
+  };
+  expect(await isFollowed("https://leader.invalid/next", HEADERS)).toBe(true);
+  expect(await isFollowed("/next", {})).toBe(true);
+  expect(await isFollowed("https://login.invalid/next", {})).toBe(false);
+  expect(await isFollowed("http://leader.invalid/next", HEADERS)).toBe(false);
+});
+
+test("a watch outlasts the 404 of a proxy, and does not take it for a state", async () => {
+  const watches = [
+    (konsul: Konsul) => konsul.kv.watch({ key: "k" }),
+    (konsul: Konsul) => konsul.kv.watch({ prefix: "k" }),
+    (konsul: Konsul) => konsul.services.watch("web"),
+  ];
+  const state = (value: string) =>
+    json({ key: "k", value, entries: [{ key: "k", value }], instances: [{ id: value }] });
+  for (const watch of watches) {
+    const responses = [state("first"), new Response("no backend", { status: 404 }), state("second")];
+    const states = watch(clientOf(() => responses.shift() ?? failure("permission_denied", 403)));
+    expect(Bun.inspect((await states.next()).value)).toContain("first");
+    expect(Bun.inspect((await states.next()).value)).toContain("second");
+    await states.return();
+  }
+});
+
+/** An agent that grants every lock. */
+const granting = async ({ pathname }: URL, { method, signal }: any) =>
+  method === "GET" ? hang(signal) : json(pathname === "/sessions" ? { id: "s" } : { lock_index: 5, modify_index: 5 });
+
+test("another server's response does not renew a lock", async () => {
+  const konsul = clientOf(async (url, init) =>
+    url.pathname.endsWith("/renew") ? Response.json({}) : granting(url, init),
+  );
+  const held = konsul.withLock("k", { ttl: "1s" }, async ({ signal }) => until("it is lost", () => signal.aborted));
+  expect(await held.catch((error) => error.code)).toBe("lock_lost");
+});
+
+test("a candidate stays in the election, wherever a freeze interrupts it", async () => {
+  const now = Date.now.bind(Date);
+  for (let frozenAt = 0; frozenAt < 12; frozenAt += 1) {
+    let readings = 0;
+    const clock = spyOn(Date, "now").mockImplementation(() => now() + ((readings += 1) > frozenAt ? 60_000 : 0));
+    try {
+      expect(await clientOf(granting, { onError: () => {} }).lead("k", {}, () => {})).toBeUndefined();
+    } finally {
+      clock.mockRestore();
+    }
+  }
+});
+
+test("a Map in place of an object is rejected, because its entries would be ignored", async () => {
+  const { kv, services } = clientOf(() => json({ modify_index: 7 }));
+  const map: any = new Map([["cas", "1"]]);
+  expect(await kv.put("k", "v", map).catch(String)).toContain("options must be an object: it is a Map");
+  expect(await services.register({ name: "web", address: "a", port: 1, meta: map }).catch(String)).toContain(
+    "meta must be",
+  );
 });

@@ -173,7 +173,8 @@ export class Transport {
         throw this.#failed(request, { address, url, cause }, scope);
       }
       const { ok, status, headers } = response;
-      const location = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
+      const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
+      const location = token === undefined || target === null || mayGetToken(target, url, headers) ? target : null;
       // The page of a proxy has status 200, too.
       const isForeign = ok && !headers.has("x-konsul-index") && !isJson(headers);
       if (location === null && !isForeign) return { address, url, response };
@@ -244,6 +245,14 @@ function initOf({ method = "GET", body, retry, id }: Prepared, token: string | u
     ...(retry === "always" ? {} : { keepalive: false }),
     ...(body === undefined ? {} : { body: body instanceof Uint8Array ? new Uint8Array(body) : body }),
   };
+}
+
+/** Only an agent may send the token to another host, unlike a proxy with a login page, and never from HTTPS to HTTP. */
+function mayGetToken(location: string, url: string, headers: Headers): boolean {
+  if (!URL.canParse(location, url)) return false;
+  const [from, to] = [new URL(url), new URL(location, url)];
+  if (from.protocol === "https:" && to.protocol !== "https:") return false;
+  return to.hostname === from.hostname || headers.has("x-konsul-index");
 }
 
 function toFailure(reply: Reply): Reply | Failure {

@@ -85,7 +85,7 @@ export async function lead(context: Context, key: string, options: LeadOptions, 
       } catch (error) {
         if (signal.aborted) return;
         // The work may hold other locks, whose loss is its own failure.
-        if (!(error instanceof LockLostError) || error !== term?.reason) throw error;
+        if (!(error instanceof LockLostError) || (term !== undefined && error !== term.reason)) throw error;
         context.onError(error);
       }
       await sleep(backoffMs(3), signal);

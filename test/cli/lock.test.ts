@@ -127,3 +127,31 @@ test.each([
   });
   expect(await konsul(words, { url: agent.url })).toMatchObject({ code: 0, out: "", problems: "" });
 });
+
+test("an outage during --wait is a failure, never a conflict", async () => {
+  const exitOf = async (isTakenFirst: boolean, flags: readonly string[]) => {
+    let isDown = false;
+    await using server = Bun.serve({
+      hostname: "127.0.0.1",
+      port: 0,
+      fetch: ({ url }) => {
+        const json = (body: object, status = 200) =>
+          Response.json(body, { status, headers: { "X-Konsul-Index": "7" } });
+        const isAcquire = url.includes("acquire=");
+        if (!isDown && !isAcquire) return json({ id: "s" });
+        const isTaken = !isDown && isTakenFirst;
+        isDown = true;
+        return isTaken ? json({ error: "lock_held", session: "other" }, 409) : json({ error: "no_leader" }, 503);
+      },
+    });
+    const words = ["lock", "k", ...flags, "--conflict-exit-code", "0", "--", "true"];
+    const { code, problems } = await konsul(words, { url: server.url.origin });
+    return [code, /no_leader|was lost/.test(problems)];
+  };
+  // In the second case, the outage outlasts the waiter's session, so it may have outlasted the holder's, too.
+  const exits = await Promise.all([exitOf(false, ["--wait", "300ms"]), exitOf(true, ["--wait", "2s", "--ttl", "1s"])]);
+  expect(exits).toEqual([
+    [1, true],
+    [1, true],
+  ]);
+});
