@@ -30,6 +30,17 @@ test("a read that every server loses at once has an end", async () => {
   expect((await forwardToServer(begin(...all), new Request("http://m/kv/a"), READ)).kind).toBe("none");
 });
 
+test("a lost heartbeat is retried, and its outcome stays unknown if no other server responds", async () => {
+  const send = async (...servers) =>
+    forwardToServer(begin(...servers), new Request("http://m/heartbeat/a", { method: "PUT" }), {
+      headers: [],
+      effect: "heartbeat",
+    });
+  expect((await send(lostAfter(1), answer)).kind).toBe("answer");
+  expect((await send(lostAfter(1))).kind).toBe("lost");
+  expect((await send(() => ({ kind: "not-sent" }))).kind).toBe("none");
+});
+
 test("the connection for a long body ends with its client", async () => {
   let isClosed = false;
   const server = { requests: { forward: async () => answer() }, close: () => void (isClosed = true) };

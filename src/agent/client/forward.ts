@@ -47,9 +47,9 @@ export async function forwardToServer(
   const waitMs = isPolled === true ? PROBE_WAIT_MS : WAIT_MS;
   let end = clock.now() + (link.isLongDisconnected ? waitMs.disconnected : waitMs.failover);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
-  for (;;) {
+  for (let unanswered: ForwardOutcome = { kind: "none" }; ;) {
     const server = await link.serverUntil(end);
-    if (server === undefined) return { kind: "none" };
+    if (server === undefined) return unanswered;
     if (isMonotonic === true && link.isBehind(server)) {
       if (clock.now() >= end) return { kind: "behind" };
       server.ping();
@@ -61,10 +61,12 @@ export async function forwardToServer(
     const outcome = await server.requests.forward(outgoing);
     unwatch();
     if (outcome.kind === "answer") return outcome;
-    if (outcome.kind === "lost" && !outgoing.isRetriable) return effect === "read" ? { kind: "none" } : outcome;
+    // A lost heartbeat may have been recorded, with the check status in it.
+    if (outcome.kind === "lost" && effect !== "read") unanswered = outcome;
+    if (outcome.kind === "lost" && !outgoing.isRetriable) return unanswered;
     // It may have been a blocking query. The next server gets as much time as the first.
     if (clock.now() - sentAt >= WAIT_MS.failover) end = clock.now() + waitMs.failover;
-    if (request.signal.aborted || clock.now() >= end) return { kind: "none" };
+    if (request.signal.aborted || clock.now() >= end) return unanswered;
   }
 }
 

@@ -96,9 +96,9 @@ export class RequestRouter {
     const { request, url } = incoming;
     const { method, headers } = request;
     const body = await request.bytes();
-    const again = (): RequestContext => {
+    const again = (signal: AbortSignal | null = null): RequestContext => {
       const given = body.length === 0 ? {} : { body };
-      const repeated = new Request(request.url, { method, headers: [...headers], ...given });
+      const repeated = new Request(request.url, { method, headers: [...headers], signal, ...given });
       AuditTrail.of(request)?.follow(repeated);
       return { ...incoming, request: repeated };
     };
@@ -111,7 +111,7 @@ export class RequestRouter {
       if (cause instanceof Failure && cause.status === 404) return undefined;
       throw cause;
     });
-    if (others === undefined) return own ?? this.#forward(endpoint, again());
+    if (others === undefined) return own ?? this.#forward(endpoint, again(request.signal));
     return others.ok ? others : (own ?? others);
   }
 
