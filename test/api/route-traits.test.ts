@@ -106,6 +106,11 @@ test("the heartbeats", () => {
   );
 });
 
+test("the native and Consul routes that only read, although they have a body", () => {
+  const reads = routesWith(({ effect }, method) => effect === "read" && method !== "GET");
+  expect([...reads].filter((route) => !route.includes(" /v3/"))).toEqual(["POST /acl/preview"]);
+});
+
 test("the calls of etcd's API that write", () => {
   const writes = routesWith((endpoint, method) => effectOf(endpoint, method) === "write");
   const names = `kv/put kv/deleterange kv/txn kv/compaction lease/grant lease/revoke kv/lease/revoke lock/lock lock/unlock

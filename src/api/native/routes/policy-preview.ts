@@ -16,6 +16,7 @@ const SLASH = 0x2f;
 export function policyPreviewRoute(router: Router): void {
   router.post("/acl/preview", preview, {
     needs: ACL_ADMIN,
+    effect: "read",
     summary: "Previews what a token with only these rules could read. Changes nothing",
     body: jsonBody(POLICY_BODY),
     responses: { 200: POLICY_PREVIEW },
