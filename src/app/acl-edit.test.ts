@@ -20,8 +20,8 @@ async function edited(version: number) {
     look.token("a");
     return [RENAME, REMOVE];
   };
-  const result = await editAcl({ replica }, compute, async (command) => {
-    written.push(command.kind);
+  const result = await editAcl({ replica }, compute, async (command, isFollowUp) => {
+    written.push(isFollowUp ? `then ${command.kind}` : command.kind);
     return Promise.resolve(applyNext(fsm, command));
   });
   return { written, result, policies: fsm.acl.token("a")?.policies, rows: [...fsm.acl.policies()].length };
@@ -31,7 +31,7 @@ test("before cluster version 3 the same changes are made, in commands that older
   const same = { result: { kind: "acl-changed" }, policies: ["r"], rows: 1 };
   expect(await edited(3)).toMatchObject({ written: ["access-edit"], ...same });
   expect(await edited(2)).toMatchObject({
-    written: ["acl-policy-rename", "acl-token-update", "acl-policy-delete"],
+    written: ["acl-policy-rename", "then acl-token-update", "then acl-policy-delete"],
     ...same,
   });
 });

@@ -19,19 +19,19 @@ export type ComputeAclChanges = (look: AclView) => readonly [AclChange, ...AclCh
 /**
  * Makes changes that follow from the present tokens and policies, in one entry. If another change of the same ones
  * comes first, they are computed again. So a permission that was just revoked does not come back. Before cluster
- * version 3, each is an entry of its own, without this protection. @throws ApiError
+ * version 3, each is an entry of its own, without this protection, and all but the first are follow-ups. @throws ApiError
  */
 export async function editAcl(
   { replica }: Pick<Context, "replica">,
   compute: ComputeAclChanges,
-  write: (command: AclChange | AccessEdit) => Promise<AclResult>,
+  write: (command: AclChange | AccessEdit, isFollowUp: boolean) => Promise<AclResult>,
 ): Promise<AclResult> {
   return retryOnConflict(async () => {
     if (!replica.isSettledLeader()) await untilReadable(replica, { isConsistent: true });
     const [seen, look] = noting(replica.fsm.acl);
     const changes = compute(look);
     if (replica.clusterVersion() < commandSince("access-edit")) return oneByOne(replica.fsm.acl, changes, write);
-    const result = await write({ kind: "access-edit", seen, changes });
+    const result = await write({ kind: "access-edit", seen, changes }, false);
     return result.kind === "acl-moved" ? undefined : result;
   });
 }
@@ -39,12 +39,12 @@ export async function editAcl(
 async function oneByOne(
   acl: AclRows,
   changes: readonly AclChange[],
-  write: (command: AclChange) => Promise<AclResult>,
+  write: (command: AclChange, isFollowUp: boolean) => Promise<AclResult>,
 ): Promise<AclResult | undefined> {
   let result: AclResult | undefined;
   for (const change of changes) {
     for (const command of inOldCommands(acl, change)) {
-      result = await write(command);
+      result = await write(command, result !== undefined);
       if (result.kind !== "acl-changed") return result;
     }
   }

@@ -124,6 +124,7 @@ export { untilReadable } from "./until-readable.ts";
 export {
   forwardsWrites,
   resultOf,
+  uncancellable,
   unexpectedResult,
   withoutIdempotency,
   write,

@@ -13,6 +13,11 @@ export interface WriteCall extends Pick<RequestContext, "request" | "caller" | "
   readonly isUncancellable?: true;
 }
 
+/** The same request for the later writes of an operation, which must not stop halfway when its client disconnects. */
+export function uncancellable<C extends WriteCall>(call: C): C {
+  return { ...call, isUncancellable: true };
+}
+
 /** Writes a command and gives its result. @throws ApiError if the write did not happen, or may not have happened */
 export async function write<C extends Command>(
   context: Context,

@@ -1,6 +1,7 @@
 import {
   editAcl,
   retryWithoutLeader,
+  uncancellable,
   withoutIdempotency,
   write as writeOnce,
   type ComputeAclChanges,
@@ -23,7 +24,9 @@ export async function write<C extends Command>(call: Call, command: C): Promise<
 /** Edits tokens and policies based on their current state; see `editAcl`. @throws Failure */
 export async function writeAclEdit(call: Call, compute: ComputeAclChanges): Promise<AclResult> {
   return attempt(call, async () =>
-    editAcl(call.context, compute, async (command) => writeOnce(call.context, call, command, optionsOf(call))),
+    editAcl(call.context, compute, async (command, isFollowUp) =>
+      writeOnce(call.context, call, command, optionsOf(isFollowUp ? uncancellable(call) : call)),
+    ),
   );
 }
 

@@ -2,6 +2,7 @@ import {
   isWithoutLeader,
   resultOf,
   retryWithoutLeader,
+  uncancellable,
   untilReadable,
   withoutIdempotency,
   type Caller,
@@ -41,7 +42,7 @@ export class Call {
   readonly #options: ApiOptions;
   #hasDemanded = false;
   #demanded: Set<string> | undefined;
-  #isCleaningUp = false;
+  #isUncancellable = false;
 
   constructor(context: ServerContext, incoming: RequestContext, options: ApiOptions) {
     const { request, requestId, caller } = incoming;
@@ -98,9 +99,9 @@ export class Call {
     this.caller.confirm();
   }
 
-  /** The client has disconnected. Further writes undo what the call has done, and are proposed all the same. */
-  beginCleanUp(): void {
-    this.#isCleaningUp = true;
+  /** Further writes complete or undo what the call has done, so they are proposed even if the client has disconnected. */
+  ignoreCancellation(): void {
+    this.#isUncancellable = true;
   }
 
   /** Changes keys. @throws Failure if the write did not happen, or may not have happened */
@@ -111,7 +112,7 @@ export class Call {
   /** Writes any command. @throws Failure if the write did not happen, or may not have happened */
   command<C extends Command>(command: C): Promise<ResultOf<C>> {
     const { context, incoming } = this;
-    const writer = this.#isCleaningUp ? { ...incoming, isUncancellable: true as const } : incoming;
+    const writer = this.#isUncancellable ? uncancellable(incoming) : incoming;
     const options = { ...withoutIdempotency(context, writer), forwards: true };
     return this.retryWithoutLeader(async () => resultOf(await context.replica.write(command, options)));
   }

@@ -33,6 +33,7 @@ async function deleteInParts(call: Call, { from: start, to }: Bounds): Promise<R
       deleted += part.deleted ?? 0;
       if (next === undefined) return { ...part, deleted };
       from = next;
+      call.ignoreCancellation();
     } catch (cause) {
       if (deleted === 0 || !(cause instanceof Failure)) throw cause;
       throw new EtcdError(

@@ -119,7 +119,7 @@ async function lead(call: Call, { name, lease: given, value }: ValueOf<typeof M.
   } catch (cause) {
     // Nobody would release the lock. The key of an earlier request may already hold it.
     if (!existed || call.request.signal.aborted) {
-      call.beginCleanUp();
+      call.ignoreCancellation();
       await unlock(call, { key }).catch(() => undefined);
     }
     throw cause;

@@ -1,6 +1,7 @@
 import {
   ApiError,
   editAcl,
+  uncancellable,
   unexpectedResult,
   withoutIdempotency,
   write,
@@ -31,8 +32,10 @@ export async function changeAclFromState(
   compute: ComputeAclChanges,
 ): Promise<LogIndex> {
   // No `Idempotency-Key`: a retry computes different changes, and is harmless.
-  const options = withoutIdempotency(context, call);
-  return indexOf(await editAcl(context, compute, async (command) => write(context, call, command, options)));
+  const result = await editAcl(context, compute, async (command, isFollowUp) =>
+    write(context, call, command, withoutIdempotency(context, isFollowUp ? uncancellable(call) : call)),
+  );
+  return indexOf(result);
 }
 
 function indexOf(result: AclResult): LogIndex {

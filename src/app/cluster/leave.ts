@@ -5,6 +5,7 @@ import { ApiError } from "../errors.ts";
 import { forwardToLeader } from "../forward/at-leader.ts";
 import { forwardedErrorOf } from "../forward/messages.ts";
 import type { RequestContext } from "../request-context.ts";
+import { uncancellable } from "../write.ts";
 import { refuseIfQuorumAtRisk } from "./members.ts";
 
 const RETRY_MS = 100;
@@ -57,7 +58,9 @@ async function askForRemoval(context: Context, incoming: RequestContext, id: str
   // The client gives up after the whole time-out, and would not hear the reason.
   const deadline = context.clock.now() + context.limits.requestTimeoutMs / 2;
   for (let mayHaveHappened = false; ;) {
-    const failure = await forwardToLeader(context, incoming, removal).then(
+    // A node that may have been removed must find out, and stop.
+    const asking: RequestContext = mayHaveHappened ? uncancellable(incoming) : incoming;
+    const failure = await forwardToLeader(context, asking, removal).then(
       (response) => (response.status === 200 ? undefined : forwardedErrorOf(response)),
       (cause: unknown) => {
         if (cause instanceof ApiError) return cause;

@@ -4,6 +4,7 @@ import { ApiError } from "../errors.ts";
 import { refuseIfCancelled } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
 import { isWithoutLeader, retryWithoutLeader } from "../retry.ts";
+import type { WriteCall } from "../write.ts";
 import { toForwarded, type Forwardable, type RequestOverrides } from "./messages.ts";
 
 /** The leader got the request, and its response did not arrive. */
@@ -56,10 +57,10 @@ export async function atLeader<T>(context: Context, incoming: Forwardable, work:
  */
 export async function forwardToLeader(
   { forwarder, tracing }: Pick<Context, "forwarder" | "tracing">,
-  incoming: Forwardable,
+  incoming: Forwardable & Pick<WriteCall, "isUncancellable">,
   outgoing: RequestOverrides,
 ): Promise<ForwardedResponse> {
-  refuseIfCancelled(incoming.request);
+  if (incoming.isUncancellable !== true) refuseIfCancelled(incoming.request);
   const span = tracing?.start("konsul.forward", { parent: tracing.active()?.traceparent, kind: "client" });
   const headers = { ...outgoing.headers, ...(span === undefined ? {} : { traceparent: span.traceparent }) };
   const outcome = await forwarder?.toLeader(toForwarded(incoming, { ...outgoing, headers }));

@@ -2,7 +2,7 @@ import { batches, type LogIndex } from "../../base/index.ts";
 import type { KvOperation } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
 import { ApiError } from "../errors.ts";
-import { unexpectedResult, write, type WriteCall } from "../write.ts";
+import { uncancellable, unexpectedResult, write, type WriteCall } from "../write.ts";
 import { diffKeys } from "./key-diff.ts";
 import { currentHolder, planRevert, type SkipReason } from "./revert-plan.ts";
 import { writeStep, type KeyStep } from "./revert-write.ts";
@@ -71,7 +71,7 @@ export async function revertKeys(
 ): Promise<{ readonly report: RevertReport; readonly next: Uint8Array | undefined }> {
   const report = new RevertReport();
   // Half a revert is worse than a whole one that its client does not see.
-  const toTheEnd = { ...call, isUncancellable: true } as const;
+  const toTheEnd = uncancellable(call);
   let next: Uint8Array | undefined = query.from;
   try {
     for (let left = query.limit; next !== undefined && left > 0; left -= PAGE) {

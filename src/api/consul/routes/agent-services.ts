@@ -1,4 +1,4 @@
-import { localNode, unexpectedResult } from "../../../app/index.ts";
+import { localNode, uncancellable, unexpectedResult } from "../../../app/index.ts";
 import {
   checkDefinition,
   checkInput,
@@ -122,8 +122,8 @@ async function register(call: Call): Promise<Reply> {
     call,
     read.flatMap(({ checks }) => checks),
   );
-  for (const command of commands) {
-    const result = await write(call, command);
+  for (const [at, command] of commands.entries()) {
+    const result = await write(at === 0 ? call : uncancellable(call), command);
     if (result.kind !== "registry-registered") throw unexpectedResult(result);
   }
   return EMPTY;
@@ -156,7 +156,7 @@ async function deregister(call: Call): Promise<Reply> {
   await write(call, { kind: "registry-deregister", node: instance.node, serviceId: instance.id });
   // The service with this id may belong to another owner.
   if (sidecar !== undefined && access.allows({ resource: "service", level: "write", name: sidecar.service }))
-    await write(call, { kind: "registry-deregister", node: instance.node, serviceId: sidecar.id });
+    await write(uncancellable(call), { kind: "registry-deregister", node: instance.node, serviceId: sidecar.id });
   return EMPTY;
 }
 

@@ -1,4 +1,4 @@
-import { lockLimitProblem, unexpectedResult } from "../../../app/index.ts";
+import { lockLimitProblem, uncancellable, unexpectedResult } from "../../../app/index.ts";
 import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
 import { readBytes } from "../body.ts";
@@ -166,8 +166,8 @@ async function deleteTree(call: ServerCall): Promise<Reply> {
     limit: KEYS_DELETED_IN_STEP,
     whenMore: "slice",
   } as const;
-  for (;;) {
-    const result = await write(call, command);
+  for (let writer = call; ; writer = uncancellable(call)) {
+    const result = await write(writer, command);
     if (result.kind !== "kv-delete-prefix") throw unexpectedResult(result);
     if (result.more) continue;
     call.context.kvCounters["delete-tree"].increase();

@@ -9,6 +9,7 @@ import {
   rejectErased,
   resultOf,
   write,
+  uncancellable,
   writeOptionsOf,
   type Context,
   type ServerContext,
@@ -365,10 +366,10 @@ async function deleteBatch(
   // An idempotency key covers only one log entry.
   const step = call.request.headers.has("idempotency-key") ? limit : KEYS_DELETED_IN_STEP;
   let [deleted, last]: [number, KvResult | undefined] = [0, undefined];
-  for (;;) {
+  for (let writer = call; ; writer = uncancellable(call)) {
     const keys = Math.min(step, limit - deleted);
     const command = { kind: "kv-delete-prefix", prefix, limit: keys, whenMore: "slice" } as const;
-    const outcome = await context.replica.write(command, writeOptionsOf(context, call));
+    const outcome = await context.replica.write(command, writeOptionsOf(context, writer));
     if (outcome.kind === "refused" && last !== undefined) return last;
     const result = resultOf(outcome);
     if (result.kind !== "kv-delete-prefix") throw failureOf(result);
