@@ -20,20 +20,14 @@ export const etcdCalls: Bench = {
   name: "etcd-calls",
   summary: "Put and linearizable Range by etcd's Go client 3.7 beside etcd, also with TLS and ACLs; needs Go",
   run: async () => {
-    const help = ETCD === null ? undefined : Bun.spawnSync([ETCD, "--help"]);
-    if (
-      Bun.which("go") === null ||
-      !`${help?.stdout.toString()}${help?.stderr.toString()}`.includes("listen-client-http-urls")
-    )
-      return say("etcd-calls: SKIPPED, it needs Go, and etcd 3.5.8 or later on the PATH or in ETCD");
-    const [etcdVersion] = Bun.spawnSync([ETCD, "--version"]).stdout.toString().split("\n");
-    say(etcdVersion);
+    const etcdVersion = usableEtcd("etcd-calls");
+    if (etcdVersion === undefined) return;
     const line: Record<string, unknown> = { etcdVersion, rounds: rounds(), seconds: seconds() };
     for (const { suffix, isSecure, aim } of SETUPS) {
       const [konsul, etcd] = [await startKonsulServers(isSecure), await startEtcdServers(isSecure)];
       try {
         for (const [name, load] of Object.entries(LOADS)) {
-          const pair = [contender(konsul, load), contender(etcd, load)] as const;
+          const pair = [goContender(konsul, load), goContender(etcd, load)] as const;
           await warm(pair);
           const samples = await inTurn(pair, { clients: IN_FLIGHT, seconds: seconds(), rounds: rounds() });
           line[name + suffix] = compare(name + suffix, { pair, samples, aim }).line;
@@ -47,7 +41,17 @@ export const etcdCalls: Bench = {
   },
 };
 
-function contender({ name, running, clientFlags }: EtcdServers, load: string): Contender {
+/** etcd's version. Undefined, with a message: the benchmark cannot run. */
+export function usableEtcd(bench: string): string | undefined {
+  const help = ETCD === null ? undefined : Bun.spawnSync([ETCD, "--help"]);
+  const isRecent = `${help?.stdout.toString()}${help?.stderr.toString()}`.includes("listen-client-http-urls");
+  const [version] =
+    isRecent && Bun.which("go") !== null ? Bun.spawnSync([ETCD, "--version"]).stdout.toString().split("\n") : [];
+  say(version ?? `${bench}: SKIPPED, it needs Go, and etcd 3.5.8 or later on the PATH or in ETCD`);
+  return version;
+}
+
+export function goContender({ name, running, clientFlags }: EtcdServers, load: string): Contender {
   return {
     name,
     pids: () => running.pids(),

@@ -13,6 +13,7 @@ import { footprint } from "./footprint.ts";
 import { growth } from "./growth.ts";
 import { etcdCalls } from "./etcd-calls.ts";
 import { grpc } from "./grpc.ts";
+import { idle } from "./idle.ts";
 import { heartbeats } from "./heartbeats.ts";
 import { handedWrites } from "./handed-writes.ts";
 import { localReads } from "./local-reads.ts";
@@ -31,6 +32,7 @@ import { watchers } from "./watchers.ts";
 
 const ALL: readonly Bench[] = [
   startup,
+  idle,
   failover,
   againstEtcd,
   againstReleases,
