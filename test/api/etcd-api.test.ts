@@ -77,7 +77,7 @@ test("who ends a lease deletes no key without the right to, also not one that co
     await all.ask("Lease/LeaseGrant", [M.LeaseGrantRequest, M.LeaseGrantResponse], { ID: lease, TTL: 60 });
     await all.ask("KV/Put", PUT, { ...key("a/1"), lease });
     const [ended, written] = await Promise.all([
-      other.ask("Lease/LeaseRevoke", [M.LeaseId, M.OnlyHeader], { ID: lease }),
+      other.ask("Lease/LeaseRevoke", [M.LeaseIdMessage, M.OnlyHeader], { ID: lease }),
       Bun.sleep(Number(lease % 4n)).then(async () => all.ask("KV/Put", PUT, { ...key(`b/${lease}`), lease })),
     ]);
     const { count } = await all.ask("KV/Range", RANGE, key(`b/${lease}`));
@@ -111,7 +111,7 @@ test("a follower answers as the leader does, renewals of leases included", async
   const { ID } = await follower.ask("Lease/LeaseGrant", [M.LeaseGrantRequest, M.LeaseGrantResponse], { TTL: 100 });
   expect((await follower.ask("KV/Put", PUT, { ...key("a"), lease: ID })).header.revision).toBeGreaterThan(1);
   const answers = [];
-  const renewals = follower.stream("Lease/LeaseKeepAlive", [M.LeaseId, M.LeaseKeepAliveResponse], (one) =>
+  const renewals = follower.stream("Lease/LeaseKeepAlive", [M.LeaseIdMessage, M.LeaseKeepAliveResponse], (one) =>
     answers.push(one),
   );
   for (const id of [ID, 1n]) renewals.send({ ID: id });
@@ -152,7 +152,7 @@ test("the agent of a machine that is no server answers, too: it hands each call 
   await until("the events arrive", () => events.length, { is: (latest) => latest >= 2 });
   expect(events[1].events[0].kv.mod_revision).toBe(header.revision);
   const renewals = [];
-  const kept = client.stream("Lease/LeaseKeepAlive", [M.LeaseId, M.LeaseKeepAliveResponse], (one) =>
+  const kept = client.stream("Lease/LeaseKeepAlive", [M.LeaseIdMessage, M.LeaseKeepAliveResponse], (one) =>
     renewals.push(one),
   );
   kept.send({ ID });

@@ -51,7 +51,7 @@ test("a lock goes from holder to holder in the order in which they asked, and pa
   await client.ask("Lock/Unlock", UNLOCK, { key: first.key });
   await third;
   // The end of its lease takes the lock away, too.
-  await client.ask("Lease/LeaseRevoke", [M.LeaseId, M.OnlyHeader], { ID: 3n });
+  await client.ask("Lease/LeaseRevoke", [M.LeaseIdMessage, M.OnlyHeader], { ID: 3n });
   await last;
   expect(order).toEqual(["l/1", "l/1", "l/3", "l/4"]);
   expect(await client.ask("Lock/Lock", LOCK, { name, lease: 3n })).toMatchObject({ code: 5 });

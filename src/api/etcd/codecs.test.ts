@@ -20,9 +20,9 @@ test.each([
   [MIN, "80808080808080808001", MIN, -SAFE],
 ])("%p keeps its 64 bits in an ID, and its order in a number", (value, hex, watchId, revision) => {
   const bytes = Buffer.from(`08${hex}`, "hex");
-  expect(Buffer.from(encode(M.LeaseId, { ID: value }))).toEqual(bytes);
+  expect(Buffer.from(encode(M.LeaseIdMessage, { ID: value }))).toEqual(bytes);
   const json = (name: string) => parseJsonBody(Buffer.from(`{"${name}":${value}}`));
-  expect([decode(M.LeaseId, bytes).ID, fromJson(M.LeaseId, json("ID")).ID]).toEqual([value, value]);
+  expect([decode(M.LeaseIdMessage, bytes).ID, fromJson(M.LeaseIdMessage, json("ID")).ID]).toEqual([value, value]);
   expect(decode(M.HashKVRequest, bytes).revision).toBe(revision);
   expect(fromJson(M.HashKVRequest, json("revision")).revision).toBe(revision);
   expect(fromJson(M.WatchCreate, json("watch_id")).watch_id).toBe(watchId);

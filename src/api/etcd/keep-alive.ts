@@ -6,7 +6,7 @@ import type { GivenOf, ValueOf } from "./message.ts";
 import * as M from "./messages.ts";
 import type { Output } from "./output.ts";
 
-type Renewal = ValueOf<typeof M.LeaseId>;
+type Renewal = ValueOf<typeof M.LeaseIdMessage>;
 type Response = GivenOf<typeof M.LeaseKeepAliveResponse>;
 type Renewed = Omit<Response, "header">;
 
@@ -68,7 +68,12 @@ function takesBatches({ context }: Call): boolean {
 /** TTL 0 tells the client that the lease is gone. */
 async function renew(call: Call, requests: readonly Renewal[]): Promise<readonly Renewed[]> {
   const { leases, replica } = call.context;
-  const forwarded = { path: "lease/keepalive", request: M.LeaseId, response: M.LeaseKeepAliveResponse, requests };
+  const forwarded = {
+    path: "lease/keepalive",
+    request: M.LeaseIdMessage,
+    response: M.LeaseKeepAliveResponse,
+    requests,
+  };
   return atLeader(call, forwarded, async () => {
     const outcomes = await leases.renewAll(requests.map(({ ID }) => String(ID)));
     return outcomes.map((outcome, at) => {

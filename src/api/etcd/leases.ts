@@ -33,7 +33,10 @@ function randomId(): bigint {
   return (bits >> 1n) | 1n;
 }
 
-export async function revoke(call: Call, { ID }: ValueOf<typeof M.LeaseId>): Promise<GivenOf<typeof M.OnlyHeader>> {
+export async function revoke(
+  call: Call,
+  { ID }: ValueOf<typeof M.LeaseIdMessage>,
+): Promise<GivenOf<typeof M.OnlyHeader>> {
   const id = String(ID);
   const { fsm } = call.context.replica;
   await call.demand(HOLD_LEASES);

@@ -163,7 +163,7 @@ export const WatchResponse = message({
 
 export const LeaseGrantRequest = message({ TTL: number(1), ID: long(2) });
 export const LeaseGrantResponse = message({ header, ID: long(2), TTL: number(3), error: text(4) });
-export const LeaseId = message({ ID: long(1) });
+export const LeaseIdMessage = message({ ID: long(1) });
 export const LeaseKeepAliveResponse = message({ header, ID: long(2), TTL: number(3) });
 export const LeaseTimeToLiveRequest = message({ ID: long(1), keys: flag(2) });
 export const LeaseTimeToLiveResponse = message({
@@ -173,7 +173,7 @@ export const LeaseTimeToLiveResponse = message({
   grantedTTL: number(4),
   keys: list(bytes(5)),
 });
-export const LeaseLeasesResponse = message({ header, leases: list(inner(2, () => LeaseId)) });
+export const LeaseLeasesResponse = message({ header, leases: list(inner(2, () => LeaseIdMessage)) });
 
 export const Member = message({
   ID: long(1),

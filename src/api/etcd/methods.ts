@@ -56,7 +56,7 @@ export const METHODS: readonly Method[] = [
     effect: "write",
   }),
   method("Lease/LeaseRevoke", ["lease/revoke", "kv/lease/revoke"], {
-    request: M.LeaseId,
+    request: M.LeaseIdMessage,
     response: M.OnlyHeader,
     handle: revoke,
     effect: "write",

@@ -142,7 +142,7 @@ export const STREAMS: readonly StreamMethod[] = [
     start: (call, out) => new WatchStream(call, out),
   }),
   stream("Lease/LeaseKeepAlive", "lease/keepalive", {
-    request: M.LeaseId,
+    request: M.LeaseIdMessage,
     response: M.LeaseKeepAliveResponse,
     effect: "heartbeat",
     endsWithRequests: true,
