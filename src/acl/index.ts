@@ -10,4 +10,12 @@ export {
   type Capability,
   type TokenScope,
 } from "./native-permissions.ts";
+export {
+  checkPermission,
+  permissionsForCheck,
+  permissionsForRows,
+  permissionsForService,
+  permissionsToRegister,
+  servicePermission,
+} from "./registry-permissions.ts";
 export { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";

@@ -19,6 +19,7 @@ export {
   transferLeadership,
 } from "./cluster/members.ts";
 export { countsForQuorum, isUnreachable } from "./cluster/reachability.ts";
+export { ConsulAccess, registrationDenial, type Permissions } from "./consul-access.ts";
 export {
   isServer,
   type ClientAgentParts,

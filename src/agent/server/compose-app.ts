@@ -1,6 +1,5 @@
-import { registrationDenial } from "../../api/consul/index.ts";
 import { createApp, RouteTable, type App, type AuditLine, type RequestMetrics } from "../../api/http/index.ts";
-import { FROM_PEER, handleForwarded, type ServerContext } from "../../app/index.ts";
+import { FROM_PEER, handleForwarded, registrationDenial, type ServerContext } from "../../app/index.ts";
 import type { Config } from "../../config/index.ts";
 import { apisOf, etcdApiOf, forOwnHosts, guardsOf } from "../compose-http.ts";
 import type { ClientAgents } from "./client-agents/accept.ts";

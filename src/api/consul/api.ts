@@ -1,10 +1,11 @@
+import type { ApiRequest, RequestUrl } from "../../app/index.ts";
 import { OutputGate, type KvRow } from "../../fsm/index.ts";
-import type { Api, FastReadContext, Placement } from "../http/index.ts";
-import { secretOf } from "./access.ts";
+import { bearerOf, type Api, type FastReadContext, type Placement } from "../http/index.ts";
 import { describe } from "./describe.ts";
 import { errorResponse } from "./error-response.ts";
 import { keyFields } from "./key-fields.ts";
 import { whileWaiting } from "./members.ts";
+import { Query } from "./query.ts";
 import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Route } from "./route.ts";
@@ -72,4 +73,13 @@ function isOperatorAction({ needs }: Route): boolean {
   if (typeof needs === "string") return false;
   const [resource, level] = needs;
   return level === "write" && (resource === "acl" || resource === "operator" || resource === "agent");
+}
+
+/** The first token found wins; Go clients may also send an Authorization header of another scheme. */
+function secretOf({ headers }: ApiRequest, { search }: RequestUrl): string | undefined {
+  const inQuery = search.includes("token=") ? new Query(search.slice(1)).text("token") : undefined;
+  const token = [inQuery, headers.get("x-consul-token"), headers.get("x-konsul-token"), bearerOf(headers)].find(
+    (text) => (text ?? "") !== "",
+  );
+  return token === "anonymous" ? undefined : (token ?? undefined);
 }

@@ -3,5 +3,4 @@ export { readArchive, type ArchiveSummary } from "./archive/read-archive.ts";
 export { Pattern } from "./filter/pattern.ts";
 export { ReceivedEvents } from "./received-events.ts";
 export { readDefinition, registrationProblem } from "./registry/read-definition.ts";
-export { registrationDenial } from "./registry/write-permissions.ts";
 export { CONSUL_ROUTES } from "./routes.ts";

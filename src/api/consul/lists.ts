@@ -1,8 +1,8 @@
 import type { ConsulPermission } from "../../acl/index.ts";
+import type { Permissions } from "../../app/index.ts";
 import { indented, listText, type LogIndex, type Rows, type Texts } from "../../base/index.ts";
 import { registryScope, type AclRows, type OutputGate, type StateScope } from "../../fsm/index.ts";
 import { cacheKeyOf, type FoundList, type ListMetadata } from "../../replica/index.ts";
-import type { Permissions } from "./access.ts";
 import {
   awaitConsistency,
   consistencyOf,

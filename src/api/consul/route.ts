@@ -1,10 +1,9 @@
 import type { Level, Resource } from "../../acl/index.ts";
-import type { Context, RequestContext, ServerContext } from "../../app/index.ts";
+import type { ConsulAccess, Context, RequestContext, ServerContext } from "../../app/index.ts";
 import type { AtClient, RouteTraits } from "../http/index.ts";
-import type { Access } from "./access.ts";
-import type { Reply } from "./reply.ts";
 import type { ParameterDescriptions } from "./parameters.ts";
 import type { Query } from "./query.ts";
+import type { Reply } from "./reply.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE";
 
@@ -47,7 +46,7 @@ export interface Call<C extends Context = Context> extends RequestContext {
   readonly query: Query;
   /** The name in the path, percent-decoded once. */
   readonly name: string;
-  readonly access: Access;
+  readonly access: ConsulAccess;
 }
 
 export type ServerCall = Call<ServerContext>;

@@ -1,9 +1,15 @@
-import { isServer, localNode, refuseIfUntrusted, type Context, type RequestContext } from "../../app/index.ts";
+import {
+  ConsulAccess,
+  isServer,
+  localNode,
+  refuseIfUntrusted,
+  type Context,
+  type RequestContext,
+} from "../../app/index.ts";
 import type { AtClient } from "../http/index.ts";
-import { Access } from "./access.ts";
-import type { Reply } from "./reply.ts";
 import { badRequest, serverError } from "./consul-error.ts";
 import { Query } from "./query.ts";
+import type { Reply } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Call, RouteOptions } from "./route.ts";
 
@@ -22,7 +28,7 @@ export function runRoute<C extends Context>(
   // Without `stale`, a response promises the leader's state, which a client agent's cache does not have.
   const isCached = route.atClient === "cache" && !isServer(context);
   const query = new Query(url.search.slice(1) + (isCached ? "&stale" : ""));
-  const access = new Access(context, caller);
+  const access = new ConsulAccess(context, caller);
   if (route.isAboutServers !== true) refuseIfUntrusted(context.replica);
   const call: Call<C> = { ...incoming, context, query, access, name: decodeName(rawName) };
   checkScope(call);

@@ -1,5 +1,4 @@
-import type { ConsulPermission } from "../../../acl/index.ts";
-import type { CheckRow, LocatedInstance } from "../../../fsm/index.ts";
+import type { LocatedInstance } from "../../../fsm/index.ts";
 import type { Allows } from "../lists.ts";
 import type { Call } from "../route.ts";
 
@@ -18,22 +17,6 @@ export function allowsInstance(allows: Allows, { instance, node }: LocatedInstan
     allows({ resource: "service", level: "read", name: instance.service }) &&
     allows({ resource: "node", level: "read", name: node.name })
   );
-}
-
-/** The permission for a check: that of its service, or of its node if it has none. */
-export function checkPermission(
-  { service, node }: Pick<CheckRow, "service" | "node">,
-  level: ConsulPermission["level"],
-): ConsulPermission {
-  return service === "" ? { resource: "node", level, name: node } : servicePermission({ service }, level);
-}
-
-/** The permission for the service of an instance or check that a request names by ID. */
-export function servicePermission(
-  { service }: { readonly service: string },
-  level: ConsulPermission["level"],
-): ConsulPermission {
-  return { resource: "service", level, name: service, isImplied: true };
 }
 
 /** Whether a node has all of the `node-meta` pairs. */

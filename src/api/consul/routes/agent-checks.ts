@@ -1,17 +1,16 @@
+import { checkPermission, permissionsForRows } from "../../../acl/index.ts";
 import { isRenewed, localNode, retryWithoutLeader, unexpectedResult, withoutIdempotency } from "../../../app/index.ts";
 import { firstBytes } from "../../../base/index.ts";
 import { nodeInput, registration, SERF_HEALTH, type CheckStatus } from "../../../fsm/index.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { FILTER } from "../parameters.ts";
-import { checkPermission } from "../registry/access-filters.ts";
 import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
 import { checkNamed, findInstance, findOrCatchUp } from "../registry/find.ts";
 import { readAgentCheck, statusOf } from "../registry/read-check.ts";
 import { localRegistry } from "../registry/read-registry.ts";
 import { checkFields } from "../registry/rows.ts";
 import { CHECK } from "../registry/shapes.ts";
-import { permissionsForRows } from "../registry/write-permissions.ts";
 import { EMPTY, type Reply } from "../reply.ts";
 import type { Call, Method, Route } from "../route.ts";
 import { write } from "../writes.ts";

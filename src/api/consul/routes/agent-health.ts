@@ -1,13 +1,13 @@
+import { servicePermission } from "../../../acl/index.ts";
 import { localNode } from "../../../app/index.ts";
 import { listText, type Texts } from "../../../base/index.ts";
 import { registryScope, type OutputGate, type PlacedInstance, type RegistryMoment } from "../../../fsm/index.ts";
 import type { ListMetadata } from "../../../replica/index.ts";
-import { json, type Reply } from "../reply.ts";
 import { localList } from "../lists.ts";
 import { localInstance } from "../registry/find.ts";
 import { withSnapshot } from "../registry/read-registry.ts";
 import { agentServiceFields, checkFields } from "../registry/rows.ts";
-import { servicePermission } from "../registry/access-filters.ts";
+import { json, type Reply } from "../reply.ts";
 import { PLAIN_TEXT } from "../respond.ts";
 import type { Call, Route } from "../route.ts";
 

@@ -1,3 +1,4 @@
+import { permissionsForRows, servicePermission } from "../../../acl/index.ts";
 import { localNode, uncancellable, unexpectedResult } from "../../../app/index.ts";
 import {
   checkDefinition,
@@ -14,14 +15,12 @@ import { readFields } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { FILTER } from "../parameters.ts";
 import { readUntil } from "../reads.ts";
-import { servicePermission } from "../registry/access-filters.ts";
 import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
 import { findInstance, findOrCatchUp, instanceNamed, localInstance } from "../registry/find.ts";
 import { localRegistry } from "../registry/read-registry.ts";
 import { readServices, type ReadService } from "../registry/read-service.ts";
 import { agentServiceFields } from "../registry/rows.ts";
 import { SERVICE } from "../registry/shapes.ts";
-import { permissionsForRows } from "../registry/write-permissions.ts";
 import { EMPTY, json, type Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 import { write } from "../writes.ts";

@@ -1,3 +1,4 @@
+import { checkPermission } from "../../../acl/index.ts";
 import {
   registryScope,
   type CheckRow,
@@ -5,12 +6,12 @@ import {
   type RegistryMoment,
   type RegistryScope,
 } from "../../../fsm/index.ts";
-import type { Reply } from "../reply.ts";
 import { INSTANCES, ROWS } from "../parameters.ts";
+import { allowsInstance, instanceMatcher, nodeMetaMatcher } from "../registry/access-filters.ts";
 import { readRegistry } from "../registry/read-registry.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
 import { CHECK, HEALTH } from "../registry/shapes.ts";
-import { instanceMatcher, checkPermission, allowsInstance, nodeMetaMatcher } from "../registry/access-filters.ts";
+import type { Reply } from "../reply.ts";
 import type { Call, Route } from "../route.ts";
 
 export const HEALTH_ROUTES: readonly Route[] = [

@@ -1,10 +1,10 @@
+import { permissionsForService } from "../../../acl/index.ts";
 import { unexpectedResult } from "../../../app/index.ts";
 import { checkDefinition, checkInput, commandSince, type CheckInput } from "../../../fsm/index.ts";
 import { readFields } from "../body.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import { rejectUnrunnableChecks } from "../registry/check-fields.ts";
 import { readServices } from "../registry/read-service.ts";
-import { permissionsForService } from "../registry/write-permissions.ts";
 import { json, type Reply } from "../reply.ts";
 import type { Route, ServerCall } from "../route.ts";
 import { write } from "../writes.ts";

@@ -1,4 +1,9 @@
-import type { ConsulPermission } from "../../../acl/index.ts";
+import {
+  checkPermission,
+  permissionsForCheck,
+  permissionsForService,
+  type ConsulPermission,
+} from "../../../acl/index.ts";
 import {
   nodeInput,
   registration,
@@ -10,8 +15,6 @@ import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import { readCatalogCheck } from "../registry/read-catalog-check.ts";
 import { readInstance, readNode } from "../registry/read-service.ts";
-import { checkPermission } from "../registry/access-filters.ts";
-import { permissionsForCheck, permissionsForService } from "../registry/write-permissions.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
 

@@ -1,9 +1,8 @@
-import type { ConsulPermission } from "../../../acl/index.ts";
+import { checkPermission, type ConsulPermission } from "../../../acl/index.ts";
 import { fromUtf8 } from "../../../base/index.ts";
 import type { OutputGate, TxnOperation, TxnRow } from "../../../fsm/index.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkFields, nodeFields, serviceFields } from "../registry/rows.ts";
-import { checkPermission } from "../registry/access-filters.ts";
 import type { Call } from "../route.ts";
 
 /** The results of a transaction, filtered by ACLs. */

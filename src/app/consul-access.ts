@@ -1,9 +1,14 @@
-import { tokenRulesOf, toNativePermission, type ConsulPermission, type TokenPolicies } from "../../acl/index.ts";
-import type { ApiRequest, Caller, Context, RequestUrl } from "../../app/index.ts";
-import type { AclIdentity } from "../../fsm/index.ts";
-import { bearerOf } from "../http/index.ts";
-import { ConsulError } from "./consul-error.ts";
-import { Query } from "./query.ts";
+import {
+  permissionsForRows,
+  tokenRulesOf,
+  toNativePermission,
+  type ConsulPermission,
+  type TokenPolicies,
+} from "../acl/index.ts";
+import type { AclIdentity, RegistryRegister } from "../fsm/index.ts";
+import { Caller, type CallerContext } from "./caller.ts";
+import type { Context } from "./context.ts";
+import { Failure, isDenial } from "./errors.ts";
 
 /** A fixed set of permissions. */
 export interface Permissions {
@@ -14,8 +19,15 @@ export interface Permissions {
 
 const ALL_PERMISSIONS: Permissions = { name: "", allows: () => true };
 
+/** Its message is Consul's, which clients match. */
+export class ConsulDenial extends Failure {
+  override readonly name = "ConsulDenial";
+  readonly status = 403;
+  readonly headers = {};
+}
+
 /** Authorizes a caller by Consul's ACL rules. */
-export class Access {
+export class ConsulAccess {
   readonly #context: Pick<Context, "access" | "replica">;
   readonly #caller: Caller;
   #isFiltered = false;
@@ -33,7 +45,7 @@ export class Access {
   /** @throws Failure */
   authorize(permission: ConsulPermission): void {
     const decide = (identity: AclIdentity): void => {
-      if (!this.#permissionsOf(identity).allows(permission)) throw new ConsulError(403, this.denial(permission));
+      if (!this.#permissionsOf(identity).allows(permission)) throw new ConsulDenial(this.denial(permission));
     };
     this.#caller.grant({ decide, isOfCluster: isOfCluster(permission) });
   }
@@ -94,15 +106,26 @@ export class Access {
   }
 }
 
-/** The first token found wins; Go clients may also send an Authorization header of another scheme. */
-export function secretOf({ headers }: ApiRequest, { search }: RequestUrl): string | undefined {
-  const inQuery = search.includes("token=") ? new Query(search.slice(1)).text("token") : undefined;
-  const token = [inQuery, headers.get("x-consul-token"), headers.get("x-konsul-token"), bearerOf(headers)].find(
-    (text) => (text ?? "") !== "",
-  );
-  return token === "anonymous" ? undefined : (token ?? undefined);
-}
-
 function isOfCluster(permission: ConsulPermission): boolean {
   return toNativePermission(permission).resource === "cluster";
+}
+
+/** Why this token may not register these services and checks; undefined: it may. */
+export async function registrationDenial(
+  context: CallerContext,
+  secret: string,
+  command: RegistryRegister,
+): Promise<string | undefined> {
+  const caller = new Caller(context, secret === "" ? undefined : secret);
+  const access = new ConsulAccess(context, caller);
+  const permissions = permissionsForRows(context.replica.fsm.registry, command);
+  try {
+    await caller.whenKnown(() => {
+      for (const permission of permissions) access.authorize(permission);
+    });
+    return undefined;
+  } catch (cause) {
+    if (isDenial(cause) && cause instanceof Error) return cause.message;
+    throw cause;
+  }
 }

@@ -1,8 +1,5 @@
-import type { ConsulPermission } from "../../../acl/index.ts";
-import { Caller, isDenial, type CallerContext } from "../../../app/index.ts";
-import type { NodeInput, RegistryQueries, RegistryRegister } from "../../../fsm/index.ts";
-import { Access } from "../access.ts";
-import { checkPermission } from "./access-filters.ts";
+import type { CheckRow, NodeInput, RegistryQueries, RegistryRegister } from "../fsm/index.ts";
+import type { ConsulPermission } from "./consul-permission.ts";
 
 /** The permissions that a registration needs. As in Consul, an unchanged node needs none. */
 export function permissionsToRegister(
@@ -74,22 +71,18 @@ function partsOf({ id, address, taggedAddresses, meta }: Omit<NodeInput, "kind">
   return JSON.stringify([id, address, taggedAddresses, meta]);
 }
 
-/** Why this token may not register these services and checks; undefined: it may. */
-export async function registrationDenial(
-  context: CallerContext,
-  secret: string,
-  command: RegistryRegister,
-): Promise<string | undefined> {
-  const caller = new Caller(context, secret === "" ? undefined : secret);
-  const access = new Access(context, caller);
-  const permissions = permissionsForRows(context.replica.fsm.registry, command);
-  try {
-    await caller.whenKnown(() => {
-      for (const permission of permissions) access.authorize(permission);
-    });
-    return undefined;
-  } catch (cause) {
-    if (isDenial(cause) && cause instanceof Error) return cause.message;
-    throw cause;
-  }
+/** The permission for a check: that of its service, or of its node if it has none. */
+export function checkPermission(
+  { service, node }: Pick<CheckRow, "service" | "node">,
+  level: ConsulPermission["level"],
+): ConsulPermission {
+  return service === "" ? { resource: "node", level, name: node } : servicePermission({ service }, level);
+}
+
+/** The permission for the service of an instance or check that a request names by ID. */
+export function servicePermission(
+  { service }: { readonly service: string },
+  level: ConsulPermission["level"],
+): ConsulPermission {
+  return { resource: "service", level, name: service, isImplied: true };
 }
