@@ -1,3 +1,4 @@
+// A check is registered and read without any permission on its target, so its output tells only the target's status.
 import type { CheckRow, RegistryQueries, SessionQueries } from "../fsm/index.ts";
 import type { ProbeResult } from "./probe-result.ts";
 
@@ -15,7 +16,8 @@ export function aliasResult(registry: Pick<RegistryQueries, "instanceOn" | "chec
   const others = checks.filter(({ id, definition }) => id !== row.id && definition.kind !== "alias");
   const worst = others.find(({ status }) => status === "critical") ?? others.find(({ status }) => status === "warning");
   if (worst === undefined) return { status: "passing", output: "All checks passing." };
-  return { status: worst.status, output: `Aliased check "${worst.name}" failing: ${worst.output}` };
+  const owner = target === "" ? `node ${node}` : `service ${target} on node ${node}`;
+  return { status: worst.status, output: `Aliased check failing: a check of ${owner} is ${worst.status}` };
 }
 
 /** The result of a check that follows a session: it passes while its node has a session of that name. */
@@ -24,5 +26,5 @@ export function sessionResult(sessions: Pick<SessionQueries, "on">, { node, defi
   const found = sessions.on(node).find(({ row }) => row.name === target);
   return found === undefined
     ? { status: "critical", output: `There is no session '${target}' on node ${node}` }
-    : { status: "passing", output: `Session '${found.id}' in force` };
+    : { status: "passing", output: `Session '${target}' in force` };
 }
