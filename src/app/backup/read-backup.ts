@@ -49,7 +49,8 @@ export async function* readBackup(source: AsyncIterable<Uint8Array>): AsyncGener
       else if (tag === TAGS.trailer) {
         trailer = parseTrailer(payload);
         if (trailer.sha256 !== sha.digest("hex")) throw new BackupDamaged("its checksum is wrong");
-      } else throw new BackupDamaged(`it holds a record of unknown kind ${tag}: a newer release wrote it`);
+      } else if (tag !== TAGS.copies)
+        throw new BackupDamaged(`it holds a record of unknown kind ${tag}: a newer release wrote it`);
       if (trailer === undefined) sha.update(pending.subarray(0, size));
       pending = pending.subarray(size);
     }

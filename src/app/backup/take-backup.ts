@@ -11,7 +11,8 @@ export function takeBackup(
   const { replica, clock, clusterId, version } = context;
   const { fsm } = replica;
   const index = fsm.stateIndex;
-  const source = { clusterId, version, takenAt: new Date(clock.wall()).toISOString(), stateIndex: index };
+  const takenAt = new Date(clock.wall()).toISOString();
+  const source = { clusterId, version, takenAt, stateIndex: index, hasCopies: fsm.registry.hasCopies() };
   const stream = writeBackup(
     fsm.freeze(),
     source,

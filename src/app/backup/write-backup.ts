@@ -1,15 +1,17 @@
-import { utf8, type Clock } from "../../base/index.ts";
+import { EMPTY_BYTES, utf8, type Clock } from "../../base/index.ts";
 import type { FrozenState } from "../../fsm/index.ts";
 import { headerText, MAGIC, record, TAGS, trailerText } from "./backup-format.ts";
 
 const PART_BYTES = 256 * 1024;
 
-/** The origin of a backup, which its header names. */
+/** What a backup says before its data. */
 export interface BackupSource {
   readonly clusterId: string;
   readonly version: string;
   readonly takenAt: string;
   readonly stateIndex: number;
+  /** Whether the state has migrated copies. */
+  readonly hasCopies: boolean;
 }
 
 /**
@@ -58,6 +60,7 @@ async function* encode(frozen: FrozenState, source: BackupSource): AsyncGenerato
   const { index, time } = frozen.moment;
   yield hashed(utf8(MAGIC));
   yield hashed(record(TAGS.header, utf8(headerText({ ...source, index, time }))));
+  if (source.hasCopies) yield hashed(record(TAGS.copies, EMPTY_BYTES));
   let stateBytes = 0;
   for (let part = frozen.next(PART_BYTES); part !== undefined; part = frozen.next(PART_BYTES)) {
     stateBytes += part.length;

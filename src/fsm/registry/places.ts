@@ -11,6 +11,9 @@ import type { NodeRow } from "./node-row.ts";
 type Checked = Pick<CheckRow, "node" | "service" | "instance" | "id" | "status">;
 type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address" | "extra">;
 
+/** Every migrated copy is also indexed under this place. */
+const ANYWHERE = "\u0001";
+
 /**
  * Finds rows by node and id, by address, or by status, as the keys of the tables begin with other fields. It is derived
  * from the rows, so it is in no snapshot. Letter case does not matter in names of nodes, but it does in everything
@@ -90,6 +93,11 @@ export class Places {
   /** The same for all services. */
   allCopiesAt(place: string): readonly Uint8Array[] {
     return valuesUnder(this.#addresses, utf8(`${asciiLower(place)}\0copy\0`));
+  }
+
+  hasCopies(): boolean {
+    const [first] = this.#addresses.range(under(utf8(`${ANYWHERE}\0copy\0`)));
+    return first !== undefined;
   }
 
   addNode({ name, address, id }: Pick<NodeRow, "name" | "address" | "id">): void {
@@ -180,7 +188,7 @@ function copyKey(service: string, place: string, instance: string): Uint8Array {
 
 function copyKeys(row: Placed): readonly Uint8Array[] {
   const source = copySourceOf(row);
-  const places = source === undefined ? [] : [source.node, row.address, row.id];
+  const places = source === undefined ? [] : [source.node, row.address, row.id, ANYWHERE];
   return places.map((place) => copyKey(row.service, place, row.instance));
 }
 
