@@ -19,8 +19,8 @@ afterAll(async () => {
 });
 
 /** Starts an agent with these settings in JSON, and waits until it answers; with `isLed`, until it has a leader. */
-async function start(settings: object, flags: readonly string[] = ["-dev"], isLed = true) {
-  const [http = 0, dns = 0, server = 0] = freePorts(3);
+async function start(settings: object, flags: readonly string[] = ["-dev"], isLed = true, ports = freePorts(3)) {
+  const [http = 0, dns = 0, server = 0] = ports;
   const peer = flags.includes("-server") ? { server, serf_lan: -1 } : {};
   const file = join(folder, `${http}.json`);
   const write = (now: object) => writeFileSync(file, JSON.stringify({ ports: { http, dns, ...peer }, ...now }));
@@ -41,7 +41,7 @@ async function start(settings: object, flags: readonly string[] = ["-dev"], isLe
     running.delete(child);
     return { code, log };
   };
-  return { call, child, end, write, server };
+  return { call, child, end, write, server, ports };
 }
 
 const textOf = (name: string) => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "");
@@ -158,4 +158,42 @@ test("without server = true it is the agent of a machine, with the services of i
     async () => (await (await server.call("catalog/nodes")).json()).length === 1,
   );
   await server.end();
+});
+
+test("a server deregisters what was removed from its files while it was stopped, and keeps the rest", async () => {
+  const flags = [
+    "-server",
+    "-bootstrap-expect=1",
+    "-bind=127.0.0.1",
+    "-node=one",
+    `-data-dir=${join(folder, "edited")}`,
+  ];
+  const kept = { name: "kept" };
+  const first = await start({ services: [kept, { name: "gone" }], check: { id: "disk", name: "d", ttl: "1h" } }, flags);
+  await first.call("agent/service/register", { method: "PUT", body: '{"Name":"api"}' });
+  await until("the files are registered", () => textOf("edited/file-services.json").includes("disk"));
+  await first.end();
+  const second = await start({ services: [kept] }, flags);
+  const ids = async (kind: string) => Object.keys(await (await second.call(`agent/${kind}`)).json()).toSorted();
+  await until("the rest remains", async () => [await ids("services"), await ids("checks")], {
+    equals: [["api", "kept"], []],
+  });
+  await second.end();
+});
+
+test("a server that no longer has a service of its files leaves another server's with that ID alone", async () => {
+  const flags = ["-server", "-bind=127.0.0.1"];
+  const service = { name: "ui" };
+  const first = await start({ data_dir: "keeps", node_name: "keeps", service }, [...flags, "-bootstrap"]);
+  const own = { data_dir: "drops", node_name: "drops", retry_join: [`127.0.0.1:${first.server}`] };
+  const second = await start({ ...own, service }, flags);
+  const nodes = async () => (await (await first.call("catalog/service/ui")).json()).map(({ Node }) => Node).toSorted();
+  await until("both have it", nodes, { equals: ["drops", "keeps"] });
+  await until("it is recorded", () => textOf("drops/file-services.json").includes("ui"));
+  await second.call("agent/service/deregister/ui", { method: "PUT" });
+  await second.end();
+  const again = await start(own, flags, false, second.ports);
+  await until("it is forgotten", () => textOf("drops/file-services.json") === "{}");
+  expect(await nodes()).toEqual(["keeps"]);
+  await Promise.all([first.end(), again.end()]);
 });

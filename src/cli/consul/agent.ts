@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { err, ok, type Result, messageOf } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
 import { FileServices, type FileDefinitions } from "./agent/file-services.ts";
@@ -39,7 +40,8 @@ async function agent(args: Args): Promise<number> {
   const pidFile = settings.text("pid_file");
   if (pidFile !== undefined) writePidFile(pidFile);
   const api = new LocalApi(config);
-  const [services, watches] = [new FileServices(api), new FileWatches(api)];
+  const recordFile = args.has("dev") ? undefined : join(config.dataDir, "file-services.json");
+  const [services, watches] = [new FileServices(api, recordFile), new FileWatches(api)];
   let registered: Promise<string | undefined>;
   let own: FileDefinitions;
   const apply = (now: Plan): void => {

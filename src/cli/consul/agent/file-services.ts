@@ -1,7 +1,10 @@
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { err, isObject, messageOf, ok, type Result } from "../../../base/index.ts";
 import { printError } from "../output.ts";
 import type { Registration } from "../../../config/consul/index.ts";
 import type { LocalApi } from "./local-api.ts";
 
+const DEREGISTRATION = /^(?:service|check)\/deregister\//;
 const RETRY_MS = 200;
 /** Tokens for services are often created after the servers start. */
 const REJECTED_RETRY_MS = 60_000;
@@ -13,19 +16,33 @@ export interface FileDefinitions {
   readonly token: string | undefined;
 }
 
+interface LocalRequest {
+  readonly method: "GET" | "PUT";
+  readonly path: string;
+  readonly token: string;
+  readonly body?: string;
+}
+
 /**
- * Registers the services and checks of configuration files on this agent, and deregisters those removed from the files.
+ * Registers the services and checks of configuration files on this agent, and deregisters those removed from the files,
+ * also while the agent was stopped.
  */
 export class FileServices {
   readonly #api: LocalApi;
   /** The path that deregisters each, with its token. */
-  readonly #known = new Map<string, string>();
+  readonly #known: Map<string, string>;
+  /** The paths that are known from an earlier process. */
+  readonly #recorded: ReadonlySet<string>;
+  readonly #recordFile: string | undefined;
   /** The latest definitions. */
   #wanted: FileDefinitions | undefined;
   #again: Timer | undefined;
 
-  constructor(api: LocalApi) {
-    this.#api = api;
+  /** `recordFile` remembers what was registered, for the next start; undefined: nothing outlasts this process. */
+  constructor(api: LocalApi, recordFile: string | undefined) {
+    [this.#api, this.#recordFile] = [api, recordFile];
+    this.#known = readRecord(recordFile);
+    this.#recorded = new Set(this.#known.keys());
   }
 
   /** Returns the errors of rejected registrations, if any. A later call cancels an earlier one. */
@@ -33,10 +50,14 @@ export class FileServices {
     clearTimeout(this.#again);
     this.#wanted = services;
     const rejections: string[] = [];
-    const put = async (path: string, token: string, { at, body }: { at: string; body?: string }): Promise<boolean> => {
-      const rejection = await this.#put(services, { path, token, body });
-      if (rejection !== undefined) rejections.push(`${at}: ${rejection}`);
-      return rejection === undefined;
+    const put = async (
+      path: string,
+      token: string,
+      { at, body = "" }: { at: string; body?: string },
+    ): Promise<boolean> => {
+      const result = await this.#send(services, { method: "PUT", path: `agent/${path}`, token, body });
+      if (!result.ok) rejections.push(`${at}: ${result.error}`);
+      return result.ok;
     };
     const gone = new Map(this.#known);
     for (const { kind, id, body, at, ...given } of services.registrations) {
@@ -48,7 +69,12 @@ export class FileServices {
       this.#known.set(path, token);
       await put(`${kind}/register`, token, { at, body: JSON.stringify(body) });
     }
-    for (const [path, token] of gone) if (await put(path, token, { at: path })) this.#known.delete(path);
+    for (const [path, token] of gone) {
+      // If it was deregistered through the API meanwhile, its ID would name another server's service or check.
+      const isMissing = this.#recorded.has(path) && (await this.#isMissing(services, path, token));
+      if (isMissing || (await put(path, token, { at: path }))) this.#known.delete(path);
+    }
+    if (this.#wanted === services) writeRecord(this.#recordFile, this.#known);
     if (rejections.length === 0 || this.#wanted !== services) return undefined;
     for (const rejection of rejections) printError(`==> ${rejection}`);
     this.#again = setTimeout(() => void this.apply(services), REJECTED_RETRY_MS);
@@ -56,25 +82,54 @@ export class FileServices {
     return rejections.join("\n");
   }
 
-  /** Retries while the agent is not listening or has no cluster. Returns the reason of a rejection. */
-  async #put(
-    services: FileDefinitions,
-    { path, token, body = "" }: { readonly path: string; readonly token: string; readonly body?: string | undefined },
-  ): Promise<string | undefined> {
+  /** Whether this agent's node certainly lacks what this path deregisters. */
+  async #isMissing(services: FileDefinitions, path: string, token: string): Promise<boolean> {
+    const [kind = "", , id = ""] = path.split("/");
+    // After a consistent read, this agent has applied all earlier writes.
+    if (!(await this.#send(services, { method: "GET", path: "catalog/services?consistent", token })).ok) return false;
+    const listed = await this.#send(services, { method: "GET", path: `agent/${kind}s`, token });
+    const rows: unknown = listed.ok ? JSON.parse(listed.value) : undefined;
+    return isObject(rows) && !Object.keys(rows).some((one) => encodeURIComponent(one) === id);
+  }
+
+  /** Retries while the agent is not listening or has no cluster. Returns the body, or the reason of a rejection. */
+  async #send(services: FileDefinitions, { path, token, ...init }: LocalRequest): Promise<Result<string, string>> {
     while (this.#wanted === services) {
       const headers = token === "" ? {} : { "X-Consul-Token": token };
-      const response = await fetch(`${this.#api.url}/v1/agent/${path}`, {
-        method: "PUT",
-        body,
-        headers,
-        tls: this.#api.tls,
-      }).catch(() => undefined);
-      if (response?.ok === true || response?.status === 404) return undefined;
-      const rejected = response === undefined || response.status >= 500 ? undefined : await response.text();
-      // The cluster creates its bootstrap token shortly after it starts.
-      if (rejected !== undefined && !rejected.startsWith("ACL system must be bootstrapped")) return rejected;
+      const response = await fetch(`${this.#api.url}/v1/${path}`, { ...init, headers, tls: this.#api.tls }).catch(
+        () => undefined,
+      );
+      const text = await response?.text().catch(() => undefined);
+      if (response !== undefined && text !== undefined && response.status < 500) {
+        if (response.ok || response.status === 404) return ok(text);
+        // The cluster creates its bootstrap token shortly after it starts.
+        if (!text.startsWith("ACL system must be bootstrapped")) return err(text);
+      }
       await Bun.sleep(RETRY_MS);
     }
-    return "the files were read again";
+    return err("the files were read again");
+  }
+}
+
+function readRecord(file: string | undefined): Map<string, string> {
+  if (file === undefined || !existsSync(file)) return new Map();
+  try {
+    const fields: unknown = JSON.parse(readFileSync(file, "utf8"));
+    const entries = Object.entries(isObject(fields) ? fields : {});
+    return new Map(entries.filter(([path]) => DEREGISTRATION.test(path)).map(([path, token]) => [path, String(token)]));
+  } catch {
+    printError(`==> Cannot read ${file}: services that were removed from the files stay registered`);
+    return new Map();
+  }
+}
+
+/** The record has tokens, so only its owner can read it. */
+function writeRecord(file: string | undefined, known: ReadonlyMap<string, string>): void {
+  if (file === undefined || (known.size === 0 && !existsSync(file))) return;
+  try {
+    writeFileSync(`${file}.new`, JSON.stringify(Object.fromEntries(known)), { mode: 0o600, flush: true });
+    renameSync(`${file}.new`, file);
+  } catch (cause) {
+    printError(`==> Cannot write ${file}: ${messageOf(cause)}`);
   }
 }
