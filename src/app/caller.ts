@@ -61,7 +61,7 @@ export class Caller {
   readonly #demanded: (readonly AclNeed[])[] = [];
   /** The rules of the last decision that allowed the request. */
   #allowing: TokenScope | undefined;
-  /** The version of the ACLs at the last decision. */
+  /** The version of the ACLs at which all of `#granted` last held. */
   #version = -1;
   /** When the token of the last decision expires; 0: never. */
   #expiresAt = 0;
@@ -166,7 +166,8 @@ export class Caller {
     this.#isDecided = true;
     if (this.isOff) return;
     this.#decide([check]);
-    this.#granted.push(check);
+    // A further check says nothing about the earlier ones, which `confirm` must still repeat after a change.
+    if (this.#granted.push(check) === 1) this.#version = this.#context.replica.fsm.acl.version;
   }
 
   /** Checks these permissions. Undefined: they were checked at once. @throws ApiError (or rejects with one) */
@@ -265,8 +266,9 @@ export class Caller {
     this.#viewer?.confirm();
     if (this.isOff || this.#granted.length === 0) return;
     const isExpired = this.#expiresAt > 0 && this.#expiresAt <= this.#context.clock.wall();
-    const isSame = !isExpired && this.#version === this.#context.replica.fsm.acl.version;
-    if (!isSame || this.#staleness() !== undefined) this.#decide(this.#granted);
+    const { version } = this.#context.replica.fsm.acl;
+    if (isExpired || this.#version !== version || this.#staleness() !== undefined) this.#decide(this.#granted);
+    this.#version = version;
   }
 
   /** Why a stream must end; undefined: its permissions still hold. */
@@ -313,7 +315,6 @@ export class Caller {
     let identity: AclIdentity | undefined;
     for (const { decide, isOfCluster } of checks) {
       identity = this.judged(isOfCluster);
-      this.#version = this.#context.replica.fsm.acl.version;
       this.#expiresAt = identity.expiresAt;
       decide(identity);
     }

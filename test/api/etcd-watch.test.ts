@@ -104,3 +104,65 @@ test.each([
   expect([end, revisions.length]).toEqual([undefined, count + 20]);
   expect(revisions).toEqual([...new Set(revisions)].toSorted((a, b) => a - b));
 });
+
+test.each([
+  ["denied", "c/", []],
+  ["a repetition", "a/", []],
+  ["allowed", "b/", ["read"]],
+])("a watch ends with its permission, also if the next watch of its stream is %s", async (_, next, left) => {
+  const granted = ["read", "list"];
+  const [port] = freePorts(1);
+  const agent = await startAgent({ "etcd.port": port, "acl.enabled": true });
+  const root = { "x-konsul-token": (await agent.call("POST /acl/bootstrap")).body.secret };
+  const permit = async (capabilities) => {
+    const own = capabilities.length === 0 ? [] : [{ resource: "kv", prefix: "a/", capabilities }];
+    const rules = [...own, { resource: "kv", prefix: "b/", capabilities: granted }];
+    expect((await agent.call("PUT /acl/policies/p", { rules }, root)).status).toBe(200);
+  };
+  await permit(granted);
+  const { secret } = (await agent.call("POST /acl/tokens", { policies: ["p"] }, root)).body;
+  const responses = [];
+  const watch = connect(`http://127.0.0.1:${port}`, secret).stream("Watch/Watch", WATCH, (one) => responses.push(one));
+  let isEnded = false;
+  void watch.ended.then(() => (isEnded = true));
+  for (const prefix of ["b/1", "a/"]) watch.send({ create_request: under(prefix) });
+  await until("both watches are created", () => responses.length === 2);
+  await permit(left);
+  watch.send({ create_request: under(next) });
+  await until("the request is handled", () => isEnded || responses.length === 3);
+  await agent.call("PUT /kv/a/secret", "v", root);
+  const events = () => responses.flatMap((one) => one.events);
+  await until("the stream ends or delivers", () => isEnded || events().length > 0);
+  expect(events()).toEqual([]);
+  expect(await watch.ended).toMatchObject({ "grpc-status": "7" });
+});
+
+test("watches continue across an index advance, and resume after it from the history", async () => {
+  const settings = { data_dir: temporaryFolder() };
+  const to = 5_000_000;
+  const watchFrom = ({ client }, start_revision) => {
+    const responses = [];
+    const watch = client.stream("Watch/Watch", WATCH, (one) => responses.push(one));
+    watch.send({ create_request: { ...under("a/"), start_revision, prev_kv: true } });
+    return responses;
+  };
+  const revisionsOf = async (responses, count) => {
+    const revisions = () => responses.flatMap(({ events }) => events.map(({ kv }) => kv.mod_revision));
+    return until("the events arrive", revisions, { is: ({ length }) => length >= count });
+  };
+  const agent = await start(settings);
+  const write = async () => (await agent.call("PUT /kv/a/0", "v")).body.modify_index;
+  const first = await write();
+  const live = watchFrom(agent, first);
+  await revisionsOf(live, 1);
+  expect((await agent.call(`POST /cluster/advance-index?to=${to}`)).status).toBe(200);
+  const later = [await write(), await write()];
+  expect(later[0]).toBeGreaterThan(to);
+  expect(await revisionsOf(live, 3)).toEqual([first, ...later]);
+  await agent.stop();
+  const restarted = await start(settings);
+  expect(await revisionsOf(watchFrom(restarted, to), 2)).toEqual(later);
+  const old = watchFrom(restarted, first);
+  await until("the watch is cancelled", () => old.length === 2);
+  expect(old[1]).toMatchObject({ canceled: true, compact_revision: to });
+});
