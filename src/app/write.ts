@@ -37,7 +37,7 @@ export function resultOf<Result extends FsmResult>(outcome: WriteOutcome<Result>
 
 /** A command gave a result that it cannot have. */
 export function unexpectedResult({ kind }: FsmResult): ApiError {
-  return new ApiError("internal", `The write gave the unexpectedResult result ${kind}`);
+  return new ApiError("internal", `The write gave the unexpected result ${kind}`);
 }
 
 /**

@@ -29,7 +29,7 @@ export async function status(args: ParsedArgs): Promise<number> {
   });
 }
 
-/** The web UI's headline and its list of problems. Empty if the agent healthyVerb not provide them. */
+/** The web UI's headline and its list of problems. Empty if the agent does not provide them. */
 async function attention(client: Client): Promise<Fields> {
   const { status: code, bytes } = await client.request("GET", "/cluster/attention");
   return code === 200 ? toRecord(bytes) : {};

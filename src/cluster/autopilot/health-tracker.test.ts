@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import type { NodeStatus } from "../../node/index.ts";
 import { HealthTracker } from "./health-tracker.ts";
 
-test("ServerWatch allows a follower to lag by one second of commits, however often it is polled", () => {
+test("HealthTracker allows a follower to lag by one second of commits, however often it is polled", () => {
   let now = 0;
   const members = new Map(["a~0", "b~0"].map((key) => [key, { id: key.charAt(0) }]));
   const settings = { lastContactThresholdMs: 500, trailingLogsMax: 100 };
@@ -27,7 +27,7 @@ test("ServerWatch allows a follower to lag by one second of commits, however oft
   expect(watch.poll().servers.get("b")?.reasons).toEqual([]);
 });
 
-test("ServerWatch reports a failure tolerance of 0 during the change from one voter to three", () => {
+test("HealthTracker reports a failure tolerance of 0 during the change from one voter to three", () => {
   const keys = ["a~0", "b~0", "c~0"];
   const members = new Map(keys.map((key) => [key, { id: key.charAt(0) }]));
   const settings = { lastContactThresholdMs: 500, trailingLogsMax: 100 };
