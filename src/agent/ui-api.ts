@@ -13,7 +13,7 @@ export const UI_API: Api = {
       isUnlimited: true,
       handle: (_, { request, url, requestId, caller }) => {
         caller.open();
-        const response = require("../ui/index.ts").pageAnswer(request, url.pathname);
+        const response = require("../ui/index.ts").uiResponse(request, url.pathname);
         response.headers.set("X-Request-Id", requestId);
         return response;
       },

@@ -8,9 +8,9 @@ export { LeaseKeeper, type LeaseKeeperOptions } from "./lease-keeper.ts";
 export type { ListMetadata } from "./serialized-list.ts";
 export { MachineKeeper } from "./machine-keeper.ts";
 export {
-  machineAnswerFormat,
+  machineReportResponseFormat,
   machineReportFormat,
-  type MachineAnswer,
+  type MachineReportResponse,
   type MachineReport,
   type MachineTrouble,
 } from "./machine-report.ts";

@@ -16,7 +16,7 @@ import { ClusterTime } from "./cluster-time.ts";
 import { drainLargeNode } from "./drain-node.ts";
 import { LeaderLoop } from "./leader-loop.ts";
 import { Leases } from "./leases.ts";
-import type { MachineAnswer, MachineReport, MachineTrouble } from "./machine-report.ts";
+import type { MachineReportResponse, MachineReport, MachineTrouble } from "./machine-report.ts";
 import type { WriteOutcome } from "./outcome.ts";
 
 export interface FailureDetection {
@@ -122,7 +122,7 @@ export class MachineKeeper {
   }
 
   /** Processes a server's report. */
-  take(from: MemberKey, { isWhole, troubles, quiet, ...report }: MachineReport): MachineAnswer {
+  take(from: MemberKey, { isWhole, troubles, quiet, ...report }: MachineReport): MachineReportResponse {
     const known = this.#servers.get(from);
     if (this.leading.term === undefined || (known === undefined && !isWhole))
       return { isKnown: false, moveTo: "", taken: [] };

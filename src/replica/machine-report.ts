@@ -39,7 +39,7 @@ export const machineReportFormat = record({
 export type MachineReport = format.ValueOf<typeof machineReportFormat>;
 
 /** The leader's response. */
-export const machineAnswerFormat = record({
+export const machineReportResponseFormat = record({
   /** False: the leader needs a full report. */
   isKnown: flag,
   /** A server with fewer machines, to which some should move; empty: none. */
@@ -47,4 +47,4 @@ export const machineAnswerFormat = record({
   /** The machines in `here` whose name another process uses at another server. */
   taken: optional(list(text(), COUNT_MAX, u32)),
 });
-export type MachineAnswer = format.ValueOf<typeof machineAnswerFormat>;
+export type MachineReportResponse = format.ValueOf<typeof machineReportResponseFormat>;

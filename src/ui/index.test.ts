@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { pageAnswer } from "./index.ts";
+import { uiResponse } from "./index.ts";
 
 function get(path: string, more: RequestInit = {}): Response {
-  return pageAnswer(new Request(`http://localhost${path}`, more), path);
+  return uiResponse(new Request(`http://localhost${path}`, more), path);
 }
 
 test("every path below /ui/ serves the HTML page, whose assets exist", async () => {

@@ -26,7 +26,7 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Serves a path below `/ui/`. A path that names no file gets the HTML page, which routes in the browser. */
-export function pageAnswer(
+export function uiResponse(
   request: { readonly method: string; readonly headers: Pick<Headers, "get"> },
   pathname: string,
 ): Response {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { fullDisk, lostQuorum, unreachableByLeader } from "./conditions.ts";
+import { fullDiskCondition, lostQuorumCondition, unreachableByLeaderCondition } from "./conditions.ts";
 import { logCondition } from "./log-condition.ts";
 
 /** Runs a condition. `pass` gives what was said within that many seconds. */
@@ -21,7 +21,7 @@ function watched(conditionOf) {
 
 test("a lost quorum is logged at once and each minute, with the unreachable voters; a lost minority is not", () => {
   const core = { leader: undefined, unconnected: ["b~1"], membership: { voters: ["a~1", "b~1", "c~1"] } };
-  const pass = watched((around) => lostQuorum({ ...around, status: () => ({ core }) }));
+  const pass = watched((around) => lostQuorumCondition({ ...around, status: () => ({ core }) }));
   expect(pass(100)).toEqual([]);
   core.unconnected = ["b~1", "c~1"];
   const silent = "b since 1970-01-01T00:00:01.000Z, c since 1970-01-01T00:01:41.000Z";
@@ -34,7 +34,7 @@ test("a lost quorum is logged at once and each minute, with the unreachable vote
 test("a node that the leader cannot reach logs that after ten seconds, with its address", () => {
   const members = new Map();
   const status = () => ({ core: { membership: { members } } });
-  const pass = watched((around) => unreachableByLeader({ ...around, status }, "h:7000"));
+  const pass = watched((around) => unreachableByLeaderCondition({ ...around, status }, "h:7000"));
   expect(pass(10)).toEqual([]);
   expect(pass(1)).toEqual([expect.objectContaining({ address: "h:7000" })]);
   members.set("a~1", {});
@@ -43,7 +43,7 @@ test("a node that the leader cannot reach logs that after ten seconds, with its 
 
 test("a full disk is logged at once, and each minute while it lasts", () => {
   let isFull = false;
-  const pass = watched((around) => fullDisk(around, () => isFull, "/data"));
+  const pass = watched((around) => fullDiskCondition(around, () => isFull, "/data"));
   expect(pass(100)).toEqual([]);
   isFull = true;
   expect(pass(1)).toEqual([

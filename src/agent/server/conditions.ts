@@ -18,7 +18,7 @@ interface Around {
 }
 
 /** The cluster has no quorum. Names the unreachable voters. */
-export function lostQuorum({ clock, logger, status }: Around): Condition {
+export function lostQuorumCondition({ clock, logger, status }: Around): Condition {
   const silentSince = new Map<MemberKey, number>();
   const silent = (): readonly MemberKey[] => {
     const now = clock.now();
@@ -52,7 +52,7 @@ export function lostQuorum({ clock, logger, status }: Around): Condition {
  * This node was admitted, but the leader cannot reach it, so it would silently stay empty. `address` is where the
  * others dial it.
  */
-export function unreachableByLeader({ logger, status }: Omit<Around, "clock">, address: string): Condition {
+export function unreachableByLeaderCondition({ logger, status }: Omit<Around, "clock">, address: string): Condition {
   return {
     isActive: () => status().core.membership.members.size === 0,
     delayMs: UNREACHED_MS,
@@ -68,7 +68,11 @@ export function unreachableByLeader({ logger, status }: Omit<Around, "clock">, a
  * Writes are rejected for lack of space. Each poll also starts the next measurement of the disk. A write that arrives
  * before that is accepted, and waits for space.
  */
-export function fullDisk({ logger }: Pick<Around, "logger">, isActive: () => boolean, dataDir: string): Condition {
+export function fullDiskCondition(
+  { logger }: Pick<Around, "logger">,
+  isActive: () => boolean,
+  dataDir: string,
+): Condition {
   const advice = "delete keys or free disk space; writes then resume, and reads continue meanwhile";
   return {
     isActive,
@@ -77,7 +81,7 @@ export function fullDisk({ logger }: Pick<Around, "logger">, isActive: () => boo
 }
 
 /** Even deletes are rejected for lack of space. */
-export function exhaustedDisk(
+export function exhaustedDiskCondition(
   { logger }: Pick<Around, "logger">,
   bytesToFree: () => number,
   dataDir: string,
@@ -93,7 +97,7 @@ export function exhaustedDisk(
 }
 
 /** Clock skew of this host, or of others. */
-export function wrongClocks({ logger }: Pick<Around, "logger">, clocks: ServerClocks): readonly Condition[] {
+export function wrongClockConditions({ logger }: Pick<Around, "logger">, clocks: ServerClocks): readonly Condition[] {
   const advice = "synchronise the clocks of all servers with NTP, such as chrony";
   return [
     {

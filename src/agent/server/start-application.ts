@@ -28,7 +28,13 @@ import { agreeOnTime } from "./agreed-time.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
 import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
-import { exhaustedDisk, fullDisk, lostQuorum, unreachableByLeader, wrongClocks } from "./conditions.ts";
+import {
+  exhaustedDiskCondition,
+  fullDiskCondition,
+  lostQuorumCondition,
+  unreachableByLeaderCondition,
+  wrongClockConditions,
+} from "./conditions.ts";
 import { logEventLoopStalls } from "./event-loop-stall.ts";
 import { shouldForwardWrites } from "./follower-writes.ts";
 import { reclaimDiskSpace } from "./full-disk.ts";
@@ -190,11 +196,11 @@ function warnOfConditions(
   const around = { clock, logger, status: node.status.bind(node) };
   const bytesToFree = (): number => fullDisks.bytesToFree(node.status().self);
   const conditions = [
-    lostQuorum(around),
-    unreachableByLeader(around, config.raft.advertiseAddress),
-    fullDisk(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
-    exhaustedDisk(around, bytesToFree, config.dataDir),
-    ...wrongClocks(around, clocks),
+    lostQuorumCondition(around),
+    unreachableByLeaderCondition(around, config.raft.advertiseAddress),
+    fullDiskCondition(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
+    exhaustedDiskCondition(around, bytesToFree, config.dataDir),
+    ...wrongClockConditions(around, clocks),
   ];
   return [
     ...conditions.map((condition) => logCondition(clock, condition)),

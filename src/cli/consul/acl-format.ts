@@ -8,7 +8,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 export const META = boolean("with hash and indexes");
 
 /** Prints a result as text or JSON. @throws UsageError */
-export function show(args: Args, value: unknown, textOf: (hasMeta: boolean) => string): void {
+export function printTextOrJson(args: Args, value: unknown, textOf: (hasMeta: boolean) => string): void {
   // JSON always includes the metadata.
   const hasMeta = args.has("meta");
   out(wantsJson(args) ? JSON.stringify(value, undefined, 4) : textOf(hasMeta));

@@ -1,6 +1,6 @@
 import { UsageError, type ConsulClient } from "../index.ts";
 import { policyFromFlags } from "./acl-find.ts";
-import { META, policyRow, policyText, show, type Fields } from "./acl-format.ts";
+import { META, policyRow, policyText, printTextOrJson, type Fields } from "./acl-format.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { argumentText } from "./argument-data.ts";
@@ -24,7 +24,7 @@ export const POLICY_COMMANDS: readonly Command[] = [
       const name = args.one("name") ?? "";
       if (name === "") throw new UsageError("Missing required '-name' flag");
       const made = await write(client, "acl/policy", { Name: name, ...contentOf(args) });
-      return show(args, made, (hasMeta) => policyText(made, hasMeta));
+      return printTextOrJson(args, made, (hasMeta) => policyText(made, hasMeta));
     },
   }),
   apiCommand({
@@ -33,7 +33,7 @@ export const POLICY_COMMANDS: readonly Command[] = [
     flags: SHOWN,
     run: async (client, args) => {
       const rows = await client.json<readonly Fields[]>("acl/policies");
-      return show(args, rows, (hasMeta) => rows.map((row) => policyRow(row, hasMeta)).join("\n"));
+      return printTextOrJson(args, rows, (hasMeta) => rows.map((row) => policyRow(row, hasMeta)).join("\n"));
     },
   }),
   apiCommand({
@@ -42,7 +42,7 @@ export const POLICY_COMMANDS: readonly Command[] = [
     flags: { ...NAMED, ...SHOWN },
     run: async (client, args) => {
       const found = await client.json<Fields>(`acl/policy/${await policyFromFlags(args, client)}`);
-      return show(args, found, (hasMeta) => policyText(found, hasMeta));
+      return printTextOrJson(args, found, (hasMeta) => policyText(found, hasMeta));
     },
   }),
   apiCommand({
@@ -90,5 +90,5 @@ async function update(client: ConsulClient, args: Args): Promise<void> {
   const { Name, Description, Rules, Datacenters } = await client.json<Fields>(path);
   const before = args.has("no-merge") ? { Name } : { Name, Description, Rules, Datacenters };
   const made = await write(client, path, { ...before, ...changes });
-  return show(args, made, (hasMeta) => policyText(made, hasMeta));
+  return printTextOrJson(args, made, (hasMeta) => policyText(made, hasMeta));
 }

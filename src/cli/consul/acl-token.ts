@@ -1,6 +1,6 @@
 import { UsageError, type ConsulClient } from "../index.ts";
 import { accessorFromFlags } from "./acl-find.ts";
-import { META, show, tokenText, type Fields } from "./acl-format.ts";
+import { META, printTextOrJson, tokenText, type Fields } from "./acl-format.ts";
 import { CHANGE_FLAGS, changedLinks, LINK_FLAGS, newLinks, TEMPLATE_FLAGS } from "./acl-links.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
@@ -38,7 +38,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
       const path = `acl/token/${await accessorFromFlags(args, client)}/clone`;
       const body = JSON.stringify({ Description: args.one("description") ?? "" });
       const made = await client.json<Fields>(path, { method: "PUT", body });
-      return show(args, made, (hasMeta) => tokenText(made, hasMeta));
+      return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));
     },
   }),
   apiCommand({
@@ -47,7 +47,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
     flags: SHOWN,
     run: async (client, args) => {
       const rows = await client.json<readonly Fields[]>("acl/tokens");
-      return show(args, rows, (hasMeta) => rows.map((row) => tokenText(row, hasMeta)).join("\n\n"));
+      return printTextOrJson(args, rows, (hasMeta) => rows.map((row) => tokenText(row, hasMeta)).join("\n\n"));
     },
   }),
   apiCommand({
@@ -64,7 +64,7 @@ export const TOKEN_COMMANDS: readonly Command[] = [
       if (isOwn && isExpanded) throw new UsageError("Cannot use both -expanded and -self");
       const path = isOwn ? "acl/token/self" : `acl/token/${await accessorFromFlags(args, client)}`;
       const found = await client.json<Fields>(path, { query: isExpanded ? { expanded: "true" } : {} });
-      return show(args, found, (hasMeta) => tokenText(found, hasMeta));
+      return printTextOrJson(args, found, (hasMeta) => tokenText(found, hasMeta));
     },
   }),
   apiCommand({
@@ -98,7 +98,7 @@ async function create(client: ConsulClient, args: Args): Promise<void> {
     ...(await newLinks(args, client)),
   };
   const made = await client.json<Fields>("acl/token", { method: "PUT", body: JSON.stringify(body) });
-  return show(args, made, (hasMeta) => tokenText(made, hasMeta));
+  return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));
 }
 
 async function update(client: ConsulClient, args: Args): Promise<void> {
@@ -111,5 +111,5 @@ async function update(client: ConsulClient, args: Args): Promise<void> {
     ...(await changedLinks(args, client, token)),
   };
   const made = await client.json<Fields>(path, { method: "PUT", body: JSON.stringify(body) });
-  return show(args, made, (hasMeta) => tokenText(made, hasMeta));
+  return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));
 }

@@ -1,5 +1,5 @@
 import { UsageError, type ConsulClient } from "../index.ts";
-import { META, show, tokenText, type Fields } from "./acl-format.ts";
+import { META, printTextOrJson, tokenText, type Fields } from "./acl-format.ts";
 import { apiCommand } from "./api-command.ts";
 import type { Args } from "./args.ts";
 import { argumentText } from "./argument-data.ts";
@@ -16,7 +16,7 @@ export const ACL_COMMANDS: readonly Command[] = [
       const [given] = args.positionals;
       const body = given === undefined ? {} : { body: JSON.stringify({ BootstrapSecret: secretIn(given) }) };
       const made = await client.json<Fields>("acl/bootstrap", { method: "PUT", ...body });
-      return show(args, made, (hasMeta) => tokenText(made, hasMeta));
+      return printTextOrJson(args, made, (hasMeta) => tokenText(made, hasMeta));
     },
   }),
   apiCommand({

@@ -3,10 +3,10 @@ import type { Session } from "../../../src/agent/server/client-agents/session.ts
 import { format, type Clock, type MemberKey } from "../../../src/base/index.ts";
 import type { KonsulFsm } from "../../../src/fsm/index.ts";
 import {
-  machineAnswerFormat,
+  machineReportResponseFormat,
   MachineKeeper,
   machineReportFormat,
-  type MachineAnswer,
+  type MachineReportResponse,
   type MachineReport,
   type MemberCallOutcome,
   type Replica,
@@ -55,7 +55,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
   const sessions = new Set<Session>();
   /** The machines that the leader knows to be here. */
   const known = new Set<string>();
-  const tell = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
+  const tell = async (report: MachineReport): Promise<MachineReportResponse | undefined> => {
     const { core, self } = replica.status();
     if (core.leader === self) return keeper.take(self, report);
     const to = core.leader;
@@ -68,7 +68,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
     return new Promise((resolve) => {
       callMember(to, request, (answer) => {
         const isKnown = answer.kind === "answer" && answer.body.length > 0;
-        resolve(isKnown ? format.decode(machineAnswerFormat, answer.body) : undefined);
+        resolve(isKnown ? format.decode(machineReportResponseFormat, answer.body) : undefined);
       });
     });
   };
@@ -92,7 +92,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
   return {
     sessions,
     take: (from, report) =>
-      format.encode(machineAnswerFormat, keeper.take(from, format.decode(machineReportFormat, report))),
+      format.encode(machineReportResponseFormat, keeper.take(from, format.decode(machineReportFormat, report))),
     stop: () => {
       keeper.leading.stop();
       heartbeats.stop();

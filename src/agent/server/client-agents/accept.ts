@@ -1,10 +1,10 @@
 import { format, type MemberKey } from "../../../base/index.ts";
 import type { Identity, RaftNode } from "../../../node/index.ts";
 import {
-  machineAnswerFormat,
+  machineReportResponseFormat,
   MachineKeeper,
   machineReportFormat,
-  type MachineAnswer,
+  type MachineReportResponse,
   type MachineReport,
   type Replica,
 } from "../../../replica/index.ts";
@@ -48,7 +48,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   const { isEnabled: hasAccessControl, isAllowedByDefault } = config.acl;
   const { clusterId, epoch } = identity;
   const cluster = { clusterId, epoch, datacenter: config.datacenter.value, hasAccessControl, isAllowedByDefault };
-  const reportToLeader = async (report: MachineReport): Promise<MachineAnswer | undefined> => {
+  const reportToLeader = async (report: MachineReport): Promise<MachineReportResponse | undefined> => {
     const { core, self } = node.status();
     if (core.leader === self) return keeper.take(self, report);
     return core.leader === undefined ? undefined : callLeader(peers, core.leader, report);
@@ -67,7 +67,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
     for (const [state, count] of keeper.counts()) metrics.set("konsul_machines", count, { state });
   });
   peers?.serve("machines", ({ from, body }, answer) => {
-    answer(encode(machineAnswerFormat, keeper.take(from, decode(machineReportFormat, body))));
+    answer(encode(machineReportResponseFormat, keeper.take(from, decode(machineReportFormat, body))));
   });
   return {
     keeper,
@@ -85,13 +85,13 @@ async function callLeader(
   peers: Peers | undefined,
   leader: MemberKey,
   report: MachineReport,
-): Promise<MachineAnswer | undefined> {
+): Promise<MachineReportResponse | undefined> {
   const request = { method: "machines", body: encode(machineReportFormat, report), timeoutMs: REPORT_MS_MAX };
   return new Promise((resolve) => {
     if (peers === undefined) return resolve(undefined);
     peers.transport.call(leader, request, (outcome) => {
       const isKnown = outcome.kind === "answer" && outcome.body.length > 0;
-      resolve(isKnown ? decode(machineAnswerFormat, outcome.body) : undefined);
+      resolve(isKnown ? decode(machineReportResponseFormat, outcome.body) : undefined);
     });
   });
 }

@@ -5,7 +5,7 @@ import {
   drainLargeNode,
   hasFields,
   StepQueue,
-  type MachineAnswer,
+  type MachineReportResponse,
   type MachineReport,
   type Replica,
   type WriteOutcome,
@@ -22,7 +22,7 @@ export interface HeartbeatReportsOptions {
   /** Time in which this process was awake. */
   readonly awakeNow: () => number;
   /** Undefined: no leader that supports client agents responds. */
-  readonly reportToLeader: (report: MachineReport) => Promise<MachineAnswer | undefined>;
+  readonly reportToLeader: (report: MachineReport) => Promise<MachineReportResponse | undefined>;
 }
 
 const ROUND_MS = 1_000;

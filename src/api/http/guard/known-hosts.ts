@@ -8,7 +8,7 @@ import type { App } from "../listener.ts";
  * responses. But the `Host` of these requests is the page's name, which has a dot like every public name. So such hosts
  * are rejected, except addresses and the given `names`.
  */
-export function refuseForeignHosts(
+export function rejectUnknownHosts(
   app: App,
   { apis, names }: { readonly apis: readonly Api[]; readonly names: readonly string[] },
 ): App {
