@@ -13,6 +13,7 @@ import { traceRequest } from "./trace-request.ts";
 
 /** The accessor id of the token whose view an administrator wants to see. */
 const SEEN_AS = "X-Konsul-As";
+const LOGGED_KEY_LENGTH_MAX = 1024;
 
 /** Runs the handler of a route. A client agent may forward the request instead. @throws Failure */
 export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiResponse | Promise<ApiResponse>;
@@ -142,5 +143,7 @@ function noEndpoint({ target, method, url }: Routed): ApiError {
 
 /** With the token's accessor, never its secret. */
 function logFields({ method, url, requestId: request_id, caller }: RequestContext, status: number): Denial {
-  return { method, path: url.pathname, actor: caller.actor, status, request_id };
+  // The native API also takes the key as a parameter. The rest of the query may hold a secret.
+  const key = url.searchParams.get("key")?.slice(0, LOGGED_KEY_LENGTH_MAX);
+  return { method, path: url.pathname, ...(key === undefined ? {} : { key }), actor: caller.actor, status, request_id };
 }
