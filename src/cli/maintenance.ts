@@ -6,14 +6,17 @@ import { plural, printResult, text } from "./terminal/output.ts";
 import { confirmOrCancel, shouldPrompt } from "./terminal/prompt.ts";
 
 const NODE_CHECK = { CheckID: "_node_maintenance", Name: "Node Maintenance Mode", Type: "maintenance" };
+const FILTERED = "This token cannot read all services: to see the full impact, use one with service:read for all";
 
 interface Target {
   /** For messages, such as `machine app-04`. */
   readonly label: string;
   /** Identifies the target in the JSON output. */
-  readonly fields: Readonly<Record<string, string>>;
+  readonly fields: Readonly<Record<string, string | boolean>>;
   /** The services that would have no healthy instance. Null if that is unknown. */
   readonly lastInstanceOf: readonly string[] | null;
+  /** The token cannot read all services, so others than those of `lastInstanceOf` may be affected. */
+  readonly isFiltered?: boolean;
   readonly write: () => Promise<unknown>;
 }
 
@@ -64,13 +67,17 @@ export async function machineMaintenance(args: ParsedArgs): Promise<number> {
   const machine = await client.json("GET", `/machines/${encodeURIComponent(args.positionals[0] ?? "")}`);
   const { name: node, last_instance_of: services } = machine;
   if (typeof node !== "string") throw new UsageError("NAME must be the name or address of a machine");
+  const isFiltered = machine["services_filtered"] === true;
+  // An instance that was registered through a server is on the node of its address, which the count makes apparent.
+  const count = plural(listIn(machine, "instances").length, "service instance");
+  // Servers before 0.4.0 do not report the services. An empty list that was filtered proves nothing.
+  const isKnown = Array.isArray(services) && (services.length > 0 || !isFiltered);
   const check = { ...NODE_CHECK, Status: "critical", Notes: args.one("reason") ?? "" };
   return apply(args, {
-    // An instance that was registered through a server is on the node of its address, which the count makes apparent.
-    label: `machine ${node} (${plural(listIn(machine, "instances").length, "service instance")})`,
-    fields: { name: node },
-    // Servers before 0.4.0 do not report it.
-    lastInstanceOf: Array.isArray(services) ? services.map(text) : null,
+    label: isFiltered ? `machine ${node}` : `machine ${node} (${count})`,
+    fields: { name: node, services_filtered: isFiltered },
+    lastInstanceOf: isKnown ? services.map(text) : null,
+    isFiltered,
     write: async () => {
       const response = await (isEnabling
         ? client.request("PUT", "/v1/catalog/register", { Node: node, SkipNodeUpdate: true, Check: check })
@@ -89,7 +96,8 @@ function readMode(args: ParsedArgs): boolean {
   return args.has("enable");
 }
 
-async function apply(args: ParsedArgs, { label, fields, lastInstanceOf, write }: Target): Promise<number> {
+async function apply(args: ParsedArgs, target: Target): Promise<number> {
+  const { label, fields, lastInstanceOf, isFiltered = false, write } = target;
   if (args.has("disable")) {
     await write();
     return printResult(args, { ...fields, maintenance: false }, { note: `Ended the maintenance of ${label}` });
@@ -103,7 +111,7 @@ async function apply(args: ParsedArgs, { label, fields, lastInstanceOf, write }:
     ? `Would put ${label} into maintenance. Nothing was changed`
     : `Put ${label} into maintenance`;
   const json = { ...fields, maintenance: true, dry_run: isDryRun, last_instance_of: lastInstanceOf };
-  return printResult(args, json, { note: [result, impactText(lastInstanceOf)] });
+  return printResult(args, json, { note: [result, impactText(lastInstanceOf), ...(isFiltered ? [FILTERED] : [])] });
 }
 
 function impactText(services: Target["lastInstanceOf"]): string {

@@ -1186,6 +1186,8 @@ export interface Machine {
     /** With `detail`: the node that it is registered on. */
     readonly machine?: string;
   }>;
+  /** The token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete. */
+  readonly services_filtered: boolean;
   /** The last 50, newest first. */
   readonly events: ReadonlyArray<{
     /** The name of the service. */

@@ -56,6 +56,8 @@ const MACHINE = object({
   /** Node-level checks. */
   checks: list(object({ id: text, name: text, status: text, output: text })),
   instances: list((value, at) => ({ ...INSTANCE(value, at), ...object({ service: text })(value, at) })),
+  /** The token cannot read all services, so the lists may be incomplete. */
+  services_filtered: or(flag, false),
   events: EVENTS,
 });
 export type MachineDetail = ReturnType<typeof MACHINE>;

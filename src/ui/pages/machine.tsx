@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isUnreachable, setMachineMaintenance, readMachine, type MachineDetail as Machine } from "../api/machines.ts";
 import { RequestError } from "../api/request.ts";
-import { isAllowed, mayDo } from "../api/permissions.ts";
+import { mayDo } from "../api/permissions.ts";
 import { Command } from "../components/copy.tsx";
 import { PropertyList } from "../components/property-list.tsx";
 import { InstanceTable, Output, worstFirst } from "../components/instance-table.tsx";
@@ -59,7 +59,13 @@ export function MachinePage(): JSX.Element {
             <Output key={check.id} check={check} />
           ))}
           {instances.length === 0 ? (
-            <EmptyState title="No services are registered on this node" />
+            <EmptyState
+              title={
+                data.services_filtered
+                  ? "No services that your token can read"
+                  : "No services are registered on this node"
+              }
+            />
           ) : (
             <InstanceTable
               title="Instances"
@@ -93,7 +99,7 @@ interface MachineOptions {
 }
 
 function Header({ machine, reload }: MachineOptions & { readonly reload: () => void }): JSX.Element {
-  const { name, maintenance, instances, last_instance_of: last } = machine;
+  const { name, maintenance, instances, last_instance_of: last, services_filtered: isFiltered } = machine;
   const [isDialogOpen, setDialog] = useState(false);
   const mayMaintain = mayDo(usePermissions({ resource: "cluster", name: "" }), "admin");
   const isInMaintenance = maintenance !== null;
@@ -133,8 +139,14 @@ function Header({ machine, reload }: MachineOptions & { readonly reload: () => v
             </>
           ) : (
             <>
-              Start maintenance of <b>{name}</b>? Its {plural(instances.length, "instance")} will be removed from
-              service discovery until you end it. <Impact services={last} />
+              Start maintenance of <b>{name}</b>? Its {isFiltered ? "instances" : plural(instances.length, "instance")}{" "}
+              will be removed from service discovery until you end it.{" "}
+              {(last.length > 0 || !isFiltered) && <Impact services={last} />}
+              {isFiltered && (
+                <b class="block">
+                  Your token cannot read all services. One that it cannot see may lose its last usable instance.
+                </b>
+              )}
             </>
           )}
         </MaintenanceDialog>
@@ -144,9 +156,7 @@ function Header({ machine, reload }: MachineOptions & { readonly reload: () => v
 }
 
 function Impact({ services }: { readonly services: readonly string[] }): JSX.Element {
-  const permissions = usePermissions({ resource: "service", name: "" });
-  const which = permissions !== undefined && isAllowed(permissions, "read") ? "" : " that your token may read";
-  if (services.length === 0) return <>No service{which} loses its last usable instance.</>;
+  if (services.length === 0) return <>No service loses its last usable instance.</>;
   return (
     <>
       <b class="red block">{plural(services.length, "service")} will have no usable instance:</b>{" "}

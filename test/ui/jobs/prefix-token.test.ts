@@ -56,3 +56,18 @@ testJob("a view that a token may not see says what it may do instead", {
     await sees(page, /1 key found. All 2 were searched/);
   },
 });
+
+testJob("maintenance of a machine with a token that cannot read its services", {
+  work: async (open) => {
+    const { agent, root, secret } = await startWith([{ resource: "cluster", capabilities: ["read", "admin"] }]);
+    const node = { Node: "app-13", Address: "10.0.4.13", Service: { Service: "mail" } };
+    await agent.call("PUT /v1/catalog/register", node, root);
+    const page = await open(`${agent.url}/ui/machine?name=app-13`);
+    await page.getByLabel("Token").fill(secret);
+    await page.keyboard.press("Enter");
+    await sees(page, "No services that your token can read");
+    await page.getByRole("button", { name: "Start maintenance…" }).click();
+    await sees(page, "Your token cannot read all services");
+    expect(await page.getByText(/No service loses|0 instances|mail/).count()).toBe(0);
+  },
+});

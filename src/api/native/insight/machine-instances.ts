@@ -42,6 +42,7 @@ export function* machineInstances(
   }
   return {
     instances,
+    services_filtered: !names.allowsAll(""),
     last_instance_of: yield* lastInstanceOf(new MaintenanceImpact(moment), { registry, machine, names, gate }),
     events: events.toSorted((a, b) => (a.time < b.time ? 1 : -1)).slice(0, EVENTS_MAX),
   };

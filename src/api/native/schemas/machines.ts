@@ -53,6 +53,9 @@ export const MACHINE = model("Machine", "the machine", {
     object("an instance", { service: SERVICE_NAME, ...INSTANCE_FIELDS }),
     "those that the token may read, as with `detail`",
   ),
+  services_filtered: boolean(
+    "the token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete",
+  ),
   events: array(
     object("a status change", { service: SERVICE_NAME, ...STATUS_CHANGE_FIELDS }),
     "the last 50, newest first",
