@@ -70,6 +70,10 @@ describe("the command table", () => {
       [["service", "rm", "web"], 'Unknown command "service rm" (did you mean service deregister?)'],
       [["remove", "a"], 'Unknown command "remove" (did you mean kv delete?)'],
       [["cluster", "remove", "n1"], 'Unknown command "cluster remove" (did you mean cluster leave?)'],
+      [["node"], 'Unknown command "node" (did you mean machine?)'],
+      [["node", "ls"], 'Unknown command "node" (did you mean machine list?)'],
+      [["node", "drain", "m1"], 'Unknown command "node" (did you mean machine maintenance?)'],
+      [["maint"], 'Unknown command "maint" (did you mean service maintenance or machine maintenance?)'],
       [["start"], 'Unknown command "start" (did you mean agent?)'],
     ] as const) {
       expect(await placeOf(words).catch(String)).toStartWith(`UsageError: ${wanted}`);

@@ -1,8 +1,10 @@
 import { Client } from "./agent-api/client.ts";
-import { toFields } from "./agent-api/json-record.ts";
+import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { printConfirmation, printResult, rowsOf, table } from "./terminal/output.ts";
+
+const NODES_TIMEOUT_MS = 1000;
 
 function filters(args: ParsedArgs): string {
   const query = new URLSearchParams();
@@ -22,18 +24,36 @@ export async function list(args: ParsedArgs): Promise<number> {
 
 export async function get(args: ParsedArgs): Promise<number> {
   const [name = ""] = args.positionals;
-  const body = await new Client(args).json("GET", `/services/${encodeURIComponent(name)}${filters(args)}`);
+  const client = new Client(args);
+  const path = `/services/${encodeURIComponent(name)}`;
+  const body = await client.json("GET", `${path}${filters(args)}`);
   const instances: readonly unknown[] = Array.isArray(body["instances"]) ? body["instances"] : [];
   const rows = rowsOf(instances, ["id", "address", "port", "status", "ttl", "tags"]);
-  const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY"];
+  const nodes = args.has("json") || rows.length === 0 ? undefined : await nodesById(client, path);
+  const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
   const shown = table(
     head,
-    rows.map((row, at) => [...row, reasonOf(instances[at])]),
+    rows.map((row, at) => [...row, reasonOf(instances[at]), ...(nodes === undefined ? [] : [nodes.get(row[0]) ?? ""])]),
   );
   return printResult(args, body, {
     text: shown,
     ...(rows.length === 0 ? { note: `No instance of ${name} matches the filters` } : {}),
   });
+}
+
+/**
+ * Only `?detail` names the nodes. It is a request of its own, because it also changes the status, and a client agent
+ * cannot serve it from its cache. Undefined: no server responded in time, or its release lacks the field.
+ */
+async function nodesById(client: Client, path: string): Promise<ReadonlyMap<unknown, string> | undefined> {
+  const response = await client.transport
+    .request({ method: "GET", path: `${path}?detail`, attemptMs: NODES_TIMEOUT_MS, shouldRetry: () => false })
+    .catch(() => undefined);
+  if (response?.status !== 200) return undefined;
+  const nodes = listIn(toRecord(response.bytes), "instances").flatMap(({ id, machine }) =>
+    typeof machine === "string" ? [[id, machine] as const] : [],
+  );
+  return nodes.length === 0 ? undefined : new Map(nodes);
 }
 
 /** The output of all checks that do not pass. */

@@ -97,22 +97,25 @@ const SYNONYMS: ReadonlyMap<string, readonly string[]> = new Map([
   ["server", ["agent"]],
 ]);
 
-/** The command that was probably meant by a misplaced word, or by a verb from another tool. */
-function intendedCommand(path: readonly string[], word: string): string | undefined {
+/** The command that was probably meant by a misplaced word, or by a word from another tool. */
+function intendedCommand(path: readonly string[], [word = "", next = ""]: readonly string[]): string | undefined {
+  if (path.length === 0 && word === "node") return intendedCommand(["machine"], [next]) ?? "machine";
   const last = [word, ...(SYNONYMS.get(word) ?? [])];
-  const found = COMMANDS.find(
+  const found = COMMANDS.filter(
     (command) =>
       command.path.length > path.length &&
       path.every((one, at) => command.path[at] === one) &&
       last.includes(command.path.at(-1) ?? ""),
   );
-  return found?.path.join(" ");
+  // Draining a service and draining a node are equally likely.
+  const names = found.slice(0, last.includes("maintenance") ? undefined : 1).map((command) => command.path.join(" "));
+  return names.length === 0 ? undefined : names.join(" or ");
 }
 
 function unknownWord(path: readonly string[], rest: readonly string[]): string {
   const [word = ""] = rest;
   const all = `see ${["konsul", ...path].join(" ")} --help`;
-  const known = intendedCommand(path, word);
+  const known = intendedCommand(path, rest);
   if (known !== undefined) return `Unknown command "${[...path, word].join(" ")}" (did you mean ${known}?): ${all}`;
   const group = COMMANDS.filter((command) => path.length === 0 || command.path[0] === path[0]);
   const length = path.length === 0 ? 2 : Math.max(...group.map((command) => command.path.length));

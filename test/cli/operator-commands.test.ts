@@ -43,6 +43,28 @@ async function untilPassing(service: string, ids: readonly string[]): Promise<vo
 
 const failed = (code: number, text: string) => ({ code, problems: expect.stringContaining(text) });
 
+test("service get names the node of each instance in its last column", async () => {
+  await json("service register placed --port 80", machine);
+  for (const at of [server, machine]) {
+    const table = async () => (await konsul("service get placed", at)).out;
+    await until("the node is shown", async () => /WHY +NODE\nplaced .* m1\n$/.test(await table()));
+  }
+  await json("service deregister placed", machine);
+});
+
+test("cluster status counts a single service", async () => {
+  await json("service register single --port 80");
+  await until("it is counted", async () => (await konsul("cluster status")).out.startsWith("1 service healthy. "));
+  await json("service deregister single");
+});
+
+test("the log of a denial has the key, and no secret", async () => {
+  const token = await tokenWith("no-keys", "cluster:read");
+  expect((await konsul("kv get app/denied", server, token)).code).toBe(1);
+  expect(server.log()).toMatch(/Access was denied.*path=\/kv key=app\/denied actor=/);
+  expect(server.log()).not.toContain(token);
+});
+
 describe("maintenance", () => {
   test.each(["server", "client"])("of an instance at a %s warns before and when it is the last", async (name) => {
     const at = name === "server" ? server : machine;
@@ -85,6 +107,25 @@ describe("maintenance", () => {
     expect(await konsul("machine maintenance m1 --disable", server, reader)).toMatchObject(failed(1, "denied"));
     await json("machine maintenance m1 --disable");
     await untilPassing("shared", ["on-m1", "other"]);
+  });
+
+  test("of a node does not reassure a token that cannot read all services", async () => {
+    for (const name of ["seen", "unseen"]) await json(`service register ${name} --port 80`, machine);
+    await untilPassing("unseen", ["unseen"]);
+    const line = "machine maintenance m1 --enable --dry-run";
+    expect((await konsul(line)).problems).not.toContain("cannot read all services");
+    for (const [name, rules, named] of [
+      ["no-service", "", null],
+      ["one-service", " --rule service:exact:seen:read", ["seen"]],
+      ["one-denied", " --rule service:prefix::read --rule service:exact:unseen:deny", expect.arrayContaining(["seen"])],
+    ] as const) {
+      const token = await tokenWith(name, `cluster:admin${rules}`);
+      const { code, problems } = await konsul(line, server, token);
+      expect([code, problems]).toEqual([0, expect.stringContaining("This token cannot read all services")]);
+      expect(problems).not.toMatch(/No service loses|service instance|unseen/);
+      const { out } = await konsul(`${line} --json`, server, token);
+      expect(JSON.parse(out)).toMatchObject({ services_filtered: true, last_instance_of: named });
+    }
   });
 
   test("works for a token that may register but not read the service", async () => {

@@ -28,7 +28,7 @@ export function verdictOf(context: ServerContext, services: HealthReport): Verdi
   const { length } = services.names;
   // Some instances may be in maintenance.
   const state = services.states.length === 0 ? "healthy" : "available";
-  const all = length === 1 ? `The service is ${state}` : `All ${length} services are ${state}`;
+  const all = length === 1 ? `1 service ${state}` : `All ${length} services are ${state}`;
   const rest = `${maintenanceSentence(services)} ${servers.text}`.trim();
   const machines = machinesVerdict(context);
   if (machines !== undefined) return { ...machines, text: `${machines.text} ${all}. ${withoutSince(rest)}`.trim() };
