@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
-import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { encode } from "dns-packet";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
+import { resolverOf } from "../resolver.ts";
 
 afterEach(stopAgents);
 
@@ -14,8 +14,7 @@ test("a node whose data cannot be trusted gives no answers over DNS either", asy
   const folder = temporaryFolder();
   const agent = await startAgent({ data_dir: folder, "dns.port": String(port) });
   await agent.call("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
-  const resolver = new Resolver({ timeout: 5000, tries: 1 });
-  resolver.setServers([`127.0.0.1:${port}`]);
+  const resolver = resolverOf(`127.0.0.1:${port}`);
   expect(await resolver.resolve4("web.service.consul")).toEqual(["127.0.0.7"]);
 
   rmSync(join(folder, "raft", "raft.db"));
@@ -31,8 +30,7 @@ test("clients that leave before their answer comes take no answer from others", 
   const agent = await startAgent({ "dns.port": String(port) });
   await agent.call("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
   const asked = encode({ type: "query", id: 1, questions: [{ type: "A", name: "web.service.consul" }] });
-  const resolver = new Resolver({ timeout: 5000, tries: 1 });
-  resolver.setServers([`127.0.0.1:${port}`]);
+  const resolver = resolverOf(`127.0.0.1:${port}`);
   for (let count = 0; count < 100; count += 1) {
     const hasty = await Bun.udpSocket({ connect: { hostname: "127.0.0.1", port } });
     hasty.send(asked);

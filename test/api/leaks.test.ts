@@ -1,6 +1,5 @@
 // No token gets what it may not read, from any route of any API.
 // LEAK_SEED varies the requests, and runs all of them. LEAK_ROUTE selects the routes whose path contains it.
-import { Resolver } from "node:dns/promises";
 import http2 from "node:http2";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
@@ -10,6 +9,7 @@ import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent
 import { ADDRESSES, MARKERS, markersIn, maySee, NODE_NAMES, Planter, SERVICE_NAMES, TOKENS } from "./leaks/planted.ts";
 import { Generator, ROUTES } from "./leaks/requests.ts";
 import { sendGrpc, sendHttp, type Exchange } from "./leaks/send.ts";
+import { resolverOf } from "../resolver.ts";
 
 const SEED = Number(process.env["LEAK_SEED"] ?? 1);
 const AT_ONCE = 32;
@@ -155,8 +155,7 @@ test("the requests have reached the data: tokens got the markers that they may r
 for (const [place, port] of Object.entries({ server: serverDns, machine: machineDns }))
   test(`at a ${place}, DNS answers have nothing that the anonymous token may not read`, async () => {
     await planter.services();
-    const resolver = new Resolver({ timeout: 5000, tries: 1 });
-    resolver.setServers([`127.0.0.1:${port}`]);
+    const resolver = resolverOf(`127.0.0.1:${port}`);
     const ask = async (name, type) => JSON.stringify(await resolver.resolve(name, type).catch(() => []));
     await until("a readable service resolves", async () =>
       (await ask("pub.service.consul", "A")).includes("127.77.0."),

@@ -1,11 +1,11 @@
 // The agent of a machine that is no server: every request is answered there, whichever servers live.
-import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
 import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { resolverOf } from "../resolver.ts";
 
 afterEach(stopAgents);
 
@@ -122,8 +122,7 @@ describe("a machine's own agent", () => {
     const alone = await ask("/v1/health/service/web");
     expect(alone.body[0].Service.Port).toBe(80);
     expect(Number(alone.headers.get("x-consul-lastcontact"))).toBeGreaterThan(0);
-    const resolver = new Resolver();
-    resolver.setServers([`127.0.0.1:${port}`]);
+    const resolver = resolverOf(`127.0.0.1:${port}`);
     expect(await resolver.resolve4("web.service.east.consul")).toEqual(["10.0.0.7"]);
     expect((await machine.call("PUT /kv/a", "1")).status).toBe(503);
     expect((await ask("/v1/kv/a")).status).toBe(500);
@@ -136,8 +135,7 @@ describe("a machine's own agent", () => {
     const resolverAt = async (name: string) => {
       const [port] = freePorts(1);
       await startMachine(peers, { "dns.port": port, "raft.node_name": name });
-      const resolver = new Resolver();
-      resolver.setServers([`127.0.0.1:${port}`]);
+      const resolver = resolverOf(`127.0.0.1:${port}`);
       return async () => resolver.resolve4("web.service.consul").catch(({ code }) => code);
     };
     await write("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
@@ -147,7 +145,6 @@ describe("a machine's own agent", () => {
     // Then the server has told all machines of the change, and tells nobody again.
     await until("DNS responds", async () => Array.isArray(await early()));
     const late = await resolverAt("late");
-    // A resolver keeps the answer that there is no such name. After a failure it asks again.
     const answer = await until("DNS responds", late, { is: (found) => !/SERVFAIL|CONNREFUSED/.test(found) });
     expect(answer).toEqual(["127.0.0.7"]);
   });
@@ -158,8 +155,7 @@ describe("a machine's own agent", () => {
     const [port] = freePorts(1);
     await startMachine(peers, { "dns.port": port, "raft.node_name": "m1" });
     await nodes[0].call("PUT /register", { name: "web", address: "127.0.0.7", port: 80 });
-    const resolver = new Resolver();
-    resolver.setServers([`127.0.0.1:${port}`]);
+    const resolver = resolverOf(`127.0.0.1:${port}`);
     const answer = async () => String(await resolver.resolve4("web.service.consul").catch(({ code }) => code));
     await until("DNS has the address", answer, { equals: "127.0.0.7" });
     let [server] = nodes;

@@ -114,7 +114,7 @@ describe("members", () => {
       expect([words, needed.code, needed.problems]).toEqual([
         words,
         1,
-        expect.stringContaining("only 1 of the 2 voters"),
+        expect.stringContaining("only 1 of the 2 remaining voters"),
       ]);
     }
     expect((await statusOf(leader))?.leader?.id).toBe(leaderId);

@@ -1,5 +1,4 @@
 // "Migrate a fleet, machine by machine" of docs/consul.md, with a second Konsul in the role of the old Consul.
-import { Resolver } from "node:dns/promises";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
@@ -7,6 +6,7 @@ import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
+import { resolverOf } from "../resolver.ts";
 
 afterEach(cleanUp);
 
@@ -16,8 +16,7 @@ const put = async (url, body?) => fetch(url, { method: "PUT", body: JSON.stringi
 
 /** Polls the new cluster, and records each response that does not have every live instance exactly once. */
 function startClient(url, dnsPort, expected) {
-  const resolver = new Resolver({ timeout: 10_000, tries: 1 });
-  resolver.setServers([`127.0.0.1:${dnsPort}`]);
+  const resolver = resolverOf(`127.0.0.1:${dnsPort}`);
   const client = { faults: new Set(), rounds: 0, isStopped: false };
   const look = async (name) => {
     const before = expected[name];

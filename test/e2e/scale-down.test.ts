@@ -45,7 +45,7 @@ test("the chart's job lets the highest nodes leave, also one that is dead", asyn
     return [await child.exited, problems];
   };
   const [code, said] = await run();
-  expect([code, said]).toEqual([0, expect.stringMatching(/k-4 leaves\n[^]*k-3 leaves\n/)]);
+  expect([code, said]).toEqual([0, expect.stringMatching(/k-4 is leaving\n[^]*k-3 is leaving\n/)]);
   expect(await leaver?.child.exited).toBe(0);
   nodes.agents.delete("k-3");
   const rest = await nodes.until(({ members }) => members.length === 3);

@@ -61,7 +61,7 @@ describe("SIGHUP", () => {
     const http = "http: {cors_origins: [https://a.example]}";
     writeFileSync(file, `limits: {max_value_bytes: 5B}\nchecks: {allow: [127.0.0.0/8]}\n${http}\nraft: {zone: b}\n`);
     agent.child.kill("SIGHUP");
-    await untilLogged("until the next start settings=raft.zone", agent);
+    await untilLogged("need a restart settings=raft.zone", agent);
     expect(agent.log()).toContain('changed="checks.allow, http.cors_origins, limits.max_value_bytes"');
     expect([await put(), await register(), await allowed()]).toEqual([200, 200, "https://a.example"]);
   });
@@ -79,7 +79,7 @@ describe("SIGHUP", () => {
     await untilLogged(`why="${file} is empty now"`, agent);
     rmSync(file);
     agent.child.kill("SIGHUP");
-    await untilLogged(`cannot be read again why="Cannot read ${file}: there is no such file"`, agent);
+    await untilLogged(`why="Cannot read ${file}: there is no such file"`, agent);
     expect((await fetch(`${agent.url}/health/live`)).status).toBe(200);
   });
 

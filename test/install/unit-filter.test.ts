@@ -1,5 +1,4 @@
 // The agent and its checks under the system calls and address families that the systemd unit allows, on any Linux.
-import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { cleanUp, konsul, startAgent } from "../e2e/agent-process.ts";
@@ -7,6 +6,7 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { confinedExecutables, FILTER_NEEDS } from "./unit-filter.ts";
+import { resolverOf } from "../resolver.ts";
 
 afterEach(cleanUp);
 
@@ -46,8 +46,7 @@ test.if(requires(...FILTER_NEEDS))(
 );
 
 async function resolves(port, name) {
-  const resolver = new Resolver({ timeout: 1000, tries: 1 });
-  resolver.setServers([`127.0.0.1:${port}`]);
+  const resolver = resolverOf(`127.0.0.1:${port}`, 1000);
   await until(`${name} resolves at port ${port}`, async () => resolver.resolve4(name).catch(() => undefined));
 }
 

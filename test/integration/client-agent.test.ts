@@ -1,5 +1,4 @@
 // What a client agent does before it has a server, and where its services meet the catalog.
-import { Resolver } from "node:dns/promises";
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -17,14 +16,14 @@ import {
 import { konsul } from "../cli/command.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until, untilLogged } from "../until.ts";
+import { resolverOf } from "../resolver.ts";
 
 afterAll(stopAgents);
 
 const CLIENT = { client: true, "raft.join_tokens": ["secret"], "dns.port": 0 };
 
 async function resolve(port, name) {
-  const resolver = new Resolver({ timeout: 5000, tries: 1 });
-  resolver.setServers([`127.0.0.1:${port}`]);
+  const resolver = resolverOf(`127.0.0.1:${port}`);
   return resolver.resolve4(name).catch(({ code }) => code);
 }
 

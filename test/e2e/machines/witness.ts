@@ -1,6 +1,6 @@
-import { Resolver } from "node:dns/promises";
 import { until } from "../../until.ts";
 import type { Fleet, Host } from "./fleet.ts";
+import { resolverOf } from "../../resolver.ts";
 
 const PAUSE_MS = 400;
 const ROUNDS = 3;
@@ -156,8 +156,7 @@ function say(title: string, seen: readonly Seen[]): void {
 }
 
 async function resolve({ address }: Host): Promise<string> {
-  const resolver = new Resolver({ timeout: 2000, tries: 1 });
-  resolver.setServers([`${address}:8600`]);
+  const resolver = resolverOf(`${address}:8600`, 2000);
   try {
     const found = await resolver.resolve4("web.service.consul");
     return found.length === 0 ? "empty" : "addresses";
