@@ -62,7 +62,14 @@ export function readU32(bytes: Uint8Array, at: number): number {
 
 /** The same bits as a signed number, which the engine keeps in an integer register. */
 export function readI32(bytes: Uint8Array, at: number): number {
-  return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
+  /* oxlint-disable typescript/no-unsafe-type-assertion -- with `?? 0` it is too long for the engine to inline */
+  return (
+    (bytes[at] as number) |
+    ((bytes[at + 1] as number) << 8) |
+    ((bytes[at + 2] as number) << 16) |
+    ((bytes[at + 3] as number) << 24)
+  );
+  /* oxlint-enable typescript/no-unsafe-type-assertion */
 }
 
 /** The way back; `at + 4` must be inside. */
@@ -164,23 +171,24 @@ export class ByteWriter {
   /** A safe integer ≥ 0 in 8 bytes. */
   u53(value: number): this {
     // Most numbers are small, and need no floating-point arithmetic.
-    if ((value | 0) === value && value >= 0) return this.u32(value).u32(0);
+    if ((value | 0) === value && value >= 0) return this.#halves(value, 0);
     if (!Number.isSafeInteger(value) || value < 0) {
       throw new MalformedBytes(`Cannot write ${value} as it must be a whole number from 0 to 2^53-1`);
     }
-    const at = this.#reserve(8);
-    writeU32(this.#bytes, at, value >>> 0);
-    writeU32(this.#bytes, at + 4, Math.floor(value / 0x100000000));
-    return this;
+    return this.#halves(value >>> 0, Math.floor(value / 0x100000000));
   }
 
   /** An unsigned 64-bit number, exact. Most are 0, which needs none of the engine's slow arithmetic. */
   u64(value: bigint): this {
-    if (value === 0n) return this.u32(0).u32(0);
+    if (value === 0n) return this.#halves(0, 0);
     if (value < 0n || value > U64_MAX) throw new MalformedBytes(`Cannot write ${value} as it must be from 0 to 2^64-1`);
+    return this.#halves(Number(value & 0xffff_ffffn), Number(value >> 32n));
+  }
+
+  #halves(low: number, high: number): this {
     const at = this.#reserve(8);
-    writeU32(this.#bytes, at, Number(value & 0xffff_ffffn));
-    writeU32(this.#bytes, at + 4, Number(value >> 32n));
+    writeU32(this.#bytes, at, low);
+    writeU32(this.#bytes, at + 4, high);
     return this;
   }
 

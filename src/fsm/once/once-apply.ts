@@ -5,6 +5,8 @@ import type { Once } from "./once-command.ts";
 import type { OnceRow } from "./once-row.ts";
 import { resultFromText, resultToText } from "./result-text.ts";
 
+const hasher = new RowHasher();
+
 /** Time in which a repetition is recognised, in ms of cluster time. */
 const KEPT_MS = 3_600_000;
 /**
@@ -93,6 +95,6 @@ function valueBytes(result: unknown): number {
 }
 
 function digestOf(command: Uint8Array): string {
-  const hasher = new RowHasher().start(0).bytes(command).finish();
+  hasher.start(0).bytes(command).finish();
   return hasher.high.toString(16).padStart(8, "0") + hasher.low.toString(16).padStart(8, "0");
 }

@@ -29,6 +29,13 @@ describe("RowHasher", () => {
     expect(fixed).toBe("8017475de99808c5");
   });
 
+  test("gives the values of version 1 for every size, across its blocks", () => {
+    const bytes = Uint8Array.from({ length: 2100 }, (_, at) => at * 31 + 7);
+    const [sum, hasher] = [new HashSum(), new RowHasher()];
+    for (let to = 3; to <= bytes.length; to++) sum.add(hasher.start(1).span(bytes, 3, to).number(to).finish());
+    expect(HashSum.hex([sum])).toBe("4fa7078f85432a4f");
+  });
+
   test("each flipped bit and each added byte changes both lanes", () => {
     const value = utf8("a value of nineteen");
     const seen = new Set<string>();

@@ -1,7 +1,9 @@
-import { readI32, utf8, type format } from "../../base/index.ts";
+import { copyInto, utf8, type format } from "../../base/index.ts";
 
 /** Version of the hash below. If the hash or the hashed fields of a table change, this gets a new number. */
 export const HASH_VERSION = 1;
+
+const BLOCK_WORDS = 256;
 
 /**
  * Hashes one row in two independent lanes of 32 bits. The input is the row's fields in a fixed order and not the
@@ -11,6 +13,10 @@ export class RowHasher implements format.FieldWriter {
   /** Both are signed, so that they stay in integer registers. */
   #low = 0;
   #high = 0;
+  /** The input is collected here and hashed in one loop. Bytes become words by a copy: all platforms are little-endian. */
+  readonly #words = new Int32Array(BLOCK_WORDS);
+  readonly #wordBytes = new Uint8Array(this.#words.buffer);
+  #count = 0;
 
   get low(): number {
     return this.#low >>> 0;
@@ -24,13 +30,14 @@ export class RowHasher implements format.FieldWriter {
   start(section: number): this {
     this.#low = 0x6b6f6e73;
     this.#high = 0x756c3031;
+    this.#count = 0;
     return this.word(section);
   }
 
   /** An unsigned 32-bit number. */
   word(word: number): this {
-    this.#low = stepLow(this.#low, word);
-    this.#high = stepHigh(this.#high, word);
+    if (this.#count === BLOCK_WORDS) this.#absorb();
+    this.#words[this.#count++] = word;
     return this;
   }
 
@@ -75,43 +82,46 @@ export class RowHasher implements format.FieldWriter {
   /** As `bytes` of a copy of that part. */
   span(value: Uint8Array, from: number, to: number): this {
     this.word(to - from);
-    const whole = from + ((to - from) & ~3);
-    // No DataView here, because it would give every stored value its own ArrayBuffer.
-    let low = this.#low;
-    let high = this.#high;
-    for (let at = from; at < whole; at += 4) {
-      const word = readI32(value, at);
-      low = stepLow(low, word);
-      high = stepHigh(high, word);
+    for (let at = from; at < to;) {
+      if (this.#count === BLOCK_WORDS) this.#absorb();
+      const start = this.#count;
+      const end = Math.min(to, at + 4 * (BLOCK_WORDS - start));
+      this.#count = start + ((end - at + 3) >> 2);
+      // Bytes behind the end count as 0 (the length tells them from real ones).
+      this.#words[this.#count - 1] = 0;
+      copyInto(this.#wordBytes, 4 * start, { bytes: value, from: at, to: end });
+      at = end;
     }
-    this.#low = low;
-    this.#high = high;
-    if (whole === to) return this;
-    // Bytes behind the end count as 0 (the length tells them from real ones).
-    const second = whole + 1 < to ? (value[whole + 1] ?? 0) << 8 : 0;
-    const third = whole + 2 < to ? (value[whole + 2] ?? 0) << 16 : 0;
-    return this.word((value[whole] ?? 0) | second | third);
+    return this;
   }
 
   /** Mixes the lanes; only then they may be read. */
   finish(): this {
+    this.#absorb();
     const low = mix(this.#low);
     this.#high = mix(this.#high ^ Math.imul(low, 0x9e3779b1));
     this.#low = low;
     return this;
   }
-}
 
-function stepLow(lane: number, word: number): number {
-  let a = Math.imul(word, 0xcc9e2d51 | 0);
-  a = Math.imul((a << 15) | (a >>> 17), 0x1b873593) ^ lane;
-  return (Math.imul((a << 13) | (a >>> 19), 5) + (0xe6546b64 | 0)) | 0;
-}
-
-function stepHigh(lane: number, word: number): number {
-  let b = Math.imul(word, 0x85ebca77 | 0);
-  b = Math.imul((b << 17) | (b >>> 15), 0xc2b2ae3d | 0) ^ lane;
-  return (Math.imul((b << 11) | (b >>> 21), 9) + 0x38495ab5) | 0;
+  /** Hashes the collected words. */
+  #absorb(): void {
+    const [words, count] = [this.#words, this.#count];
+    let low = this.#low;
+    let high = this.#high;
+    for (let at = 0; at < count; at += 1) {
+      const word = words[at] ?? 0;
+      let a = Math.imul(word, 0xcc9e2d51 | 0);
+      a = Math.imul((a << 15) | (a >>> 17), 0x1b873593) ^ low;
+      low = (Math.imul((a << 13) | (a >>> 19), 5) + (0xe6546b64 | 0)) | 0;
+      let b = Math.imul(word, 0x85ebca77 | 0);
+      b = Math.imul((b << 17) | (b >>> 15), 0xc2b2ae3d | 0) ^ high;
+      high = (Math.imul((b << 11) | (b >>> 21), 9) + 0x38495ab5) | 0;
+    }
+    this.#low = low;
+    this.#high = high;
+    this.#count = 0;
+  }
 }
 
 function mix(lane: number): number {

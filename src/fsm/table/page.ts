@@ -39,7 +39,7 @@ export class Page {
   }
 
   get usedBytes(): number {
-    return this.#start(this.#count);
+    return startOf(this.#bytes, this.#count);
   }
 
   /** Whether a cell of this size can be added without making the page too large. */
@@ -60,7 +60,7 @@ export class Page {
     // Rows often come in the order of their keys, so the last cell is compared first.
     let middle = high - 1;
     while (low < high) {
-      let at = this.#start(middle);
+      let at = startOf(bytes, middle);
       let size = bytes[at++] ?? 0;
       if (size === LONG_KEY) {
         size = readU32(bytes, at);
@@ -112,22 +112,22 @@ export class Page {
   }
 
   packedRow(place: number): ByteReader {
-    return new ByteReader(this.#bytes, this.#rowFrom(place), this.#start(place + 1));
+    return new ByteReader(this.#bytes, this.#rowFrom(place), startOf(this.#bytes, place + 1));
   }
 
   packedSize(place: number): number {
-    return this.#start(place + 1) - this.#rowFrom(place);
+    return startOf(this.#bytes, place + 1) - this.#rowFrom(place);
   }
 
   isSmallWithout(place: number): boolean {
-    return this.usedBytes - (this.#start(place + 1) - this.#start(place)) < SMALL_PAGE_BYTES;
+    return this.usedBytes - (startOf(this.#bytes, place + 1) - startOf(this.#bytes, place)) < SMALL_PAGE_BYTES;
   }
 
   insertCell(place: number, key: Uint8Array, row: Uint8Array): void {
     const size = cellSize(key.length, row.length);
-    const start = this.#start(place);
+    const start = startOf(this.#bytes, place);
     this.#move(start, size, 1);
-    for (let at = this.#count; at > place; at--) this.#setEnd(at, this.#start(at) + size);
+    for (let at = this.#count; at > place; at--) this.#setEnd(at, startOf(this.#bytes, at) + size);
     this.#setEnd(place, start + size);
     this.#count++;
     const from = this.#writeKeySize(start, key.length);
@@ -145,21 +145,21 @@ export class Page {
   }
 
   replaceRow(place: number, row: Uint8Array): void {
-    const end = this.#start(place + 1);
+    const end = startOf(this.#bytes, place + 1);
     const from = this.#rowFrom(place);
     const growth = row.length - (end - from);
     if (growth !== 0) {
       this.#move(end, growth, 0);
-      for (let at = place; at < this.#count; at++) this.#setEnd(at, this.#start(at + 1) + growth);
+      for (let at = place; at < this.#count; at++) this.#setEnd(at, startOf(this.#bytes, at + 1) + growth);
     }
     this.#bytes.set(row, from);
   }
 
   removeCell(place: number): void {
-    const end = this.#start(place + 1);
-    const size = end - this.#start(place);
+    const end = startOf(this.#bytes, place + 1);
+    const size = end - startOf(this.#bytes, place);
     this.#move(end, -size, 0);
-    for (let at = place + 1; at < this.#count; at++) this.#setEnd(at - 1, this.#start(at + 1) - size);
+    for (let at = place + 1; at < this.#count; at++) this.#setEnd(at - 1, startOf(this.#bytes, at + 1) - size);
     this.#count--;
   }
 
@@ -169,18 +169,19 @@ export class Page {
   middle(): number {
     const half = this.usedBytes / 2;
     let place = 1;
-    while (place < this.count - 1 && this.#start(place) < half) place++;
+    while (place < this.count - 1 && startOf(this.#bytes, place) < half) place++;
     return place;
   }
 
   /** Adds the cells of the other page from that place on. */
   appendCells(other: Page, from: number): void {
-    const first = other.#start(from);
+    const first = startOf(other.#bytes, from);
     const to = other.usedBytes;
     const shift = this.usedBytes - first;
     this.#reserve(this.usedBytes + to - first, other.#count - from);
     copyInto(this.#bytes, this.usedBytes, { bytes: other.#bytes, from: first, to });
-    for (let place = from + 1; place <= other.#count; place++) this.#setEnd(this.#count++, other.#start(place) + shift);
+    for (let place = from + 1; place <= other.#count; place++)
+      this.#setEnd(this.#count++, startOf(other.#bytes, place) + shift);
   }
 
   /** Drops the cells from that place on. */
@@ -188,22 +189,17 @@ export class Page {
     this.#count = count;
   }
 
-  /** Where the cell begins. For the place behind the last cell: where the last cell ends. */
-  #start(place: number): number {
-    return place === 0 ? 0 : readI32(this.#bytes, this.#bytes.length - END_BYTES * place);
-  }
-
   #setEnd(place: number, end: number): void {
     writeU32(this.#bytes, this.#bytes.length - END_BYTES * (place + 1), end);
   }
 
   #keyFrom(place: number): number {
-    const start = this.#start(place);
+    const start = startOf(this.#bytes, place);
     return start + (this.#bytes[start] === LONG_KEY ? 5 : 1);
   }
 
   #rowFrom(place: number): number {
-    const start = this.#start(place);
+    const start = startOf(this.#bytes, place);
     const size = this.#bytes[start] ?? 0;
     return size === LONG_KEY ? start + 5 + readU32(this.#bytes, start + 1) : start + 1 + size;
   }
@@ -235,4 +231,9 @@ export class Page {
 
 function cellSize(keySize: number, rowSize: number): number {
   return (keySize < LONG_KEY ? 1 : 5) + keySize + rowSize;
+}
+
+/** Where the cell begins. For the place behind the last cell: where the last cell ends. */
+function startOf(page: Uint8Array, place: number): number {
+  return place === 0 ? 0 : readI32(page, page.length - END_BYTES * place);
 }
