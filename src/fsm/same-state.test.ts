@@ -1,10 +1,11 @@
 import { expect, test } from "bun:test";
 import { createPrng, EMPTY_BYTES, utf8 } from "../base/index.ts";
 import { COMMAND_SINCE, createKonsulFsm, decodeCommand, encodeCommand, INDEX_MARGIN, readState } from "./index.ts";
-import { BackupRows } from "./restore/backup-rows.ts";
+import { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";
 import { answersOf } from "./testing/answers.ts";
 import { randomLogOfAll } from "./testing/commands.ts";
 import { applyNext, commandEntry, drain, restoreFrom } from "./testing/log.ts";
+import { instanceInput } from "./registry/registry-input.ts";
 
 const LOGS = 24;
 const LENGTH = 200;
@@ -74,6 +75,15 @@ function otherCommand(prng, index) {
     { kind: "lease-revoke", ids: ["l1", "l3"] },
     etcdTxn(prng, key),
     { kind: "authored", by: "me", command: encodeCommand({ kind: "kv-delete", key }) },
+    { kind: "settings-advance-index", to: index * 100 },
+    {
+      kind: "registry-copy",
+      node,
+      source: { node: "old", id: "web" },
+      index: 0,
+      service: instanceInput("web", { origin: "agent", address: "h", port: 1 }),
+      checks: [],
+    },
     { kind: "registry-rename", from: node, to: prng.pick(["n1", "n2", "n3"]) },
     { kind: "registry-machine", name: node, id: prng.pick(["a", "b"]), address: "h", taggedAddresses: [], meta: [] },
   ]);
@@ -90,8 +100,17 @@ function restoreOf(source, { id, stamp, version }) {
   ];
   if (version === 0) return [...parts, { kind: "restore-abort", id }];
   if (version === 1) return [...parts, { kind: "restore-commit", id, chunks: 1, ...claim }];
-  const rows = new BackupRows(readState, version + 1);
-  const batches = [...rows.part(bytes), ...rows.end(claim)];
+  const batchesAt = (clusterVersion) => {
+    const rows = new BackupRows(readState, clusterVersion);
+    try {
+      return [...rows.part(bytes), ...rows.end(claim)];
+    } catch (cause) {
+      // Copies of services need cluster version 4.
+      if (cause instanceof ClusterTooOld && clusterVersion === 3) return batchesAt(4);
+      throw cause;
+    }
+  };
+  const batches = batchesAt(version + 1);
   return [
     { kind: "restore-stage", id, stamp },
     ...batches.map((batch, number) => ({ id, number, ...batch })),
