@@ -38,6 +38,8 @@ interface Check {
   readonly decide: (identity: AclIdentity) => void;
   /** The request is about the cluster, and not about the data that users keep in it. */
   readonly isOfCluster: boolean;
+  /** Of a check that `demand` made. */
+  readonly needs?: readonly AclNeed[];
 }
 
 /** A token with this permission can give itself every other one. */
@@ -57,8 +59,6 @@ export class Caller {
   readonly secret: string | undefined;
   readonly #secretHash: string | undefined;
   readonly #granted: Check[] = [];
-  /** What `demand` has allowed. */
-  readonly #demanded: (readonly AclNeed[])[] = [];
   /** The rules of the last decision that allowed the request. */
   #allowing: TokenScope | undefined;
   /** The version of the ACLs at which all of `#granted` last held. */
@@ -177,10 +177,13 @@ export class Caller {
       if (missing !== undefined) throw denied(missing, this.isAnonymous);
     };
     const isOfCluster = needs.every(({ resource }) => resource === "cluster");
-    return this.whenKnown((): undefined => {
-      this.grant({ decide, isOfCluster });
-      this.#demanded.push(needs);
-    });
+    return this.whenKnown(() => this.grant({ decide, isOfCluster, needs }));
+  }
+
+  /** The request no longer depends on the permissions that were demanded with this very array. */
+  release(needs: readonly AclNeed[]): void {
+    const at = this.#granted.findLastIndex((check) => check.needs === needs);
+    if (at >= 0) this.#granted.splice(at, 1);
   }
 
   /**
@@ -234,7 +237,7 @@ export class Caller {
    */
   get sharedGate(): OutputGate {
     if (this.isOff) return OutputGate.OPEN;
-    const rules = this.#demanded.flat().map(grantOf);
+    const rules = this.#granted.flatMap(({ needs = [] }) => needs).map(grantOf);
     return new OutputGate((need) => isAllowed(rules, need));
   }
 

@@ -105,11 +105,8 @@ test.each([
   expect(revisions).toEqual([...new Set(revisions)].toSorted((a, b) => a - b));
 });
 
-test.each([
-  ["denied", "c/", []],
-  ["a repetition", "a/", []],
-  ["allowed", "b/", ["read"]],
-])("a watch ends with its permission, also if the next watch of its stream is %s", async (_, next, left) => {
+/** A stream with the watches 0 on `b/1` and 1 on `a/`. `permit` sets what its token may do below `a/`. */
+async function startWatchesWithToken() {
   const granted = ["read", "list"];
   const [port] = freePorts(1);
   const agent = await startAgent({ "etcd.port": port, "acl.enabled": true });
@@ -123,18 +120,38 @@ test.each([
   const { secret } = (await agent.call("POST /acl/tokens", { policies: ["p"] }, root)).body;
   const responses = [];
   const watch = connect(`http://127.0.0.1:${port}`, secret).stream("Watch/Watch", WATCH, (one) => responses.push(one));
-  let isEnded = false;
-  void watch.ended.then(() => (isEnded = true));
+  const stream = { isEnded: false };
+  void watch.ended.then(() => (stream.isEnded = true));
   for (const prefix of ["b/1", "a/"]) watch.send({ create_request: under(prefix) });
   await until("both watches are created", () => responses.length === 2);
+  const write = async (key) => agent.call(`PUT /kv/${key}`, "v", root);
+  const events = () => responses.flatMap((one) => one.events);
+  return { watch, stream, responses, events, permit, write };
+}
+
+test.each([
+  ["denied", "c/", []],
+  ["a repetition", "a/", []],
+  ["allowed", "b/", ["read"]],
+])("a watch ends with its permission, also if the next watch of its stream is %s", async (_, next, left) => {
+  const { watch, stream, responses, events, permit, write } = await startWatchesWithToken();
   await permit(left);
   watch.send({ create_request: under(next) });
-  await until("the request is handled", () => isEnded || responses.length === 3);
-  await agent.call("PUT /kv/a/secret", "v", root);
-  const events = () => responses.flatMap((one) => one.events);
-  await until("the stream ends or delivers", () => isEnded || events().length > 0);
+  await until("the request is handled", () => stream.isEnded || responses.length === 3);
+  await write("a/secret");
+  await until("the stream ends or delivers", () => stream.isEnded || events().length > 0);
   expect(events()).toEqual([]);
   expect(await watch.ended).toMatchObject({ "grpc-status": "7" });
+});
+
+test("a stream no longer needs the permission of a cancelled watch", async () => {
+  const { watch, stream, responses, events, permit, write } = await startWatchesWithToken();
+  watch.send({ cancel_request: { watch_id: 1 } });
+  await until("the watch is cancelled", () => responses.length === 3);
+  await permit([]);
+  await write("b/1");
+  await until("the stream ends or delivers", () => stream.isEnded || events().length > 0);
+  expect([stream.isEnded, events().length]).toEqual([false, 1]);
 });
 
 test("watches continue across an index advance, and resume after it from the history", async () => {

@@ -19,8 +19,12 @@ function world() {
       clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
       replica: { fsm, watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined } },
     },
-    caller: { denial: () => undefined, gate: OutputGate.OPEN },
-    demand: async () => state.permissions,
+    caller: {
+      denial: () => undefined,
+      gate: OutputGate.OPEN,
+      demand: async () => state.permissions,
+      release: () => undefined,
+    },
     readable: async () => undefined,
     header: (revision = fsm.keysChangedAt) => ({ revision }),
   };

@@ -1,6 +1,6 @@
 import { ApiError } from "../../app/index.ts";
 import { compareBytes, type LogIndex } from "../../base/index.ts";
-import type { OutputGate } from "../../fsm/index.ts";
+import type { AclNeed, OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { compactedAt, watchableFrom } from "./compaction.ts";
 import { COMPACTED } from "./errors.ts";
@@ -101,18 +101,21 @@ export class WatchStream {
 
   async #create(request: ValueOf<typeof WatchCreate>): Promise<void> {
     const { replica } = this.#call.context;
-    const reason = await this.#reasonToReject(request);
+    const needs = neededToRead(watchedBounds(request));
+    const reason = await this.#reasonToReject(request, needs);
     // After a restart, the state is older than the client's revision until the log is replayed.
     if (reason === undefined) await this.#call.readable(false);
     this.#flush();
     if (this.#isStopped) return;
     const header = this.#call.header();
     if (reason !== undefined || !replica.watchSlots.reserveWatch()) {
+      this.#call.caller.release(needs);
       const cancel_reason = reason ?? "etcdserver: this server has as many watches as limits.max_watchers allows";
       return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
     }
     while (request.watch_id === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
     const watcher = new Watcher(request.watch_id === 0 ? this.#nextId++ : request.watch_id, request, this.#listener);
+    watcher.needs = needs;
     this.#watchers.set(watcher.id, watcher);
     this.#out.send({ header, watch_id: watcher.id, created: true });
     const { from } = watcher;
@@ -122,14 +125,14 @@ export class WatchStream {
   }
 
   /** Undefined: the watch may begin. */
-  async #reasonToReject(request: ValueOf<typeof WatchCreate>): Promise<string | undefined> {
+  async #reasonToReject(request: ValueOf<typeof WatchCreate>, needs: readonly AclNeed[]): Promise<string | undefined> {
     const bounds = watchedBounds(request);
     if (bounds.to !== undefined && compareBytes(bounds.to, bounds.from) <= 0) return "mvcc: watcher range is empty";
     if (request.start_revision < 0) return `etcdserver: ${COMPACTED}`;
     if (this.#watchers.has(request.watch_id) && request.watch_id !== 0)
       return "mvcc: duplicate watch ID provided on the WatchStream";
     try {
-      await this.#call.demand(...neededToRead(bounds));
+      await this.#call.caller.demand(needs);
       return undefined;
     } catch (cause) {
       if (!(cause instanceof ApiError)) throw cause;
@@ -145,6 +148,7 @@ export class WatchStream {
     this.#watchers.delete(watcher.id);
     this.#behind.delete(watcher);
     pause(watcher);
+    if (!this.#isStopped) this.#call.caller.release(watcher.needs);
     this.#call.context.replica.watchSlots.releaseWatch();
     return true;
   }

@@ -1,5 +1,5 @@
 import type { LogIndex } from "../../base/index.ts";
-import { OutputGate } from "../../fsm/index.ts";
+import { OutputGate, type AclNeed } from "../../fsm/index.ts";
 import { toKeyValue } from "./responses.ts";
 import type { Subscriber } from "./live-events.ts";
 import type { ValueOf } from "./message.ts";
@@ -36,6 +36,8 @@ export class Watcher implements Subscriber {
   isBusy = false;
   /** It has yet to read past events. */
   isBehind = false;
+  /** The permissions that the stream must have as long as this watch exists. */
+  needs: readonly AclNeed[] = [];
   /** Missing: it gets no live events. */
   unsubscribe: (() => void) | undefined;
   readonly #filters: readonly number[];
