@@ -1,3 +1,5 @@
+export { addInSteps } from "./steps.ts";
+
 export * from "./assert.ts";
 export * from "./base64.ts";
 export * from "./batches.ts";

@@ -1,4 +1,5 @@
 import type { Clock } from "./clock.ts";
+import type { Steps } from "./index.ts";
 
 /** Work in steps of about a millisecond or less. It is not done before its last step. */
 export type Steps = Generator<undefined, void, undefined>;
@@ -24,4 +25,12 @@ export function runSlowly(steps: Steps, clock: Pick<Clock, "now" | "defer">, don
     done();
   };
   go();
+}
+
+/** Adds the names, one in each step. */
+export function* addInSteps(names: Iterable<string>, into: Set<string>): Steps {
+  for (const name of names) {
+    into.add(name);
+    yield;
+  }
 }

@@ -23,14 +23,14 @@ async function linesUntil(path: string, text: string) {
 
 test("the log is streamed at a level of the reader's own, with the level in brackets", async () => {
   const lines = await linesUntil("?loglevel=debug", "/v1/status/leader");
-  expect(lines.at(-1)).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z \[DEBUG\] Answered .*status=200/);
-  expect(agent.log()).not.toContain("Answered");
+  expect(lines.at(-1)).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z \[DEBUG\] Request completed .*status=200/);
+  expect(agent.log()).not.toContain("Request completed");
 });
 
 test("?logjson gives objects, and an unknown level is rejected", async () => {
   const [first, ...others] = (await linesUntil("?loglevel=DEBUG&logjson", "/v1/status/leader")).map(JSON.parse);
   expect(first).toMatchObject({ "@level": "info", "@message": "The lines of the log follow" });
-  expect(others.at(-1)).toMatchObject({ "@level": "debug", "@message": "Answered", status: 200 });
+  expect(others.at(-1)).toMatchObject({ "@level": "debug", "@message": "Request completed", status: 200 });
   const wrong = await agent.call("GET /v1/agent/monitor?loglevel=loud");
   expect([wrong.status, wrong.text]).toEqual([400, "Unknown log level: loud"]);
 });

@@ -194,13 +194,13 @@ test("a write reads few rows, however many there are", async () => {
     ["POST /sessions", { ttl: "1h" }],
     ["PUT /v1/session/create", { Node: node, NodeChecks: [] }],
     ["PUT /acl/policies/new", { rules: [] }],
-    ["PUT /v1/acl/policy", { Name: "newer" }],
+    ["PUT /v1/acl/policy", () => ({ Name: `new-${port()}` })],
     ["POST /acl/tokens", { policies: ["p1"] }],
     ["PUT /v1/acl/token", { Policies: [{ Name: "p1" }] }],
   ] as const) {
     const rowsOf = async () => {
       countAnew();
-      await call(request, body);
+      await call(request, typeof body === "function" ? body() : body);
       return result();
     };
     const { rows } = await atRest(rowsOf, {}, (found) => found.rows < ROWS / 2);

@@ -30,8 +30,8 @@ export const HUNDREDFOLD: readonly Patch[] = [
   },
   {
     file: "src/replica/writes.ts",
-    line: "if (span !== undefined) endProposal(span, outcome, command.length);",
-    broken: repeat("if (span !== undefined) endProposal(span, outcome, command.length); globalThis.hooked = span;"),
+    line: "if (span !== undefined) endProposalSpan(span, outcome, command.length);",
+    broken: repeat("if (span !== undefined) endProposalSpan(span, outcome, command.length); globalThis.hooked = span;"),
   },
   {
     file: "src/node/turn.ts",

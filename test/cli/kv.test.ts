@@ -55,7 +55,10 @@ describe("kv import", () => {
   test("names line, key and cause of a wrong entry, and writes nothing then", async () => {
     const good = '{"key":"u/a","value":"1"}\n';
     for (const [wrong, cause] of [
-      ['{"key":"u/b","value":"1","flgas":3}', 'Line 2 of FILE, key "u/b": "flgas" is not a known field (did you mean flags?)'],
+      [
+        '{"key":"u/b","value":"1","flgas":3}',
+        'Line 2 of FILE, key "u/b": "flgas" is not a known field (did you mean flags?)',
+      ],
       ['{"key":"u/b","value":80}', 'Line 2 of FILE, key "u/b": value must be a string: it is 80'],
       ['{"key":"u/b","value":"1","value_base64":"MQ=="}', "exactly one of value and value_base64 is required"],
       ['{"key":"u/b","value_base64":"x"}', "must be base64"],

@@ -171,7 +171,10 @@ describe("a backup", () => {
     const disk = smallDisk("64k");
     const cases: readonly (readonly [string, RegExp])[] = [
       [join(folder, "file", "backup"), /^konsul: Cannot write .*backup: ENOTDIR.*\n$/],
-      [join(folder, "none", "backup"), /^konsul: Cannot write .*none\/backup: the directory \/.*\/none does not exist\n$/],
+      [
+        join(folder, "none", "backup"),
+        /^konsul: Cannot write .*none\/backup: the directory \/.*\/none does not exist\n$/,
+      ],
       [join(folder, "link"), /^konsul: .* will not be overwritten.*\n$/],
       ...(disk === undefined ? [] : [[join(disk, "backup"), /^konsul: Cannot write .*backup: ENOSPC.*\n$/] as const]),
     ];

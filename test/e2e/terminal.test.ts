@@ -143,7 +143,9 @@ test("every command that needs an agent fails without one, and names the address
   for (let from = 0; from < asking.length; from += BATCH) {
     await Promise.all(
       asking.slice(from, from + BATCH).map(async ({ path, positionals }) => {
-        const given = positionals.flatMap(({ name, isOptional }) => (isOptional === true ? [] : (GIVEN[name] ?? ["x"])));
+        const given = positionals.flatMap(({ name, isOptional }) =>
+          isOptional === true ? [] : (GIVEN[name] ?? ["x"]),
+        );
         const { code, out, problems } = await konsul([...path, "--http-addr=http://127.0.0.1:9", ...given]);
         expect([path, out, problems]).toEqual([path, "", expect.stringMatching(/^konsul: [^\n]+\n$/)]);
         // The remaining commands need a flag as well.

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { startAgent, stopAgents, untilRegistered } from "../api/agent.ts";
 import { requires } from "../requires.ts";
+import { until } from "../until.ts";
 import { closeBrowser, closeTabs, BROWSER, openTab, sees } from "./browser.ts";
 
 describe.if(requires(BROWSER))("past outages in the browser", () => {
@@ -38,11 +39,14 @@ describe.if(requires(BROWSER))("past outages in the browser", () => {
     await outage.waitFor();
     const diffs = async () => outage.locator(".hunks > div").allTextContents();
     const timeouts = ["−timeout: 5s", "+timeout: 50ms", "−timeout: 50ms", "+timeout: 5s"];
-    expect(await diffs()).toEqual(expect.arrayContaining(timeouts));
+    // The changes are loaded after the outage.
+    const untilDiffsAreShown = async () =>
+      until("the diffs are shown", diffs, { is: (shown) => timeouts.every((line) => shown.includes(line)) });
+    await untilDiffsAreShown();
     // Fails unless there is exactly one.
     await page.locator(".range-chart .down").waitFor({ state: "attached" });
     await page.goto(`${node.url}/ui/service?name=web`);
     await outage.waitFor();
-    expect(await diffs()).toEqual(expect.arrayContaining(timeouts));
+    await untilDiffsAreShown();
   });
 });

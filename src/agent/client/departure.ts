@@ -10,6 +10,7 @@ const SERVER_MS_MAX = 2_000;
 const RETRY_MS = 50;
 /** systemd responds at once, but a host that shuts down is busy. */
 const SYSTEMD_MS_MAX = 2_000;
+const SYSTEMD_ATTEMPTS = 5;
 
 export interface Departure {
   /** The agent restarts within this time; 0: the machine leaves the cluster. */
@@ -54,13 +55,7 @@ export async function leavesCluster({ leave }: Config["machine"], logger: Logger
 /** Whether the host is shutting down, not only the agent. Only systemd can tell. */
 async function isShuttingDown(logger: Logger): Promise<boolean> {
   if (Bun.which("systemctl") === null) return false;
-  const query = Bun.spawn(["systemctl", "is-system-running"], {
-    stdin: "ignore",
-    stdout: "pipe",
-    stderr: "pipe",
-    timeout: SYSTEMD_MS_MAX,
-  });
-  const [output, errors] = await Promise.all([query.stdout.text(), query.stderr.text()]);
+  const [output, errors] = await querySystemState(SYSTEMD_ATTEMPTS);
   // Its exit code is 0 only for "running". "offline" means that systemd is not the init system.
   const state = output.trim();
   if (state === "" || state === "unknown")
@@ -69,4 +64,19 @@ async function isShuttingDown(logger: Logger): Promise<boolean> {
       hint: "install D-Bus and order the unit After=dbus.service, or set machine.leave",
     });
   return state === "stopping";
+}
+
+async function querySystemState(attempts: number): Promise<readonly [output: string, errors: string]> {
+  const query = Bun.spawn(["systemctl", "is-system-running"], {
+    stdin: "ignore",
+    stdout: "pipe",
+    stderr: "pipe",
+    timeout: SYSTEMD_MS_MAX,
+    killSignal: "SIGKILL",
+  });
+  const [output, errors] = await Promise.all([query.stdout.text(), query.stderr.text(), query.exited]);
+  // After the agent, systemd signals the other processes of the unit, which may include this one already.
+  if (query.signalCode !== "SIGTERM" || attempts === 1) return [output, errors];
+  await Bun.sleep(RETRY_MS);
+  return querySystemState(attempts - 1);
 }

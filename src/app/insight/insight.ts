@@ -1,10 +1,10 @@
 import { statfsSync } from "node:fs";
 import { parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/index.ts";
+import { addInSteps } from "../../base/steps.ts";
 import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { ReachabilityOptions } from "../cluster/reachability.ts";
-import { addInSteps } from "../past/health-rewinder.ts";
 import { CachedView } from "./cached-view.ts";
 import { HealthReporter } from "./incidents.ts";
 import { lastDay } from "./last-day.ts";

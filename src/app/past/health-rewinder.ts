@@ -1,4 +1,4 @@
-import { assert, type LogIndex, type Steps } from "../../base/index.ts";
+import { addInSteps, assert, type LogIndex, type Steps } from "../../base/index.ts";
 import {
   isLookedAfter,
   isMaintenance,
@@ -171,14 +171,6 @@ export class HealthRewinder {
     const node = this.#nodes.get(name) ?? { name, ...noChecks(), instances: new Set() };
     this.#nodes.set(name, node);
     return node;
-  }
-}
-
-/** Adds the names, one in each step. */
-export function* addInSteps(names: Iterable<string>, into: Set<string>): Steps {
-  for (const name of names) {
-    into.add(name);
-    yield;
   }
 }
 

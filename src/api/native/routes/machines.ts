@@ -9,6 +9,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { isObject } from "../../../base/index.ts";
+import { addInSteps } from "../../../base/steps.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
@@ -60,7 +61,8 @@ function* rows(
 ): Generator<undefined, readonly object[]> {
   const { registry } = context.replica.fsm;
   const snapshot = registry.moment();
-  const [impact, failing] = [new MaintenanceImpact(snapshot), new Set(snapshot.failingServices())];
+  const [impact, failing] = [new MaintenanceImpact(snapshot), new Set<string>()];
+  yield* addInSteps(snapshot.failingServices(), failing);
   const fieldsOf = machineFields(context);
   const found: object[] = [];
   for (const node of snapshot.nodes()) {
