@@ -1,5 +1,4 @@
 import type { Clock } from "./clock.ts";
-import type { Steps } from "./index.ts";
 
 /** Work in steps of about a millisecond or less. It is not done before its last step. */
 export type Steps = Generator<undefined, void, undefined>;

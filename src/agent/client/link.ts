@@ -287,10 +287,9 @@ export class Link {
       this.#keepStandby();
     }
     if (server !== this.#main) return;
-    const level = this.#state === "departing" ? "debug" : "info";
+    if (this.#isWelcome && this.#state !== "departing") logger.info("Lost the connection to the server", { why });
     // One failure says little, since there is a next server.
-    if (this.#isWelcome) logger[level]("Lost the connection to the server", { why });
-    else if (this.failures === 1) logger.warn("Cannot connect to any server", { why });
+    if (!this.#isWelcome && this.failures === 1) logger.warn("Cannot connect to any server", { why });
     if (!this.#isWelcome) [this.failures, this.lastFailure] = [this.failures + 1, why];
     this.#forgetMain();
     if (this.#standby?.isReady === true) this.#connect();

@@ -47,7 +47,7 @@ test("a leader that leaves must leave a quorum behind; one that has just won wai
   expect(await leaving(leaderOf((now) => [now, now]))).toBe("may leave");
   expect(await leaving(leaderOf((now) => (now < 10_200 ? [NEVER, NEVER] : [now, now])))).toBe("may leave");
   expect(await leaving(leaderOf((now) => [now, NEVER]))).toContain("only 1 of the 2 remaining voters");
-  expect(await leaving(leaderOf(() => [NEVER, NEVER]))).toContain("only 0 of the 2 voters");
+  expect(await leaving(leaderOf(() => [NEVER, NEVER]))).toContain("only 0 of the 2 remaining voters");
   // Somebody else is to be asked.
   expect(await leaving(leaderOf(() => [NEVER, NEVER], "follower"))).toBe("may leave");
 });
