@@ -1,6 +1,5 @@
 import { statfsSync } from "node:fs";
-import { parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/index.ts";
-import { addInSteps } from "../../base/steps.ts";
+import { addInSteps, parseMemberKey, repeat, type Clock, type LogIndex } from "../../base/index.ts";
 import { registryScope, SERVERS } from "../../fsm/index.ts";
 import type { History } from "../../history/index.ts";
 import type { Replica } from "../../replica/index.ts";

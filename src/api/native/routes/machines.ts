@@ -8,8 +8,7 @@ import {
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
-import { isObject } from "../../../base/index.ts";
-import { addInSteps } from "../../../base/steps.ts";
+import { addInSteps, isObject } from "../../../base/index.ts";
 import { isMaintenance, SERF_HEALTH, type NodeRow, type OutputGate } from "../../../fsm/index.ts";
 import { drainLargeNode } from "../../../replica/index.ts";
 import { lastInstanceOf, machineInstances, NODE_MAINTENANCE } from "../insight/machine-instances.ts";
