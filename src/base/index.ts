@@ -1,5 +1,3 @@
-export { addInSteps } from "./steps.ts";
-
 export * from "./assert.ts";
 export * from "./base64.ts";
 export * from "./batches.ts";

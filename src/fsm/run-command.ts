@@ -60,8 +60,10 @@ export class Commands {
     const index = entry.index + state.indexOffset;
     if (command.kind === "authored") return this.run(entry, decodeCommand(command.command));
     if (isKvCommand(command)) return applyKv(state.keys, index, command);
-    const instances = commandSince(command.kind) > 1 ? leaveFirstVersion(state, { index, time }) : 0;
-    if (commandSince(command.kind) > 2 && !state.marks.isOfVersion3) state.marks.keepAccess(index);
+    const since = commandSince(command.kind);
+    const instances = since > 1 ? leaveFirstVersion(state, { index, time }) : 0;
+    if (since > 2 && !state.marks.isOfVersion3) state.marks.keepAccess(index);
+    if (command.kind === "etcd-txn") return runEtcdTxn(state, index, command);
     if (command.kind === "registry-convert") return { kind: "registry-converted", instances };
     if (command.kind === "registry-rename") moveSessions(state.sessions, state.places, command);
     if (isServiceCommand(command) || isRegistryCommand(command)) return state.registry.apply(command, { index, time });
@@ -70,7 +72,6 @@ export class Commands {
     }
     if (isSessionCommand(command)) return applySession(state.sessions, { index, time }, command);
     if (isLeaseCommand(command)) return state.leases.apply(command, { index, time });
-    if (command.kind === "etcd-txn") return runEtcdTxn(state, index, command);
     if (command.kind === "event-fire") return state.events.apply(command, index);
     if (command.kind === "txn") return runTxn(state, { index, time }, command);
     if (command.kind === "acl-index-keep") {
