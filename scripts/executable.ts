@@ -31,6 +31,7 @@ export function executable(options: ExecutableOptions): string[] {
     "--bytecode",
     ...ORDER_FILES.map((file) => `--bytecode-order=${join(import.meta.dir, "..", file)}`),
     "--format=esm",
+    "--compile-jit-policy=8",
     "--define",
     'process.env.NODE_ENV="production"',
     "--define",

@@ -1,5 +1,5 @@
-import { isIP } from "node:net";
 import { duration, durations, flag, integer, list, text, withOrigin } from "./kinds.ts";
+import { ipVersion } from "./network.ts";
 
 const DAY_MS = 86_400_000;
 const YEAR_MS = 365 * DAY_MS;
@@ -61,6 +61,6 @@ export const DNS = {
 /** `10.0.0.1`, `10.0.0.1:53`, `::1` or `[::1]:53`. */
 function isServer(server: string): boolean {
   const [, bracketed, plain, port = "53"] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(server) ?? [];
-  const isAddress = bracketed === undefined ? isIP(plain ?? "") === 4 : isIP(bracketed) === 6;
-  return isIP(server) !== 0 || (isAddress && Number(port) >= 1 && Number(port) <= 65_535);
+  const isAddress = bracketed === undefined ? ipVersion(plain ?? "") === 4 : ipVersion(bracketed) === 6;
+  return ipVersion(server) !== 0 || (isAddress && Number(port) >= 1 && Number(port) <= 65_535);
 }

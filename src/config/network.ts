@@ -1,5 +1,11 @@
-import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
+
+declare function require(name: "node:net"): typeof import("node:net");
+
+/** 4 or 6; 0: it is not an IP address. `node:net` is loaded on first use, as it would slow the start of every command. */
+export function ipVersion(text: string): number {
+  return require("node:net").isIP(text);
+}
 
 /** A range of addresses. */
 export interface Network {
@@ -11,7 +17,7 @@ export interface Network {
 /** Parses "10.0.0.0/8", "fd00::/8" or a single address. Undefined if invalid. */
 export function parseNetwork(text: string): Network | undefined {
   const [address = "", bits, ...rest] = text.split("/");
-  const version = isIP(address);
+  const version = ipVersion(address);
   if (version === 0 || rest.length > 0) return undefined;
   const bitsMax = version === 4 ? 32 : 128;
   if (bits !== undefined && !/^\d{1,3}$/.test(bits)) return undefined;

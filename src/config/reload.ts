@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import { isObject } from "../base/index.ts";
 import type { Config } from "./config.ts";
 import { isSetting, SETTING_TREE, type Section } from "./settings.ts";
@@ -21,7 +20,7 @@ export function applyReload(running: Config, next: Config): ReloadResult {
     for (const [name, part] of Object.entries(section)) {
       const before: unknown = Reflect.get(own, name);
       const after: unknown = Reflect.get(other, name);
-      if (isDeepStrictEqual(before, after)) continue;
+      if (Bun.deepEquals(before, after, true)) continue;
       if (!isSetting(part)) {
         if (isObject(before) && isObject(after)) compare(part, before, after);
       } else if (part.isReloadable === true) {
