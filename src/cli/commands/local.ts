@@ -1,26 +1,35 @@
 import { flagOf, settingsBySection } from "../../config/index.ts";
 import { command, JSON_FLAG, type Command, type Flag } from "../command.ts";
 
-const SETTING_FLAGS: readonly Flag[] = [...settingsBySection()].flatMap(([section, settings]) =>
-  settings.map((setting) => ({
-    name: flagOf(setting),
-    ...(setting.kind === "flag" ? {} : { value: setting.choices?.join("|") ?? setting.kind.toUpperCase() }),
-    help: (setting.default ?? "") === "" ? setting.help : `${setting.help} (default: ${setting.default})`,
-    isRepeatable: setting.isRepeatable,
-    isSetting: true,
-    section,
-  })),
-);
-
-export const AGENT: Command = command("agent", "Run a server or a client agent", {
-  flags: [
+function agentFlags(): readonly Flag[] {
+  return [
     { name: "dev", help: "run a single in-memory server for development; nothing is written to disk" },
     { name: "config", value: "FILE", help: "configuration file in YAML or JSON" },
-    ...SETTING_FLAGS,
-  ],
-  note: "Each setting is also an environment variable and a key of the configuration file. Precedence: flag, environment variable, file, default.",
-  load: async () => (await import("../agent.ts")).agent,
-});
+    ...[...settingsBySection()].flatMap(([section, settings]) =>
+      settings.map((setting) => ({
+        name: flagOf(setting),
+        ...(setting.kind === "flag" ? {} : { value: setting.choices?.join("|") ?? setting.kind.toUpperCase() }),
+        help: (setting.default ?? "") === "" ? setting.help : `${setting.help} (default: ${setting.default})`,
+        isRepeatable: setting.isRepeatable,
+        isSetting: true,
+        section,
+      })),
+    ),
+  ];
+}
+
+let knownAgentFlags: readonly Flag[] | undefined;
+
+export const AGENT: Command = {
+  ...command("agent", "Run a server or a client agent", {
+    note: "Each setting is also an environment variable and a key of the configuration file. Precedence: flag, environment variable, file, default.",
+    load: async () => (await import("../agent.ts")).agent,
+  }),
+  // Built on first use: they would take a sixth of the time of any other command.
+  get flags() {
+    return (knownAgentFlags ??= agentFlags());
+  },
+};
 
 /** Commands that need no running agent. */
 export const LOCAL_COMMANDS: readonly Command[] = [
