@@ -48,7 +48,16 @@ const TIMEOUTS = [
   "test/e2e/sabotage",
 ];
 /** Too much CPU time for the standard level. */
-const SLOW_API = ["test/api/every-api.test.ts", "test/api/leaks.test.ts", "test/api/shared-lists.test.ts"];
+const SLOW = [
+  "test/api/every-api.test.ts",
+  "test/api/leaks.test.ts",
+  "test/api/machine-services.test.ts",
+  "test/api/removed-node.test.ts",
+  "test/api/shared-lists.test.ts",
+  "test/cli/kv-bulk.test.ts",
+  "test/cli/migrate-again.test.ts",
+  "test/cli/migrate-etcd.test.ts",
+];
 const IN_OTHER_PARTS = [...UNIT, ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`)];
 
 /** Test files and directories in so many processes. Slow files begin first, as the others would end long before them. */
@@ -91,9 +100,9 @@ function types(project: string, name: string): readonly string[] {
  */
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
-  { name: "api", command: shortTest(4, ["test/api"], SLOW_API), levels: STANDARD, counts: "tests", needsBuild: true },
+  { name: "api", command: shortTest(4, ["test/api"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
-  { name: "cli", command: shortTest(3, ["test/cli"]), levels: STANDARD, counts: "tests", needsBuild: true },
+  { name: "cli", command: shortTest(3, ["test/cli"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   { name: "types", command: types(".", "types"), levels: EVERY, counts: "check" },
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
@@ -106,7 +115,7 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
     needsBuild: true,
   },
-  { name: "slow-api", command: test(1, SLOW_API), levels: ["all"], counts: "tests", needsBuild: true },
+  { name: "slow", command: test(2, SLOW), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },

@@ -118,6 +118,7 @@ export function compare(figure: string, { pair, samples, aim }: Measured): Verdi
         name,
         `${spread(perSecond)}/s`,
         `p50 ${spread(of.map(({ p50Ms }) => p50Ms))} ms`,
+        `p99 ${median(of.map(({ p99Ms }) => p99Ms)).toFixed(1)} ms`,
         `${cpu.toFixed(0)} µs CPU (+${generator.toFixed(0)} the load's)`,
         failures > 0 ? `${failures} FAILED` : "",
       ]),
@@ -128,7 +129,7 @@ export function compare(figure: string, { pair, samples, aim }: Measured): Verdi
   return { ratio, line };
 }
 
-const WIDTHS = [30, 14, 24, 26, 32];
+const WIDTHS = [30, 14, 24, 26, 12, 32];
 
 function row(cells: readonly string[]): string {
   return cells

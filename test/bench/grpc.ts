@@ -12,6 +12,7 @@ import { missingTools } from "./tools.ts";
 const FIGURES: readonly Figure[] = [
   { name: "writes, 64 clients", kind: "write", at: "leader", clients: 64, aim: 2.25 },
   { name: "writes, 256 clients", kind: "write", at: "leader", clients: 256, aim: 2.25 },
+  { name: "writes, 1 client", kind: "write", at: "leader", clients: 1, aim: 1 },
   { name: "linearizable reads", kind: "consistentRead", at: "leader", clients: 64, aim: 2.5 },
 ];
 
