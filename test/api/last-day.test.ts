@@ -53,23 +53,26 @@ test("every server tells the same of the last day", async () => {
 test("every server knows the elections of before its start", async () => {
   const { nodes, leader, followers } = await startCluster({ data_dir: temporaryFolder() });
   const electionsOf = async (node) => (await node.call("GET /cluster/servers?own")).body.elections;
-  const [first] = await electionsOf(leader);
+  // Until a leader has recorded its election, each server shows the time at which it saw it.
+  const agreed = async (servers, count) => {
+    const isAgreed = (lists) => lists.every((list) => list.length >= count && Bun.deepEquals(list, lists[0]));
+    return (await until("the servers agree", async () => Promise.all(servers.map(electionsOf)), { is: isAgreed }))[0];
+  };
+  await untilRegistered(leader);
+  const [first] = await agreed(nodes, 1);
   const name = (node) => `node-${nodes.indexOf(node)}`;
   expect(first.title).toBe(`${name(leader)} became the leader`);
   const [other] = followers;
-  let found;
   // A busy machine may refuse a transfer.
-  do {
-    await leader.call("POST /cluster/transfer");
-    found = await electionsOf(other);
-  } while (found.length === 1);
-  expect(found.at(-1)).toEqual(first);
+  await until("leadership moves", async () => (await leader.call("POST /cluster/transfer")).status, { equals: 200 });
+  await until("the follower knows a new leader", async () => (await other.call("GET /cluster/status")).body.leader, {
+    is: (found) => found?.id !== undefined && found.id !== name(leader),
+  });
+  expect(await electionsOf(other)).toHaveLength(2);
+  expect((await other.call("GET /cluster/attention")).body.verdict.since).toBeString();
   await leader.stop();
   const again = await leader.again();
-  await until("the elections are listed", async () => (await electionsOf(again)).length, {
-    is: (count) => count >= found.length,
-  });
-  expect((await electionsOf(again)).slice(-found.length)).toEqual(found);
+  expect((await agreed([again, other], 2)).at(-1)).toEqual(first);
   const { servers } = (await other.call("GET /cluster/servers")).body;
   const day = servers.find(({ id }) => id === name(leader)).day.map(([kind]) => kind);
   expect(day.join()).toContain("leads,follows");

@@ -107,15 +107,23 @@ export class Insight {
     this.#stop();
   }
 
-  #observeServers(): void {
-    const { replica, clock, health, hasFullDisk } = this.#options;
-    const { core } = replica.status();
-    const server = core.leader === undefined ? undefined : parseMemberKey(core.leader).id;
-    const before = this.elections[0]?.server;
-    if (server !== undefined && server !== before) {
+  /** Adds the current leader to `elections`, and returns its entry. Undefined: there is no leader. */
+  observeLeader(): Election | undefined {
+    const { replica, clock } = this.#options;
+    const { leader } = replica.status().core;
+    if (leader === undefined) return undefined;
+    const [server, before] = [parseMemberKey(leader).id, this.elections[0]?.server];
+    if (server !== before) {
       this.elections.unshift({ server, at: clock.wall(), index: replica.fsm.stateIndex, before });
       this.elections.splice(ELECTIONS_MAX);
     }
+    return this.elections[0];
+  }
+
+  #observeServers(): void {
+    const { replica, clock, health, hasFullDisk } = this.#options;
+    const { core } = replica.status();
+    this.observeLeader();
     const known = new Map(this.behindSince);
     this.behindSince.clear();
     for (const key of core.membership.members.keys()) {

@@ -30,11 +30,16 @@ function isRecorded(replica: Pick<Replica, "clusterVersion">): boolean {
   return replica.clusterVersion() >= commandSince("authored");
 }
 
-/** When the current leader was elected; undefined: there is none, or it has not recorded that yet. */
-export function leadingSince({ replica, insight }: Pick<ServerContext, "replica" | "insight">): number | undefined {
-  const { leader } = replica.status().core;
-  const record = isRecorded(replica) ? leaderRecord(replica) : insight.elections[0];
-  return leader !== undefined && record?.server === parseMemberKey(leader).id ? record.at : undefined;
+/** The current leader's record or, until it has written that, what this server has seen. Undefined: there is no leader. */
+function currentLeader({ replica, insight }: Pick<ServerContext, "replica" | "insight">): LeaderRecord | undefined {
+  const seen = insight.observeLeader();
+  const record = isRecorded(replica) ? leaderRecord(replica) : undefined;
+  return record?.server === seen?.server ? record : seen;
+}
+
+/** When the current leader was elected; undefined: there is none. */
+export function leadingSince(context: Pick<ServerContext, "replica" | "insight">): number | undefined {
+  return currentLeader(context)?.at;
 }
 
 /** Since when a server is unreachable, according to the catalog; undefined: it is reachable. */
@@ -49,8 +54,14 @@ const ELECTIONS_MAX = 20;
 /** The most changes of the servers' health that are read. */
 const CHANGES_MAX = 2000;
 
-/** Newest first, as far as the history goes back. */
-export async function elections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
+/** Newest first: that of the current leader, and the earlier ones as far as the history goes back. */
+export async function elections(context: ServerContext): Promise<readonly LeaderRecord[]> {
+  const past = await pastElections(context);
+  const current = currentLeader(context);
+  return current === undefined || current.server === past[0]?.server ? past : [current, ...past];
+}
+
+async function pastElections({ history, replica, insight }: ServerContext): Promise<readonly Election[]> {
   if (!isRecorded(replica)) return insight.elections;
   const { fsm } = replica;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LEADER), afterIndex: 0, until: fsm.stateIndex };
@@ -84,7 +95,7 @@ export async function serverTimelines(
   const { registry, stateIndex: until } = replica.fsm;
   const { afterIndex, from } = await insight.day.get();
   const query = { services: [SERVERS], nodes: servers.map(({ node }) => node), afterIndex, until, limit: CHANGES_MAX };
-  const elected = (await elections(context)).filter(({ index }) => index > afterIndex);
+  const elected = (await pastElections(context)).filter(({ index }) => index > afterIndex);
   const { changes = [] } = (await history?.health(query)) ?? {};
   const { leader: key } = replica.status().core;
   let leader = key === undefined ? undefined : parseMemberKey(key).id;
