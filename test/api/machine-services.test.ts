@@ -1,16 +1,16 @@
 // Services that run on a machine with an agent of its own: registered there, checked there, known everywhere.
 import { join } from "node:path";
-import { afterAll, expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { konsul } from "../cli/command.ts";
 import { until } from "../until.ts";
 import { openAgent, startCluster, startMachine, stopAgents, temporaryFolder, untilBody } from "./agent.ts";
 
-// The tests wait for retries and anti-entropy most of the time, each with its own cluster, so they run concurrently.
-afterAll(stopAgents);
+// One cluster at a time: many on one event loop stall it so long that a client agent takes its servers for silent.
+afterEach(stopAgents);
 
 const WEB = { Name: "web", ID: "web-1", Port: 80, Tags: ["a"] };
 
-test.concurrent("a service is known everywhere when its registration is answered, and stands on its machine", async () => {
+test("a service is known everywhere when its registration is answered, and stands on its machine", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   expect(await machine.call("PUT /v1/agent/service/register", WEB)).toMatchObject({ status: 200 });
@@ -24,7 +24,7 @@ test.concurrent("a service is known everywhere when its registration is answered
   expect((await machine.call("PUT /v1/agent/service/deregister/web-1")).status).toBe(404);
 });
 
-test.concurrent("a service without an address has that of the agent that is asked, which never redirects its client", async () => {
+test("a service without an address has that of the agent that is asked, which never redirects its client", async () => {
   const { peers, followers } = await startCluster({ "dns.port": 0 });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   for (const [at, agent] of [...followers, machine].entries()) {
@@ -38,7 +38,7 @@ test.concurrent("a service without an address has that of the agent that is aske
 const healthOf = (name) => (body) => body.flatMap(({ Checks }) => Checks.filter((check) => check.ServiceName === name));
 const isStatus = (status) => (body) => healthOf("web")(body).some(({ Status }) => Status === status);
 
-test.concurrent("checks run on the machine itself, and heartbeats stay there", async () => {
+test("checks run on the machine itself, and heartbeats stay there", async () => {
   let status = 200;
   const server = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response("up?", { status }) });
   const { peers, nodes } = await startCluster({ "dns.port": 0, "checks.allow": [] });
@@ -59,7 +59,7 @@ test.concurrent("checks run on the machine itself, and heartbeats stay there", a
   await server.stop(true);
 });
 
-test.concurrent("what the servers forgot or lost is right again by itself, and so is what they know too much", async () => {
+test("what the servers forgot or lost is right again by itself, and so is what they know too much", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   const names = async () => Object.keys((await nodes[0].call("GET /v1/catalog/services?consistent")).body);
@@ -75,7 +75,7 @@ test.concurrent("what the servers forgot or lost is right again by itself, and s
   await untilBody(nodes[0], "GET /v1/health/service/new?passing", (body) => body.length === 1);
 });
 
-test.concurrent("an agent that starts again goes on with its services, with or without a data directory", async () => {
+test("an agent that starts again goes on with its services, with or without a data directory", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   for (const folder of [undefined, temporaryFolder()]) {
     const settings = {
@@ -96,7 +96,7 @@ test.concurrent("an agent that starts again goes on with its services, with or w
   }
 });
 
-test.concurrent("a registration without any server counts here, and everywhere once there is one", async () => {
+test("a registration without any server counts here, and everywhere once there is one", async () => {
   const settings = { "dns.port": 0, data_dir: temporaryFolder() };
   const { peers, nodes } = await startCluster(settings, 1);
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
@@ -123,7 +123,7 @@ test.concurrent("a registration without any server counts here, and everywhere o
   await untilBody(again.nodes[0], "GET /v1/health/service/web", (body) => body.length === 1);
 });
 
-test.concurrent("who may not register a service may not do so at a machine, whatever the machine thinks", async () => {
+test("who may not register a service may not do so at a machine, whatever the machine thinks", async () => {
   const { peers, nodes, token } = await startCluster({ "dns.port": 0, "acl.enabled": true });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   const by = (secret: string) => ({ "x-consul-token": secret });
@@ -140,7 +140,7 @@ test.concurrent("who may not register a service may not do so at a machine, what
   ]);
 });
 
-test.concurrent("Konsul's own API registers at the machine, too, and finds services of others", async () => {
+test("Konsul's own API registers at the machine, too, and finds services of others", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const [first, second] = [
     await startMachine(peers, { "raft.node_name": "m1" }),
@@ -166,7 +166,7 @@ test.concurrent("Konsul's own API registers at the machine, too, and finds servi
   expect((await first.call("DELETE /deregister/none")).status).toBe(404);
 });
 
-test.concurrent("files declare services, in Konsul's form and in Consul's, and take back what they no longer name", async () => {
+test("files declare services, in Konsul's form and in Consul's, and take back what they no longer name", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const folder = temporaryFolder();
   const put = async (name: string, text: string) => Bun.write(join(folder, name), text);
@@ -193,7 +193,7 @@ test.concurrent("files declare services, in Konsul's form and in Consul's, and t
   await until("the catalog has the expected services", names, { equals: "consul,db,web" });
 });
 
-test.concurrent("a machine that moves from Consul keeps the services that were copied, until it says otherwise", async () => {
+test("a machine that moves from Consul keeps the services that were copied, until it says otherwise", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   for (const ID of ["api", "file"])
     expect(
@@ -207,7 +207,7 @@ test.concurrent("a machine that moves from Consul keeps the services that were c
   expect(found.map(({ Node, Service }) => [Node.Address, Service.ID])).toEqual([["127.0.0.1", "api"]]);
 });
 
-test.concurrent("an agent that starts without any server is not open to everybody where the cluster has ACLs", async () => {
+test("an agent that starts without any server is not open to everybody where the cluster has ACLs", async () => {
   const { peers, nodes, token } = await startCluster({ "dns.port": 0, "acl.enabled": true }, 1);
   const given = { client: true, "raft.join_addresses": peers, "raft.join_tokens": ["secret"] };
   const settings = { ...given, "raft.node_name": "m1", data_dir: temporaryFolder() };
@@ -229,7 +229,7 @@ test.concurrent("an agent that starts without any server is not open to everybod
   expect((await second.call("PUT /v1/agent/check/pass/service:web")).status).toBeGreaterThanOrEqual(400);
 });
 
-test.concurrent("a server that comes later hears what a machine cannot do", async () => {
+test("a server that comes later hears what a machine cannot do", async () => {
   const settings = { "dns.port": 0, data_dir: temporaryFolder() };
   const { peers, nodes } = await startCluster(settings, 1);
   const file = join(temporaryFolder(), "web.yaml");
@@ -243,7 +243,7 @@ test.concurrent("a server that comes later hears what a machine cannot do", asyn
   expect(isTold(await untilBody(again.nodes[0], "GET /cluster/attention", isTold))).toBe(true);
 });
 
-test.concurrent("a service that the full cluster cannot take is told, and written when there is room", async () => {
+test("a service that the full cluster cannot take is told, and written when there is room", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0, "limits.max_state_bytes": "1MiB" }, 1);
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   await untilBody(nodes[0], "GET /machines", ({ machines }) => machines.length === 1);
@@ -262,7 +262,7 @@ test.concurrent("a service that the full cluster cannot take is told, and writte
   );
 });
 
-test.concurrent("a maintenance counts wherever an operator begins or ends it", async () => {
+test("a maintenance counts wherever an operator begins or ends it", async () => {
   const { peers, nodes } = await startCluster({ "dns.port": 0 });
   const machine = await startMachine(peers, { "raft.node_name": "m1" });
   expect((await machine.call("PUT /v1/agent/service/register", WEB)).status).toBe(200);

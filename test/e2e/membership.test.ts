@@ -119,7 +119,7 @@ describe("members", () => {
     }
     expect((await statusOf(leader))?.leader?.id).toBe(leaderId);
     const doomed = await konsul(["cluster", "leave", "--node", aliveId], { url: leader.url });
-    expect([doomed.code, doomed.problems]).toEqual([1, expect.stringContaining("Bring back those that do not answer")]);
+    expect([doomed.code, doomed.problems]).toEqual([1, expect.stringContaining("Restart the unreachable voters")]);
     const lonely = await startAgent(["--dev", "--node-id=lonely"]);
     expect((await call(lonely, "DELETE", "/cluster/leave/lonely"))[0]).toBe(409);
     const refused = await konsul(["cluster", "leave", "--node", "lonely"], { url: lonely.url });

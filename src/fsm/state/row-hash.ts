@@ -1,4 +1,4 @@
-import { copyInto, utf8, type format } from "../../base/index.ts";
+import { utf8, type format } from "../../base/index.ts";
 
 /** Version of the hash below. If the hash or the hashed fields of a table change, this gets a new number. */
 export const HASH_VERSION = 1;
@@ -15,7 +15,7 @@ export class RowHasher implements format.FieldWriter {
   #high = 0;
   /** The input is collected here and hashed in one loop. Bytes become words by a copy: all platforms are little-endian. */
   readonly #words = new Int32Array(BLOCK_WORDS);
-  readonly #wordBytes = new Uint8Array(this.#words.buffer);
+  readonly #wordBytes = Buffer.from(this.#words.buffer);
   #count = 0;
 
   get low(): number {
@@ -89,7 +89,8 @@ export class RowHasher implements format.FieldWriter {
       this.#count = start + ((end - at + 3) >> 2);
       // Bytes behind the end count as 0 (the length tells them from real ones).
       this.#words[this.#count - 1] = 0;
-      copyInto(this.#wordBytes, 4 * start, { bytes: value, from: at, to: end });
+      // As `copyInto`, whose argument would cost each write four more objects.
+      this.#wordBytes.copy.call(value, this.#wordBytes, 4 * start, at, end);
       at = end;
     }
     return this;
@@ -106,7 +107,8 @@ export class RowHasher implements format.FieldWriter {
 
   /** Hashes the collected words. */
   #absorb(): void {
-    const [words, count] = [this.#words, this.#count];
+    const words = this.#words;
+    const count = this.#count;
     let low = this.#low;
     let high = this.#high;
     for (let at = 0; at < count; at += 1) {
