@@ -25,6 +25,17 @@ test("a read that has waited for long is asked again where its server dies, and 
   expect((await forwardToServer(begin(lostAfter(60_000), answer), write, WRITE)).kind).toBe("lost");
 });
 
+test("the next server has the same time to connect, however long the failed one held the read", async () => {
+  for (let heldMs = 0; heldMs <= 6_000; heldMs += 100) {
+    const parts = begin(lostAfter(heldMs), answer);
+    const { serverUntil } = parts.link;
+    const waits = [];
+    parts.link.serverUntil = async (end) => (waits.push(end - parts.clock.now()), serverUntil());
+    await forwardToServer(parts, new Request("http://m/kv/a"), READ);
+    expect([heldMs, waits]).toEqual([heldMs, [3_000, 3_000]]);
+  }
+});
+
 test("a read that every server loses at once has an end", async () => {
   const all = Array.from({ length: 100 }, () => lostAfter(100));
   expect((await forwardToServer(begin(...all), new Request("http://m/kv/a"), READ)).kind).toBe("none");

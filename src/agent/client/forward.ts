@@ -13,6 +13,8 @@ const WAIT_MS = { failover: 3_000, disconnected: 1_000 };
 /** A probe is sent again anyway, and its timeout is short. */
 const PROBE_WAIT_MS = { failover: 500, disconnected: 0 };
 const CATCH_UP_POLL_MS = 20;
+/** So many failed servers extend a request's wait. Without a limit, a request that every server loses would never end. */
+const FAILOVERS_MAX = 7;
 
 /** `none`: no server was reached, so nothing was done. `behind`: the server's state is older than one already shown. */
 export type ForwardOutcome = Exclude<SendOutcome, { kind: "not-sent" }> | { readonly kind: "none" | "behind" };
@@ -47,7 +49,8 @@ export async function forwardToServer(
   const waitMs = isPolled === true ? PROBE_WAIT_MS : WAIT_MS;
   let end = clock.now() + (link.isLongDisconnected ? waitMs.disconnected : waitMs.failover);
   if (outgoing.rest !== undefined && isStream !== true) return upload(link, outgoing, leader());
-  for (let unanswered: ForwardOutcome = { kind: "none" }; ;) {
+  let unanswered: ForwardOutcome = { kind: "none" };
+  for (let losses = 0; ;) {
     const server = await link.serverUntil(end);
     if (server === undefined) return unanswered;
     if (isMonotonic === true && link.isBehind(server)) {
@@ -64,8 +67,8 @@ export async function forwardToServer(
     // A lost heartbeat may have been recorded, with the check status in it.
     if (outcome.kind === "lost" && effect !== "read") unanswered = outcome;
     if (outcome.kind === "lost" && !outgoing.isRetriable) return unanswered;
-    // It may have been a blocking query. The next server gets as much time as the first.
-    if (clock.now() - sentAt >= WAIT_MS.failover) end = clock.now() + waitMs.failover;
+    // However long the failed server held the request, the next one gets the full time to connect.
+    if (outcome.kind === "lost" && (losses += 1) <= FAILOVERS_MAX) end = clock.now() + waitMs.failover;
     if (request.signal.aborted || clock.now() >= end) return unanswered;
   }
 }
