@@ -11,7 +11,7 @@ export interface HttpServer {
   readonly port: number;
   /** From now on, `app` handles all requests. */
   serve(app: App): void;
-  /** Uses changed certificates for new connections. Open connections stay. */
+  /** Uses changed certificates for new connections. Requests in flight finish, and the other connections may be closed. */
   renewCertificates(): void;
   /** Accepts no new requests, waits for the running ones and closes. `isForced`: does not wait. */
   stop(isForced: boolean): Promise<void>;

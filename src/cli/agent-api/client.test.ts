@@ -42,6 +42,17 @@ test("a write whose connection breaks is sent once, and not again behind the com
   stop();
 });
 
+test("a read, or a write with an idempotency key, is retried once if its connection closes without a response", async () => {
+  const { client, asked, stop } = breakingServer([WHOLE, "", WHOLE, "", WHOLE, "", WHOLE]);
+  await client.json("GET", "/first");
+  expect((await client.attempt("GET", "/a")).status).toBe(200);
+  expect((await client.request("GET", "/b")).status).toBe(200);
+  expect((await client.write("PUT", "/kv/c", new Uint8Array(1))).status).toBe(200);
+  expect(await failureOf(client.json("GET", "/d"))).toContain("closed before the response was complete");
+  expect(asked.map((line) => line.split(" ")[1]).join(" ")).toBe("/first /a /a /b /b /kv/c /kv/c /d /d");
+  stop();
+});
+
 test("a response that breaks off in its middle is the command's failure, and says that nothing is known", async () => {
   const { client, stop } = breakingServer([WHOLE, HALF, HALF, HALF]);
   await client.json("GET", "/first");

@@ -94,8 +94,12 @@ export class Client {
   }
 
   async #send(request: AgentRequest): Promise<ApiResponse> {
+    // An agent closes connections that have no request in flight when it renews its certificate.
+    let resets = 0;
+    const shouldRetry = (error: KonsulError): boolean =>
+      request.shouldRetry?.(error) !== false || (isReset(error) && (resets += 1) === 1);
     try {
-      return await this.transport.request(request);
+      return await this.transport.request({ ...request, shouldRetry });
     } catch (cause) {
       throw toCommandError(cause, request.method);
     }
@@ -147,6 +151,11 @@ export function isUnknownParameter({ status, bytes }: ApiResponse): boolean {
 
 function isOfOneAgent(error: KonsulError): error is ConnectionError {
   return error instanceof ConnectionError && error.failure.probed === undefined;
+}
+
+/** The connection was closed before a response began. */
+function isReset(error: KonsulError): boolean {
+  return error instanceof ConnectionError && error.systemCode === "ECONNRESET" && error.failure.hasBegun !== true;
 }
 
 function encoded(body: unknown): AgentRequest["body"] {
