@@ -60,7 +60,6 @@ export async function forwardToServer(
       continue;
     }
     const unwatch = link.watch(server);
-    const sentAt = clock.now();
     const outcome = await server.requests.forward(outgoing);
     unwatch();
     if (outcome.kind === "answer") return outcome;
