@@ -7,8 +7,8 @@ interface Given {
   readonly clock: ManualClock;
   readonly asked: () => number;
   /**
-   * Lets `waiting` proposals wait, and adds `later` more after a millisecond. Returns the ms for which the batch was
-   * held.
+   * Lets `waiting` proposals wait, and adds `later` more at the end of the wait. Returns 1 if the batch was held, else
+   * 0.
    */
   readonly batch: (waiting: number, underWay?: number, later?: number) => number;
 }
@@ -21,7 +21,7 @@ function given(): Given {
   });
   const batch = (waiting: number, underWay = 0, later = 0): number => {
     const isHeld = gathering.holds(waiting, underWay);
-    if (isHeld) clock.advance(1);
+    if (isHeld) clock.advance(3);
     const all = isHeld ? waiting + later : waiting;
     expect(gathering.holds(all, underWay)).toBe(false);
     gathering.onBatch(all, underWay);
@@ -48,13 +48,19 @@ describe("Gathering", () => {
     expect(gathering.holds(10, 54)).toBe(true);
   });
 
-  test("a wait ends after a millisecond, and it is asked again then", () => {
+  test.each([
+    [2, 1],
+    [29, 1],
+    [30, 2],
+    [64, 3],
+    [5000, 3],
+  ])("a wait for %d proposals ends after %d ms, and it is asked again then", (expected, ms) => {
     const { gathering, clock, asked } = given();
-    expect(gathering.holds(1, 63)).toBe(true);
+    expect(gathering.holds(1, expected - 1)).toBe(true);
+    clock.advance(ms - 0.5);
+    expect([gathering.holds(1, expected - 1), asked()]).toEqual([true, 0]);
     clock.advance(0.5);
-    expect([gathering.holds(2, 62), asked()]).toEqual([true, 0]);
-    clock.advance(0.5);
-    expect([gathering.holds(2, 62), asked()]).toEqual([false, 1]);
+    expect([gathering.holds(1, expected - 1), asked()]).toEqual([false, 1]);
   });
 
   describe("whose timer", () => {
@@ -71,7 +77,7 @@ describe("Gathering", () => {
     test("comes late ends a wait by the clock", () => {
       const { gathering, clock } = withTimer();
       expect(gathering.holds(1, 63)).toBe(true);
-      clock.advance(1);
+      clock.advance(3);
       expect(gathering.holds(40, 24)).toBe(false);
     });
 

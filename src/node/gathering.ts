@@ -1,10 +1,10 @@
 import type { Clock, Timer } from "../base/index.ts";
 
 /**
- * Longest time in ms that a batch waits after it could have left. A longer wait gains nothing. A timer may be a little
- * late.
+ * How long a batch may wait after it could have left, in whole milliseconds, as timers have no finer ones. Many clients
+ * need longer than a few to write again. A longer wait gains nothing.
  */
-const PATIENCE_MS = 1;
+const PATIENCE = { msMin: 1, msMax: 3, proposalsPerMs: 20 };
 /** A batch leaves when this part of the expected proposals has come. */
 const ENOUGH = 0.9;
 /** A wait was useless if less than this part of the expected proposals came. */
@@ -86,7 +86,8 @@ export class Gathering {
   }
 
   #begin(waitingCount: number): Wait {
-    const until = this.#clock.now() + PATIENCE_MS;
+    const { msMin, msMax, proposalsPerMs } = PATIENCE;
+    const until = this.#clock.now() + Math.min(msMax, Math.max(msMin, Math.round(this.#expected / proposalsPerMs)));
     const timer = this.#clock.at(until, () => {
       if (this.#wait !== undefined) this.#wait.until = 0;
       this.#askAgain();
