@@ -21,6 +21,7 @@ export interface Contender {
 const TRIES = 10;
 const CLIENTS = 64;
 const WARM_REQUESTS = 40_000;
+const WARM_SLICE_SECONDS = 5;
 
 /** One load on one system, with its cost. On a shared machine, CPU time says more than throughput. */
 export interface Sample extends Load {
@@ -49,14 +50,17 @@ export async function sampled({ name, pids, term, load }: Contender, shape: Shap
   throw new Error(`${name}: none of ${TRIES} loads was without a leader change: this machine is too busy`);
 }
 
-/** Warms up until the hot paths are compiled, which depends on requests, not on time. */
+/**
+ * Warms up until the hot paths are compiled, which depends on requests, not on time. The systems take turns, as the
+ * runtime discards optimized code after 30 s without load.
+ */
 export async function warm(contenders: readonly Contender[], clients = CLIENTS): Promise<void> {
-  for (const { load } of contenders) {
-    let requests = 0;
-    for (let tries = 0; tries < TRIES && requests < WARM_REQUESTS; tries += 1) {
-      requests += (await load({ clients, seconds: warmUp() })).requests;
-    }
-  }
+  const slices = Math.ceil(warmUp() / WARM_SLICE_SECONDS);
+  const seconds = Math.ceil(warmUp() / slices);
+  const requests = contenders.map(() => 0);
+  for (let tries = 0; tries < TRIES && Math.min(...requests) < WARM_REQUESTS; tries += 1)
+    for (let slice = 0; slice < slices; slice += 1)
+      for (const [at, { load }] of contenders.entries()) requests[at] += (await load({ clients, seconds })).requests;
 }
 
 /**
