@@ -66,18 +66,21 @@ export class AclCache {
     this.#take(rows);
     if (!isKnown) this.#forget(secretHash);
     this.#persist(secretHash, isKnown ? outcome.body : undefined);
-    // The cache was invalidated meanwhile, so the next request fetches again.
-    if (known !== this.#known) return isKnown;
-    known.delete(secretHash);
-    if (isKnown) known.set(secretHash, true);
-    for (const oldest of known.keys()) {
-      if (known.size <= CACHED_MAX) break;
+    this.#known.delete(secretHash);
+    // If the cache was invalidated meanwhile, the next request fetches again.
+    if (isKnown) this.#known.set(secretHash, known === this.#known);
+    this.#evict();
+    return isKnown;
+  }
+
+  #evict(): void {
+    for (const oldest of this.#known.keys()) {
+      if (this.#known.size <= CACHED_MAX) break;
       // DNS always needs the anonymous token's permissions.
       if (oldest === "") continue;
-      known.delete(oldest);
+      this.#known.delete(oldest);
       this.#forget(oldest);
     }
-    return isKnown;
   }
 
   #take(rows: readonly CopiedRow[]): void {
