@@ -1,6 +1,11 @@
 import type { Clock } from "../base/index.ts";
 
 const LOOK_EVERY_MS = 5;
+/**
+ * Followers forward writes until they hear of the election. A former leader refuses those for this long, so that they are
+ * retried: on a closed connection, their outcome would be unknown.
+ */
+const LINGER_MS = 250;
 
 export interface ShutDownSteps {
   readonly clock: Clock;
@@ -24,10 +29,17 @@ export function shutDown(steps: ShutDownSteps, deadline: number, done: () => voi
     clock.at(clock.now() + LOOK_EVERY_MS, () => until(isReached, next));
   };
   until(steps.isDrained, () => {
+    const lingerMs = steps.hasHandedOver() ? 0 : LINGER_MS;
     steps.handOver();
     // One look later, so that the hand-over's own turn has run.
     clock.at(clock.now() + LOOK_EVERY_MS, () => {
-      until(steps.hasHandedOver, () => until(steps.isPersisted, () => steps.close(done)));
+      until(steps.hasHandedOver, () => {
+        const closeAt = clock.now() + lingerMs;
+        until(
+          () => clock.now() >= closeAt && steps.isPersisted(),
+          () => steps.close(done),
+        );
+      });
     });
   });
 }
