@@ -26,3 +26,24 @@ test.each([true, false])(
     expect(await cache.resolve("hash")).toBe(exists);
   },
 );
+
+test.each([true, false])(
+  "a late response does not replace a newer one, in which the token exists: %p",
+  async (exists) => {
+    const pending = [];
+    const link = { server: { call: async () => new Promise((resolve) => pending.push(resolve)) } };
+    const respond = (at, isThere) => {
+      const acl = { identify: () => (isThere ? { accessor: "a" } : undefined), rowsFor: () => [] };
+      pending[at]({ kind: "answer", body: aclStateFor(acl, Buffer.from("hash")) });
+    };
+    const cache = new AclCache({ states: [], link });
+    const older = cache.resolve("hash");
+    cache.invalidate();
+    const newer = cache.resolve("hash");
+    respond(1, exists);
+    expect(await newer).toBe(exists);
+    respond(0, !exists);
+    link.server = undefined;
+    expect([await older, await cache.resolve("hash")]).toEqual([exists, exists]);
+  },
+);

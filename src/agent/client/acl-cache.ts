@@ -25,6 +25,8 @@ export class AclCache {
   #known = new Map<string, boolean>();
   /** The servers' responses, oldest first. */
   readonly #responses = new Map<string, Uint8Array>();
+  /** The requests in flight whose responses may still be used, oldest first. */
+  readonly #fetches = new Set<{ readonly secretHash: string }>();
 
   constructor(options: AclCacheOptions) {
     this.#options = options;
@@ -58,11 +60,19 @@ export class AclCache {
     const { link } = this.#options;
     const body = secretHash === "" ? EMPTY_BYTES : utf8(secretHash);
     const known = this.#known;
+    const fetch = { secretHash };
+    this.#fetches.add(fetch);
     const outcome = await link.server?.call("rights", body, RESPONSE_MS_MAX);
-    if (outcome?.kind !== "answer" || outcome.body.length === 0) return this.#known.has(secretHash);
+    if (outcome?.kind !== "answer" || outcome.body.length === 0 || !this.#fetches.has(fetch)) {
+      this.#fetches.delete(fetch);
+      return this.#known.has(secretHash);
+    }
+    // A late response to an older request, from another server, could bring back a revoked token.
+    for (const older of this.#fetches) {
+      if (older.secretHash === secretHash) this.#fetches.delete(older);
+      if (older === fetch) break;
+    }
     const { isKnown, rows } = readAclState(outcome.body);
-    // A newer request, to another server, has completed first.
-    if (known !== this.#known && this.#known.get(secretHash) === true) return true;
     this.#take(rows);
     if (!isKnown) this.#forget(secretHash);
     this.#persist(secretHash, isKnown ? outcome.body : undefined);
