@@ -9,6 +9,11 @@ export class Leadership {
     return this.#leadsIn !== undefined;
   }
 
+  /** -Infinity: it has never lost leadership. */
+  get lostAt(): number {
+    return this.#lost?.at ?? -Infinity;
+  }
+
   onRole(isLeader: boolean, term: Term, now: number): void {
     if (isLeader) this.#leadsIn = term;
     else if (this.#leadsIn !== undefined) {

@@ -231,6 +231,7 @@ class Node implements RaftNode {
         isDrained: () => !this.#canStep || (turn.proposals.isEmpty && turn.reads.isEmpty && turn.operations.isEmpty),
         handOver: () => turn.submit({ kind: "stop", now: this.#options.clock.now() }),
         hasHandedOver: () => !this.#canStep || turn.core.status().role !== "leader" || this.#isAlone(),
+        leadershipLostAt: () => turn.leadershipLostAt,
         isPersisted: () => !this.#canStep || turn.disk.isIdle,
         close: (closed) => this.#close(closed),
       },

@@ -12,6 +12,7 @@ function closedAt(handedOverAt: number, deadline: number): number | undefined {
     isDrained: () => true,
     handOver: () => undefined,
     hasHandedOver: () => clock.now() - start >= handedOverAt,
+    leadershipLostAt: () => start + handedOverAt,
     isPersisted: () => true,
     close: () => (at = clock.now() - start),
   };
@@ -21,5 +22,7 @@ function closedAt(handedOverAt: number, deadline: number): number | undefined {
 }
 
 test("a former leader stays reachable for the writes that followers still forward, until the deadline at most", () => {
-  expect([closedAt(0, 900), closedAt(100, 900), closedAt(100, 200)]).toEqual([5, 350, 200]);
+  expect([closedAt(-Infinity, 900), closedAt(-50, 900), closedAt(100, 900), closedAt(100, 200)]).toEqual([
+    5, 200, 350, 200,
+  ]);
 });

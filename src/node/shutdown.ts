@@ -14,6 +14,7 @@ export interface ShutDownSteps {
   readonly handOver: () => void;
   /** Whether another node leads, or there is no other node that could. */
   readonly hasHandedOver: () => boolean;
+  readonly leadershipLostAt: () => number;
   readonly isPersisted: () => boolean;
   readonly close: (closed: () => void) => void;
 }
@@ -28,18 +29,12 @@ export function shutDown(steps: ShutDownSteps, deadline: number, done: () => voi
     if (isReached() || clock.now() >= deadline) return next();
     clock.at(clock.now() + LOOK_EVERY_MS, () => until(isReached, next));
   };
+  const mayClose = (): boolean => clock.now() >= steps.leadershipLostAt() + LINGER_MS && steps.isPersisted();
   until(steps.isDrained, () => {
-    const lingerMs = steps.hasHandedOver() ? 0 : LINGER_MS;
     steps.handOver();
     // One look later, so that the hand-over's own turn has run.
     clock.at(clock.now() + LOOK_EVERY_MS, () => {
-      until(steps.hasHandedOver, () => {
-        const closeAt = clock.now() + lingerMs;
-        until(
-          () => clock.now() >= closeAt && steps.isPersisted(),
-          () => steps.close(done),
-        );
-      });
+      until(steps.hasHandedOver, () => until(mayClose, () => steps.close(done)));
     });
   });
 }

@@ -114,6 +114,10 @@ export class Turn implements Driver {
     return this.disk.isCompacting;
   }
 
+  get leadershipLostAt(): number {
+    return this.#leadership.lostAt;
+  }
+
   get applied(): LogIndex {
     return this.#applier.applied;
   }
