@@ -38,16 +38,18 @@ describe("a machine whose server", () => {
     ["dies", "SIGKILL"],
     ["stands still", "SIGSTOP"],
   ] as const)("%s goes on with the next one, and no write is done twice", async (_, signal) => {
-    const { nodes, peerPorts } = await startThreeNodes();
+    const { nodes, leader, peerPorts } = await startThreeNodes();
     const machine = await startMachine(peerPorts);
     const first = serverOf(machine);
     let isOver = false;
     const writing = writeOnce(machine, () => isOver);
     await Bun.sleep(200);
     nodes[first]?.child.kill(signal);
+    // A leader may have acknowledged a write that the others apply only after the election. Reads must not go back.
+    const allowed = nodes[first] === leader ? ["not_found", "stale"] : ["not_found"];
     await until("the client agent uses another server", async () => {
       if (serverOf(machine) !== first) return true;
-      expect((await fetch(`${machine.url}/kv/none`)).status).toBe(404);
+      expect(allowed).toContain((await (await fetch(`${machine.url}/kv/none`)).json()).error);
       return false;
     });
     // A write is taken again once there is a leader.
@@ -56,6 +58,7 @@ describe("a machine whose server", () => {
       async () => (await fetch(`${machine.url}/kv/after`, { method: "PUT", body: "1" })).status,
       { equals: 200 },
     );
+    expect((await fetch(`${machine.url}/kv/none`)).status).toBe(404);
     isOver = true;
     const answers = await writing;
     const odd = answers.filter(({ status }) => status !== 200);
