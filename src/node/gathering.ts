@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "../base/index.ts";
 
 /**
- * How long a batch may wait after it could have left, in whole milliseconds, as timers have no finer ones. Many clients
- * need longer than a few to write again. A longer wait gains nothing.
+ * How long a batch may wait after it could have left, in whole milliseconds, the resolution of timers. It grows with
+ * the number of expected proposals, as their clients write again one after the other. A longer wait gains nothing.
  */
 const PATIENCE = { msMin: 1, msMax: 3, proposalsPerMs: 20 };
 /** A batch leaves when this part of the expected proposals has come. */
