@@ -214,7 +214,7 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
   const forget = metrics.onScrape(() => {
     const free = insight.freeBytes();
     if (free !== undefined) metrics.set("konsul_disk_free_bytes", free);
-    const backup = lastBackup({ replica });
+    const backup = lastBackup({ replica, insight });
     if (backup !== undefined) metrics.set("konsul_last_backup_timestamp_seconds", Math.floor(backup.at / 1000));
     metrics.set("konsul_services_failing", insight.failingServices);
   });

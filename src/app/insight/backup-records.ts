@@ -1,6 +1,6 @@
 import { isObject, utf8 } from "../../base/index.ts";
 import { readRecorded, RECORDED_TABLES } from "../../fsm/index.ts";
-import type { Context, ServerContext } from "../context.ts";
+import type { ServerContext } from "../context.ts";
 import type { Backup } from "./insight.ts";
 
 /** The cluster-wide setting that holds the last complete backup, as JSON. Its history lists the earlier ones. */
@@ -17,22 +17,26 @@ export async function recordBackup(context: ServerContext, backup: Backup, by: s
   if (outcome.kind !== "done") logger.warn("The backup is complete, but the cluster could not record its time");
 }
 
-/** Undefined: none has been recorded. */
-export function lastBackup({ replica }: Pick<Context, "replica">): Backup | undefined {
-  return backupIn(replica.fsm.settings(LAST_BACKUP));
+/** The first of `backups`; undefined: none is known. */
+export function lastBackup({ replica, insight }: Pick<ServerContext, "replica" | "insight">): Backup | undefined {
+  return [...insight.unrecordedBackups].at(-1) ?? backupIn(replica.fsm.settings(LAST_BACKUP));
 }
 
 /** Newest first, as far as the history goes back. */
 export async function backups(context: ServerContext): Promise<readonly Backup[]> {
   // Their records may be committed while the history is read.
-  const [unrecordedBackups, last] = [[...context.insight.unrecordedBackups], lastBackup(context)];
+  const unrecorded = [...context.insight.unrecordedBackups].toReversed();
+  const last = backupIn(context.replica.fsm.settings(LAST_BACKUP));
   const { stateIndex: until } = context.replica.fsm;
   const query = { table: RECORDED_TABLES.settings, key: utf8(LAST_BACKUP), afterIndex: 0, until };
   const found = await context.history?.changes({ ...query, isNewestFirst: true, limit: BACKUPS_MAX });
   const earlier = (found?.changes ?? []).flatMap(
     ({ before }) => backupIn(before instanceof Uint8Array ? readRecorded.settings(before).text : undefined) ?? [],
   );
-  return [...unrecordedBackups, ...(last === undefined ? [] : [last]), ...earlier];
+  const recorded = last === undefined ? earlier : [last, ...earlier];
+  // A record is applied before its write returns.
+  const isRecorded = ({ at, index }: Backup): boolean => recorded.some((one) => one.at === at && one.index === index);
+  return [...unrecorded.filter((backup) => !isRecorded(backup)), ...recorded];
 }
 
 function backupIn(text: string | undefined): Backup | undefined {
