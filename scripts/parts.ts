@@ -75,18 +75,13 @@ function test(processes: number, paths: readonly string[], except: readonly stri
 }
 
 /**
- * Short tests end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time. An allocator
- * that keeps freed memory, as in the image, saves a little more.
+ * Short-lived processes end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time.
+ * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit both settings.
  */
+const SHORT_LIVED = ["env", "BUN_JSC_useFTLJIT=0", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
+
 function shortTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
-  return [
-    "env",
-    "BUN_JSC_useFTLJIT=0",
-    "MIMALLOC_PURGE_DELAY=-1",
-    "MIMALLOC_PURGE_HOLES=0",
-    ...test(processes, paths, except),
-    "--no-isolate",
-  ];
+  return [...SHORT_LIVED, ...test(processes, paths, except), "--no-isolate"];
 }
 
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
@@ -115,7 +110,7 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
     needsBuild: true,
   },
-  { name: "slow", command: test(2, SLOW), levels: ["all"], counts: "tests", needsBuild: true },
+  { name: "slow", command: [...SHORT_LIVED, ...test(3, SLOW)], levels: ["all"], counts: "tests", needsBuild: true },
   { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
@@ -128,7 +123,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "e2e",
-    command: test(6, ["test/e2e"], TIMEOUTS),
+    command: [...SHORT_LIVED, ...test(6, ["test/e2e"], TIMEOUTS)],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,

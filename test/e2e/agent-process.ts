@@ -20,6 +20,9 @@ const PATIENT = {
 /** The product's defaults, for tests whose subject is a timeout. `scripts/parts.ts` runs their files without the others. */
 export const SHORT_TIMEOUTS = ["--heartbeat-timeout=1s", "--election-timeout=1s", "--leader-lease-timeout=500ms"];
 
+/** The runtime's settings, which `scripts/parts.ts` chooses for each part. */
+const RUNTIME = Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(?:BUN_JSC|MIMALLOC)_/.test(name)));
+
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
@@ -107,7 +110,7 @@ function launch(
 ): Omit<AgentProcess, "url"> {
   const child = Bun.spawn([...inside, executable, ...command], {
     cwd: tmpdir(),
-    env: { PATH: process.env["PATH"] ?? "", HOME: tmpdir(), ...timeoutsOf(command), ...environment },
+    env: { PATH: process.env["PATH"] ?? "", HOME: tmpdir(), ...RUNTIME, ...timeoutsOf(command), ...environment },
     stdin: "ignore",
     stdout: "ignore",
     stderr: "pipe",
