@@ -95,6 +95,7 @@ function types(project: string, name: string): readonly string[] {
  */
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
+  { name: "slow", command: [...SHORT_LIVED, ...test(3, SLOW)], levels: ["all"], counts: "tests", needsBuild: true },
   { name: "api", command: shortTest(4, ["test/api"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
   { name: "cli", command: shortTest(3, ["test/cli"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
@@ -110,7 +111,6 @@ export const PARTS: readonly Part[] = [
     counts: "tests",
     needsBuild: true,
   },
-  { name: "slow", command: [...SHORT_LIVED, ...test(3, SLOW)], levels: ["all"], counts: "tests", needsBuild: true },
   { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
