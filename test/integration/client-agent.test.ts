@@ -120,6 +120,19 @@ test.concurrent("on its server's host, a native registration defaults to the add
   expect(instances).toMatchObject([{ address: "127.0.2.1" }]);
 });
 
+test("every read of the catalog accepts the index of a key's write as min_index", async () => {
+  const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
+  const agent = await startMachine(peers, { "raft.node_name": "m1", "dns.port": 0 });
+  await leader.call("PUT /register", { name: "web", port: 80 });
+  await untilBody(agent, "GET /services/web", (body) => body.instances);
+  for (const path of ["/services/", "/services/web", "/health/service/web", "/health/checks"]) {
+    const { modify_index } = (await leader.call("PUT /kv/a", "1")).body;
+    const { status, headers } = await fetch(`${agent.url}${path}?min_index=${modify_index}`);
+    expect([path, status]).toEqual([path, 200]);
+    expect(Number(headers.get("x-konsul-index"))).toBeGreaterThanOrEqual(modify_index);
+  }
+});
+
 test("service files in JSON have either format, extensions any case, and other files are named", async () => {
   const files = temporaryFolder();
   const check = { name: "port", tcp: "127.0.0.1:1", failure_threshold: 2 };

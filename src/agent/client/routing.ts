@@ -117,7 +117,10 @@ export class RequestRouter {
 
   async #fromCache(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { cache, acl, access, link } = this.#options;
-    if (!cache.isReady || FOR_SERVERS.some((name) => incoming.url.searchParams.has(name)))
+    const { searchParams } = incoming.url;
+    // The cache's index rises only with the catalog, so it may never reach that of another write.
+    const isBehind = Number(searchParams.get("min_index")) > cache.index;
+    if (!cache.isReady || isBehind || FOR_SERVERS.some((name) => searchParams.has(name)))
       return this.#forward(endpoint, incoming);
     // A client must read its own writes. If no server responds, a stale response is better than none.
     if (cache.index < this.#writtenTo && link.server !== undefined) {
