@@ -120,7 +120,7 @@ test.concurrent("on its server's host, a native registration defaults to the add
   expect(instances).toMatchObject([{ address: "127.0.2.1" }]);
 });
 
-test("every read of the catalog accepts the index of a key's write as min_index", async () => {
+test("a cached read with the min_index of a key's write is forwarded, and fails without a server", async () => {
   const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
   const agent = await startMachine(peers, { "raft.node_name": "m1", "dns.port": 0 });
   await leader.call("PUT /register", { name: "web", port: 80 });
@@ -131,6 +131,9 @@ test("every read of the catalog accepts the index of a key's write as min_index"
     expect([path, status]).toEqual([path, 200]);
     expect(Number(headers.get("x-konsul-index"))).toBeGreaterThanOrEqual(modify_index);
   }
+  await leader.stop();
+  expect((await agent.call("GET /services/web")).status).toBe(200);
+  expect((await agent.call("GET /services/web?min_index=1000000")).status).toBe(503);
 });
 
 test("service files in JSON have either format, extensions any case, and other files are named", async () => {
