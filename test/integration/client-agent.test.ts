@@ -134,6 +134,7 @@ test("a cached read with the min_index of a key's write is forwarded, and fails 
   await leader.stop();
   expect((await agent.call("GET /services/web")).status).toBe(200);
   expect((await agent.call("GET /services/web?min_index=1000000")).status).toBe(503);
+  expect((await agent.call("GET /services/web?min_index=1e9")).status).toBe(400);
 });
 
 test("service files in JSON have either format, extensions any case, and other files are named", async () => {

@@ -119,7 +119,8 @@ export class RequestRouter {
     const { cache, acl, access, link } = this.#options;
     const { searchParams } = incoming.url;
     // The cache's index rises only with the catalog, so it may never reach that of another write.
-    const isBehind = Number(searchParams.get("min_index")) > cache.index;
+    const minIndex = searchParams.get("min_index") ?? "";
+    const isBehind = /^\d+$/.test(minIndex) && Number(minIndex) > cache.index;
     if (!cache.isReady || isBehind || FOR_SERVERS.some((name) => searchParams.has(name)))
       return this.#forward(endpoint, incoming);
     // A client must read its own writes. If no server responds, a stale response is better than none.
