@@ -40,11 +40,11 @@ export const failover: Bench = {
   },
 };
 
-const SHARES = [0.1, 0.25, 0.5, 0.75, 0.9, 0.99];
+const SHARES = [0.1, 0.25, 0.75, 0.9, 0.99];
 
 function figures(gaps: readonly number[]): string {
   const shares = SHARES.map((share) => `p${share * 100} ${percentile(gaps, share).toFixed(0)}`);
-  return `${shares.join(", ")}, worst ${Math.max(...gaps).toFixed(0)} ms, of ${gaps.length}`;
+  return `median ${median(gaps).toFixed(0)}, ${shares.join(", ")}, worst ${Math.max(...gaps).toFixed(0)} ms, of ${gaps.length}`;
 }
 
 async function gapsOf(system: System): Promise<readonly number[]> {

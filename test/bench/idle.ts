@@ -14,14 +14,15 @@ export const idle: Bench = {
   name: "idle",
   summary: "memory of an idle server and client agent, and the time of konsul kv get beside etcdctl get",
   run: async () => {
-    if (missingTools(["etcd"]).length > 0) return say("idle: SKIPPED, there is no etcd");
+    const missing = missingTools(["etcd", "etcdctl"]);
+    if (missing.length > 0) return say(`idle: SKIPPED, there is no ${missing.join(" and no ")}`);
     const pairs = { "default allocator": await startPair({}), "retaining allocator": await startPair(ALLOCATOR) };
     await Bun.sleep(IDLE_MS);
     const line: Record<string, unknown> = {};
     for (const [allocator, pair] of Object.entries(pairs))
       for (const [role, { child }] of Object.entries(pair)) {
         const memory = memoryOf(child.pid);
-        say(`idle ${role}, ${allocator}: ${memory.residentMb} MB resident, ${memory.anonymousMb} MB of it anonymous`);
+        say(`idle ${role}, ${allocator}: ${memory.residentMb} MiB resident, ${memory.anonymousMb} MiB anonymous`);
         line[`${role}, ${allocator}`] = memory;
       }
     record("idle", { ...line, ...(await timeCommands(pairs["default allocator"].server.url)) });

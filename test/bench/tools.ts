@@ -5,7 +5,7 @@ import { KONSUL } from "../e2e/agent-process.ts";
 import { complain, say } from "./bench.ts";
 
 /** Debian's package for each tool. */
-const PACKAGES: Readonly<Record<string, string>> = { etcd: "etcd-server", wrk: "wrk" };
+const PACKAGES: Readonly<Record<string, string>> = { etcd: "etcd-server", etcdctl: "etcd-client", wrk: "wrk" };
 
 /** Types of file systems that keep their files in memory: tmpfs and ramfs. */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
