@@ -151,6 +151,7 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
       for (const script of ["preinst", "postinst", "prerm", "postrm"])
         put(join(source, script), join(into, "DEBIAN", script), 0o755);
     },
-    (from) => ["dpkg-deb", "--root-owner-group", "-Zgzip", "--build", from, join(folder, file)],
+    // The default level, 9, takes twice the time for 0.3 % of the size.
+    (from) => ["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", from, join(folder, file)],
   );
 }
