@@ -80,8 +80,13 @@ function test(processes: number, paths: readonly string[], except: readonly stri
  */
 const SHORT_LIVED = ["env", "BUN_JSC_useFTLJIT=0", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
 
+/** The files of a process share their modules, so that these are loaded and compiled once. */
+function sharedTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
+  return [...test(processes, paths, except), "--no-isolate"];
+}
+
 function shortTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
-  return [...SHORT_LIVED, ...test(processes, paths, except), "--no-isolate"];
+  return [...SHORT_LIVED, ...sharedTest(processes, paths, except)];
 }
 
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
@@ -95,7 +100,7 @@ function types(project: string, name: string): readonly string[] {
  */
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
-  { name: "slow", command: [...SHORT_LIVED, ...test(3, SLOW)], levels: ["all"], counts: "tests", needsBuild: true },
+  { name: "slow", command: shortTest(3, SLOW), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "api", command: shortTest(4, ["test/api"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
   { name: "cli", command: shortTest(3, ["test/cli"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
@@ -106,7 +111,7 @@ export const PARTS: readonly Part[] = [
   {
     // Every test file that no other part has.
     name: "integration",
-    command: test(2, ["test", "scripts"], IN_OTHER_PARTS),
+    command: sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
@@ -123,7 +128,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "e2e",
-    command: [...SHORT_LIVED, ...test(6, ["test/e2e"], TIMEOUTS)],
+    command: shortTest(6, ["test/e2e"], TIMEOUTS),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,

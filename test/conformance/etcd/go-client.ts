@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "no
 import { join } from "node:path";
 
 const CACHE = join(import.meta.dir, "../../../.cache/go");
+/** Without debug information, which takes time to compile. */
+const FLAGS = ["-buildvcs=false", "-gcflags=all=-dwarf=false", "-ldflags=-w"];
 
 /** Builds the Go module in a directory beside this file, unless its sources are unchanged. It needs Go's module proxy once. */
 export async function buildGo(directory: string, program = "."): Promise<string> {
@@ -13,7 +15,7 @@ export async function buildGo(directory: string, program = "."): Promise<string>
   mkdirSync(CACHE, { recursive: true });
   // Another test file may build it at the same time.
   const own = `${executable}.${process.pid}`;
-  const build = Bun.spawn(["go", "build", "-buildvcs=false", "-o", own, program], { cwd, stderr: "pipe" });
+  const build = Bun.spawn(["go", "build", ...FLAGS, "-o", own, program], { cwd, stderr: "pipe" });
   const [errors, code] = await Promise.all([build.stderr.text(), build.exited]);
   if (code !== 0) throw new Error(`Cannot build ${directory}:\n${errors}`);
   renameSync(own, executable);

@@ -46,7 +46,8 @@ export async function startFaultyCluster(
     ...flags,
   ];
   const notAwaited = { isReadyAwaited: false, executable };
-  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s" };
+  // A node that has resynced votes again after a second instead of ten.
+  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s", KONSUL_AUTOPILOT_SERVER_STABILIZATION_TIME: "1s" };
   for (const at of [0, 1, 2]) mkdirSync(folderOf(at), { recursive: true });
   const nodes = await Promise.all([0, 1, 2].map(async (at) => startAgent(flagsOf(at), environment, notAwaited)));
   const urls = ports.slice(0, 3).map((port) => `http://127.0.0.1:${port}`);
