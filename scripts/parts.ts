@@ -4,7 +4,7 @@ export type Level = "check" | "standard" | "all";
 /** In this order, each with so many parts at a time. Tests with short Raft timeouts share the cores with no others. */
 export const STAGES = [
   { name: "first", atOnce: 3 },
-  { name: "clusters", atOnce: 1 },
+  { name: "clusters", atOnce: 2 },
   { name: "timeouts", atOnce: 1 },
   { name: "last", atOnce: 3 },
 ] as const;
@@ -47,6 +47,8 @@ const TIMEOUTS = [
   "test/e2e/network-faults",
   "test/e2e/sabotage",
 ];
+/** Bun gives neighbouring files to one process. These are long, and would end minutes after all others. */
+const DISK_FAULTS = "test/e2e/disk-faults";
 /** Too much CPU time for the standard level. */
 const SLOW = [
   "test/api/every-api.test.ts",
@@ -128,7 +130,15 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "e2e",
-    command: shortTest(6, ["test/e2e"], TIMEOUTS),
+    command: shortTest(5, ["test/e2e"], [...TIMEOUTS, DISK_FAULTS]),
+    levels: ["all"],
+    counts: "tests",
+    needsBuild: true,
+    stage: "clusters",
+  },
+  {
+    name: "disk-faults",
+    command: shortTest(2, [DISK_FAULTS]),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,

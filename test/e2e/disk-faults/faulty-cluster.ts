@@ -46,8 +46,7 @@ export async function startFaultyCluster(
     ...flags,
   ];
   const notAwaited = { isReadyAwaited: false, executable };
-  // A node that has resynced votes again after a second instead of ten.
-  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s", KONSUL_AUTOPILOT_SERVER_STABILIZATION_TIME: "1s" };
+  const environment = { KONSUL_RAFT_RESYNC_INTERVAL: "0s" };
   for (const at of [0, 1, 2]) mkdirSync(folderOf(at), { recursive: true });
   const nodes = await Promise.all([0, 1, 2].map(async (at) => startAgent(flagsOf(at), environment, notAwaited)));
   const urls = ports.slice(0, 3).map((port) => `http://127.0.0.1:${port}`);
@@ -80,12 +79,17 @@ export async function startFaultyCluster(
     },
     untilWhole: async () => {
       const from = performance.now();
-      return until("three servers vote and are ready", async () => {
-        const all = await Promise.all(urls.map(async (url) => statusOf(url)));
-        const ready = await Promise.all(urls.map(async (url) => isReady(url)));
-        if (all.every(({ voters }) => voters === 3) && ready.every(Boolean)) return performance.now() - from;
-        return undefined;
+      // The server that is not whole comes first, so that a long wait costs the others nothing.
+      let first = 0;
+      await until("three servers vote and are ready", async () => {
+        for (const at of [first, (first + 1) % 3, (first + 2) % 3]) {
+          const url = urls[at] ?? "";
+          first = at;
+          if (!(await isReady(url)) || (await statusOf(url)).voters !== 3) return false;
+        }
+        return true;
       });
+      return performance.now() - from;
     },
   };
   await cluster.untilWhole();

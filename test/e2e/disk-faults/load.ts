@@ -4,7 +4,8 @@ const CLIENTS = 4;
 const READ_TRIES = 200;
 /** Clients write at full speed for so long after `more`, when a fault strikes. While a node heals, they pause. */
 const FULL_SPEED_MS = 500;
-const PAUSE_MS = 20;
+const PAUSE_MS = 100;
+const RETRY_MS = 20;
 
 /** Clients on all nodes that write new keys and read acknowledged ones. They record every acknowledgement. */
 export class Load {
@@ -65,7 +66,8 @@ export class Load {
       else if (outcome === "unknown") this.unknown.add(key);
       if (outcome === "ok" && number % 5 === 0) await this.#readBack(url, key, value);
       const isTaken = outcome === "ok" || outcome === "unknown";
-      if (!isTaken || performance.now() > this.#fullSpeedUntil) await Bun.sleep(PAUSE_MS);
+      if (performance.now() > this.#fullSpeedUntil) await Bun.sleep(PAUSE_MS);
+      else if (!isTaken) await Bun.sleep(RETRY_MS);
     }
   }
 
