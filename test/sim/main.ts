@@ -107,7 +107,7 @@ function playOne(plan: Overrides, replay: string): number {
   return 1;
 }
 
-async function runMany(share: Omit<Share, "step">, workers: number, mustReachAll: boolean): Promise<number> {
+async function runMany(share: Share, workers: number, mustReachAll: boolean): Promise<number> {
   const result = await sweep(share, workers, (failed) => {
     say(describeFailure(failed));
     say(`  replay: ${replayCommand(failed.seed)}`);

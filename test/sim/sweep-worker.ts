@@ -2,10 +2,9 @@ import { NEMESES, type NemesisName } from "./nemesis/nemesis.ts";
 import type { SwarmLimits } from "./swarm.ts";
 import { runPlan, planSeed, type RunResult } from "./run-seed.ts";
 
-/** The seeds of one worker process: `from`, `from + step`, and so on. */
+/** The seeds of one worker process: `count` of them, beginning with `from`. */
 export interface Share {
   readonly from: number;
-  readonly step: number;
   readonly count: number;
   readonly horizonMs: number | undefined;
   /** Wall-clock ms after which no new seed starts. */
@@ -24,7 +23,7 @@ const TWICE_EVERY = 100;
 export function runShare(share: Share, tell: (result: RunResult) => void): void {
   const startedAt = performance.now();
   for (let number = 0; number < share.count && performance.now() - startedAt < share.timeMs; number += 1) {
-    const seed = share.from + number * share.step;
+    const seed = share.from + number;
     if (!isWanted(seed, share)) continue;
     const result = runSeed(seed, share);
     tell(result);
@@ -61,21 +60,20 @@ export function runGuarded(seed: number, play: () => RunResult): RunResult {
 /** Parses a share from its text. Numbers that JSON cannot express are left out. */
 export function parseShare(text: string): Share {
   const parts = text.split(",");
-  const [from = 0, step = 1, count = 0, horizonMs = NaN, timeMs = Infinity, stops = 0, full = 0] = parts.map(Number);
+  const [from = 0, count = 0, horizonMs = NaN, timeMs = Infinity, stops = 0, full = 0] = parts.map(Number);
   return {
     from,
-    step,
     count,
     horizonMs: Number.isNaN(horizonMs) ? undefined : horizonMs,
     timeMs,
     stopsAtFailure: stops === 1,
     isFull: full === 1,
-    nemesis: NEMESES.find((name) => name === parts[7]) ?? "",
+    nemesis: NEMESES.find((name) => name === parts[6]) ?? "",
   };
 }
 
 export function shareText(share: Share): string {
-  const { from, step, count, horizonMs, timeMs, stopsAtFailure, isFull, nemesis } = share;
+  const { from, count, horizonMs, timeMs, stopsAtFailure, isFull, nemesis } = share;
   const flags = [Number(stopsAtFailure), Number(isFull), nemesis];
-  return [from, step, count, horizonMs ?? NaN, timeMs, ...flags].join(",");
+  return [from, count, horizonMs ?? NaN, timeMs, ...flags].join(",");
 }

@@ -11,17 +11,19 @@ export interface SweepResult {
 
 /** Divides a sweep between worker processes; one runs it here. */
 export async function sweep(
-  share: Omit<Share, "step">,
+  share: Share,
   workerCount: number,
   onFailure: (result: RunResult) => void,
 ): Promise<SweepResult> {
   const startedAt = performance.now();
   const collected = new Collector(onFailure);
-  if (workerCount <= 1) runShare({ ...share, step: 1 }, (result) => collected.add(result));
+  if (workerCount <= 1) runShare(share, (result) => collected.add(result));
   else {
     const shares = Array.from({ length: workerCount }, (_, number): Share => {
-      const count = Math.ceil((share.count - number) / workerCount);
-      return { ...share, from: share.from + number, step: workerCount, count };
+      // Ranges, since alternating seeds would give all expensive runs to one worker.
+      const start = Math.floor((share.count * number) / workerCount);
+      const end = Math.floor((share.count * (number + 1)) / workerCount);
+      return { ...share, from: share.from + start, count: end - start };
     });
     await Promise.all(shares.map(async (part) => runInProcess(part, collected)));
   }
