@@ -80,7 +80,9 @@ function test(processes: number, paths: readonly string[], except: readonly stri
  * Short-lived processes end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time.
  * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit both settings.
  */
-const SHORT_LIVED = ["env", "BUN_JSC_useFTLJIT=0", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
+const NO_FTL = ["env", "BUN_JSC_useFTLJIT=0"];
+const KEEP_MEMORY = ["env", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
+const SHORT_LIVED = [...NO_FTL, ...KEEP_MEMORY];
 
 /** The files of a process share their modules, so that these are loaded and compiled once. */
 function sharedTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
@@ -111,19 +113,19 @@ export const PARTS: readonly Part[] = [
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
   { name: "format", command: ["oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   {
-    // Every test file that no other part has.
+    // Every test file that no other part has. One of them checks who sets the allocator's variables.
     name: "integration",
-    command: sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS),
+    command: [...NO_FTL, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
   },
-  { name: "released", command: test(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
+  { name: "released", command: shortTest(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
   {
     name: "simulator",
-    command: [bun, "test/sim/main.ts", "--ci"],
+    command: [...KEEP_MEMORY, bun, "test/sim/main.ts", "--ci"],
     levels: ["all"],
     counts: "counting",
     stage: "background",
@@ -160,10 +162,17 @@ export const PARTS: readonly Part[] = [
     needsBuild: true,
     stage: "last",
   },
-  { name: "ui", command: test(2, ["test/ui"]), levels: ["all"], counts: "tests", needsBuild: true, stage: "last" },
+  {
+    name: "ui",
+    command: [...SHORT_LIVED, ...test(2, ["test/ui"])],
+    levels: ["all"],
+    counts: "tests",
+    needsBuild: true,
+    stage: "last",
+  },
   {
     name: "planted",
-    command: [bun, "test/sim/main.ts", "--planted"],
+    command: [...SHORT_LIVED, bun, "test/sim/main.ts", "--planted"],
     levels: ["all"],
     counts: "counting",
     stage: "last",
