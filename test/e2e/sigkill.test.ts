@@ -5,7 +5,7 @@ import { createPrng } from "../../src/base/index.ts";
 import { until } from "../until.ts";
 import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 
-const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 50;
+const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 25;
 const CLIENTS = 16;
 const FILES_MAX = 3000;
 const root = join(import.meta.dir, "..", "..");

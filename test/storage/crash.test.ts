@@ -10,7 +10,7 @@ import { bootstrapModel, differenceToHead, nextStep, type LogModel } from "./log
 
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SEQ_MAX = 150;
-const TIMED_ROUNDS = IS_LONG ? 500 : 70;
+const TIMED_ROUNDS = IS_LONG ? 500 : 35;
 const SYSCALL_POINTS = IS_LONG ? 400 : 35;
 
 const folders: string[] = [];

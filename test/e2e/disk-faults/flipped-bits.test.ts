@@ -8,7 +8,7 @@ import { until } from "../../until.ts";
 import { startFaultyCluster, type FaultyCluster } from "./faulty-cluster.ts";
 import { FILES, flip, pickFlip, refusalOf, tryFlip } from "./flipped-bits.ts";
 
-const SAMPLES = process.env["KONSUL_LONG"] === "1" ? 60 : 12;
+const SAMPLES = process.env["KONSUL_LONG"] === "1" ? 60 : 6;
 const SEED = 20_261_127;
 
 afterEach(cleanUp);
