@@ -151,7 +151,7 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
       for (const script of ["preinst", "postinst", "prerm", "postrm"])
         put(join(source, script), join(into, "DEBIAN", script), 0o755);
     },
-    // The default level, 9, takes twice the time for 0.3 % of the size.
+    // The default level, 9, takes nearly twice the time to save 0.3 %.
     (from) => ["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", from, join(folder, file)],
   );
 }

@@ -113,7 +113,7 @@ export const PARTS: readonly Part[] = [
   { name: "types-ui", command: types("src/ui", "types-ui"), levels: EVERY, counts: "check" },
   { name: "format", command: ["oxfmt", "--check", "src", "test", "scripts"], levels: EVERY, counts: "check" },
   {
-    // Every test file that no other part has. One of them checks who sets the allocator's variables.
+    // Every test file that no other part has. With KEEP_MEMORY, the test of the benchmarks' allocator could not fail.
     name: "integration",
     command: [...NO_FTL, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
     levels: ["all"],
