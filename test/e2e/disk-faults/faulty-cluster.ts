@@ -81,14 +81,18 @@ export async function startFaultyCluster(
       const from = performance.now();
       // The server that is not whole comes first, so that a long wait costs the others nothing.
       let first = 0;
-      await until("three servers vote and are ready", async () => {
+      const obstacle = async (): Promise<string | undefined> => {
         for (const at of [first, (first + 1) % 3, (first + 2) % 3]) {
           const url = urls[at] ?? "";
           first = at;
-          if (!(await isReady(url)) || (await statusOf(url)).voters !== 3) return false;
+          const readiness = await readinessOf(url);
+          if (readiness !== 200) return `node-${at} is not ready: ${readiness}`;
+          const { voters } = await statusOf(url);
+          if (voters !== 3) return `node-${at} counts ${voters} voters`;
         }
-        return true;
-      });
+        return undefined;
+      };
+      await until("three servers vote and are ready", obstacle, { equals: undefined });
       return performance.now() - from;
     },
   };
@@ -112,7 +116,7 @@ async function statusOf(url: string): Promise<Status> {
   }
 }
 
-async function isReady(url: string): Promise<boolean> {
-  const answer = await fetch(`${url}/health/ready`, { signal: AbortSignal.timeout(1000) }).catch(() => undefined);
-  return answer?.status === 200;
+/** The HTTP status, or why there was no response. */
+async function readinessOf(url: string): Promise<number | string> {
+  return fetch(`${url}/health/ready`, { signal: AbortSignal.timeout(1000) }).then(({ status }) => status, String);
 }

@@ -1,32 +1,62 @@
-import { readdirSync } from "node:fs";
-import type { AgentProcess } from "../agent-process.ts";
+import { readdirSync, readFileSync } from "node:fs";
+import { until } from "../../until.ts";
+import { tracked, type AgentProcess } from "../agent-process.ts";
 
 /**
- * Changes the kernel's answers to a node's fsync calls by strace's `inject`, until the returned function is called.
- * Strace counts the calls of each thread. `present`: threads that start later are left alone, so that a node that starts
- * anew does not meet the fault again.
+ * Changes the results of a node's fsync calls by strace's `inject`, until the returned function is called. Strace
+ * counts the calls of each thread. `present`: threads that start later are left alone, so that a node that restarts
+ * does not meet the fault again.
  */
 export async function injectIntoSyncs(
-  { child: { pid } }: AgentProcess,
+  { child: node }: Pick<AgentProcess, "child">,
   how: string,
   threads: "all" | "present" = "all",
 ): Promise<() => Promise<void>> {
   const calls = "fsync,fdatasync";
-  const traced = threads === "all" ? ["-f", "-p", `${pid}`] : ["-p", readdirSync(`/proc/${pid}/task`).join(",")];
-  const child = Bun.spawn(
-    ["strace", "-e", `trace=${calls}`, "-e", `inject=${calls}:${how}`, "-o", "/dev/null", ...traced],
-    { stdio: ["ignore", "ignore", "pipe"] },
+  const traced = threads === "all" ? ["-f", "-p", `${node.pid}`] : ["-p", threadsOf(node.pid).join(",")];
+  const strace = tracked(
+    Bun.spawn(["strace", "-e", `trace=${calls}`, "-e", `inject=${calls}:${how}`, "-e", "signal=STOP", ...traced], {
+      stdio: ["ignore", "ignore", "pipe"],
+    }),
   );
-  const reader = child.stderr.getReader();
-  const decoder = new TextDecoder();
-  let said = "";
-  while (!said.includes("attached")) {
-    const { value, done } = await reader.read();
-    if (done) throw new Error(`strace ended: ${said}`);
-    said += decoder.decode(value, { stream: true });
-  }
+  let output = "";
+  void (async () => {
+    const decoder = new TextDecoder();
+    for await (const chunk of strace.stderr) output += decoder.decode(chunk, { stream: true });
+  })();
+  await until("strace is attached", () => {
+    if (strace.exitCode !== null) throw new Error(`strace ended: ${output}`);
+    return output.includes("attached");
+  });
+  const isStopped = (thread: string): boolean => output.includes(` ${thread}] --- stopped by SIGSTOP ---`);
   return async () => {
-    child.kill("SIGINT");
-    await child.exited;
+    // When strace detaches, it discards a signal that a thread is about to receive. The runtime suspends threads with
+    // signals, and deadlocks if one is lost. Threads that are stopped receive none.
+    node.kill("SIGSTOP");
+    await until("the traced threads are stopped", () => tracedThreadsOf(node.pid).filter((one) => !isStopped(one)), {
+      equals: [],
+    });
+    strace.kill("SIGINT");
+    await strace.exited;
+    node.kill("SIGCONT");
   };
+}
+
+/** None, if the process has ended. */
+function threadsOf(pid: number): readonly string[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`);
+  } catch {
+    return [];
+  }
+}
+
+function tracedThreadsOf(pid: number): readonly string[] {
+  return threadsOf(pid).filter((thread) => {
+    try {
+      return /^TracerPid:\s+[1-9]/m.test(readFileSync(`/proc/${pid}/task/${thread}/status`, "utf8"));
+    } catch {
+      return false;
+    }
+  });
 }
