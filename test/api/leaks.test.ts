@@ -84,52 +84,67 @@ function routesFor(place: string, kind: string) {
   });
 }
 
-for (const place of ["server", "machine"])
-  for (const [kind, token] of Object.entries(TOKENS))
+/** Calls the chosen routes with one token, and checks the responses. Counts the requests. */
+async function callRoutes(place: string, kind: string, isChosen: (route) => boolean) {
+  const [agent, secret, token] = [agents[place], secrets.get(kind), TOKENS[kind]];
+  const session = http2.connect(agent.etcd);
+  const problems = new Map<string, string>();
+  let [count, succeeded] = [0, 0];
+  for (const route of routesFor(place, kind).filter(isChosen)) {
+    const { method, path } = route;
+    const generator = new Generator(
+      createPrng(SEED + Bun.hash.crc32(place + kind + method + path)),
+      token.home,
+      planter,
+    );
+    const sendAs = (as) => (request) =>
+      request.grpc === undefined
+        ? sendHttp(path.startsWith("/v3/") ? agent.etcd : agent.url, method, request, as)
+        : sendGrpc(session, request, as);
+    const [send, simple] = [sendAs(secret), generator.plain(route)];
+    // What is cached for a token with all permissions must not reach the next one.
+    if (method === "GET" && !/debug|snapshot|monitor|watch|check\//.test(path))
+      await exchange(route, simple, sendAs(secrets.get("management")));
+    const first = await exchange(route, [...simple, ...generator.combined(route, false)], send);
+    const isThorough = first.some(
+      ({ status, text }) => status === 200 && (route.etcd !== undefined || route.hasBody || markersIn(text).size > 0),
+    );
+    const all = [...first, ...(isThorough ? await exchange(route, generator.combined(route, true), send) : [])];
+    for (const { request, status, text } of all) {
+      const found = [...markersIn(text)].map((marker) => MARKERS.get(marker));
+      const leaked = found.find((marked) => !maySee(token, marked));
+      const asked = `${method} ${request.path} ${request.grpc ?? String(request.body ?? "")}: ${status}`;
+      if (leaked !== undefined)
+        problems.set(`${method} ${path}`, `${asked} has the ${leaked.part} of the ${leaked.of} ${leaked.name}`);
+      // The check of responses has stopped a leak of the handler.
+      else if (/withheld|failed in an unexpected way/.test(text))
+        problems.set(`${method} ${path}`, `${asked} ${text.slice(-200)}`);
+      for (const { of, part } of found)
+        delivered.add(`${place} ${of} ${part}`).add(`${place} ${request.grpc ?? `${method} ${path}`}`);
+    }
+    count += all.length;
+    succeeded += all.filter(({ status }) => status === 200).length;
+  }
+  session.destroy();
+  expect({ place, kind, problems: [...problems.values()] }).toEqual({ place, kind, problems: [] });
+  expect(agents.server.log() + agents.machine.log()).not.toContain("withheld");
+  return { count, succeeded };
+}
+
+const PLACES = ["server", "machine"];
+const scansHistory = ({ path }) => path === "/changes";
+
+// This comes first, because each of these requests takes longer with every write of the other tests.
+test(`no token gets a marker that it may not read from the list of changes (seed ${SEED})`, async () => {
+  // More changes than one page of the history has.
+  for (let round = 0; round < 12; round += 1) await planter.keys();
+  for (const place of PLACES) for (const kind of Object.keys(TOKENS)) await callRoutes(place, kind, scansHistory);
+});
+
+for (const place of PLACES)
+  for (const kind of Object.keys(TOKENS))
     test(`at a ${place}, the token "${kind}" gets no marker that it may not read (seed ${SEED})`, async () => {
-      const [agent, secret] = [agents[place], secrets.get(kind)];
-      const session = http2.connect(agent.etcd);
-      const problems = new Map<string, string>();
-      let [count, succeeded] = [0, 0];
-      for (const route of routesFor(place, kind)) {
-        const { method, path } = route;
-        const generator = new Generator(
-          createPrng(SEED + Bun.hash.crc32(place + kind + method + path)),
-          token.home,
-          planter,
-        );
-        const sendAs = (as) => (request) =>
-          request.grpc === undefined
-            ? sendHttp(path.startsWith("/v3/") ? agent.etcd : agent.url, method, request, as)
-            : sendGrpc(session, request, as);
-        const [send, simple] = [sendAs(secret), generator.plain(route)];
-        // What is cached for a token with all permissions must not reach the next one.
-        if (method === "GET" && !/debug|snapshot|monitor|watch|check\//.test(path))
-          await exchange(route, simple, sendAs(secrets.get("management")));
-        const first = await exchange(route, [...simple, ...generator.combined(route, false)], send);
-        const isThorough = first.some(
-          ({ status, text }) =>
-            status === 200 && (route.etcd !== undefined || route.hasBody || markersIn(text).size > 0),
-        );
-        const all = [...first, ...(isThorough ? await exchange(route, generator.combined(route, true), send) : [])];
-        for (const { request, status, text } of all) {
-          const found = [...markersIn(text)].map((marker) => MARKERS.get(marker));
-          const leaked = found.find((marked) => !maySee(token, marked));
-          const asked = `${method} ${request.path} ${request.grpc ?? String(request.body ?? "")}: ${status}`;
-          if (leaked !== undefined)
-            problems.set(`${method} ${path}`, `${asked} has the ${leaked.part} of the ${leaked.of} ${leaked.name}`);
-          // The check of responses has stopped a leak of the handler.
-          else if (/withheld|failed in an unexpected way/.test(text))
-            problems.set(`${method} ${path}`, `${asked} ${text.slice(-200)}`);
-          for (const { of, part } of found)
-            delivered.add(`${place} ${of} ${part}`).add(`${place} ${request.grpc ?? `${method} ${path}`}`);
-        }
-        count += all.length;
-        succeeded += all.filter(({ status }) => status === 200).length;
-      }
-      session.destroy();
-      expect([...problems.values()]).toEqual([]);
-      expect(agents.server.log() + agents.machine.log()).not.toContain("withheld");
+      const { count, succeeded } = await callRoutes(place, kind, (route) => !scansHistory(route));
       expect(succeeded / count).toBeGreaterThan(0.1);
     });
 
@@ -148,7 +163,7 @@ test("the requests have reached the data: tokens got the markers that they may r
     "KV/Txn",
     "Watch/Watch",
   ];
-  const wanted = ["server", "machine"].flatMap((place) => [...parts, ...routes].map((one) => `${place} ${one}`));
+  const wanted = PLACES.flatMap((place) => [...parts, ...routes].map((one) => `${place} ${one}`));
   expect(wanted.filter((one) => !delivered.has(one))).toEqual([]);
 });
 
