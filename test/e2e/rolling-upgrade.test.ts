@@ -133,7 +133,7 @@ describe("scripts/rolling-upgrade.sh", () => {
       const named = nodesOf(cluster);
       const up = [...named, "--upgrade-cmd", nodes.with(KONSUL)];
       const back = [...named, "--rollback", "--rollback-cmd", nodes.with(older)];
-      const stopWriters = startWriters(cluster.urls, 4);
+      const stopWriters = startWriters(cluster.urls, 4, { pauseMs: 40 });
 
       const dry = await upgrade([...up, "--dry-run"]);
       expect([dry.code, dry.problems, done.length]).toEqual([0, "", 0]);

@@ -12,14 +12,21 @@ export interface WriterReport {
   readonly longestGapMs: number;
 }
 
+interface WriterOptions {
+  /** Called before each write. */
+  readonly headers?: () => Readonly<Record<string, string>>;
+  /** Between two writes of a client. Without a pause, a long test takes all the CPU time that there is. */
+  readonly pauseMs?: number;
+}
+
 /**
  * Clients that write one key after the other and follow redirects. After 503, or without any answer, they repeat for up
- * to five seconds. Ending them returns the report. `headers` is called before each write.
+ * to five seconds. Ending them returns the report.
  */
 export function startWriters(
   urls: readonly string[],
   count: number,
-  headers: () => Readonly<Record<string, string>> = () => ({}),
+  { headers = () => ({}), pauseMs = 0 }: WriterOptions = {},
 ): () => Promise<WriterReport> {
   const written = new Map<string, string>();
   const strange: string[] = [];
@@ -52,7 +59,10 @@ export function startWriters(
     }
   };
   const clients = Array.from({ length: count }, async (_, client) => {
-    for (let number = 0; !isOver; number += 1) await put(client, number);
+    for (let number = 0; !isOver; number += 1) {
+      await put(client, number);
+      if (pauseMs > 0) await Bun.sleep(pauseMs);
+    }
   });
   return async () => {
     isOver = true;

@@ -71,11 +71,12 @@ export class Runbook {
       throw new Error(`${place}: clients failed before this step:\n${report.strange.join("\n")}`);
     if (urls === "none") return;
     let token = "";
-    this.#stopClients = startWriters(this.#machines.text(urls, "").split(","), CLIENTS, () => {
+    const headers = (): Readonly<Record<string, string>> => {
       // The file of variables is rewritten when a step ends.
       token = this.#machines.variable("CLIENT_TOKEN") ?? token;
       return token === "" ? {} : { "X-Konsul-Token": token };
-    });
+    };
+    this.#stopClients = startWriters(this.#machines.text(urls, "").split(","), CLIENTS, { headers });
   }
 
   /** The page's text for this machine, with quicker polling loops. */
