@@ -2,6 +2,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { until } from "../../until.ts";
 import { tracked, type AgentProcess } from "../agent-process.ts";
 
+const STOPPED = /--- stopped by SIGSTOP ---$/;
+const IN_SYNC = /\] f(?:data)?sync\(\d+(?: <unfinished \.\.\.>)?$/;
+
 /**
  * Changes the results of a node's fsync calls by strace's `inject`, until the returned function is called. Strace
  * counts the calls of each thread. `present`: threads that start later are left alone, so that a node that restarts
@@ -28,13 +31,19 @@ export async function injectIntoSyncs(
     if (strace.exitCode !== null) throw new Error(`strace ended: ${output}`);
     return output.includes("attached");
   });
-  const isStopped = (thread: string): boolean => output.includes(` ${thread}] --- stopped by SIGSTOP ---`);
+  const lastEventOf = (thread: string): string =>
+    output.split("\n").findLast((line) => line.includes(` ${thread}] `)) ?? "";
+  // A thread in a delayed sync need not be awaited: once any thread has stopped, it stops before it receives a signal.
+  const isSafeToDetach = (events: readonly string[]): boolean =>
+    events.length === 0 ||
+    (events.some((event) => STOPPED.test(event)) &&
+      events.every((event) => STOPPED.test(event) || IN_SYNC.test(event)));
   return async () => {
     // When strace detaches, it discards a signal that a thread is about to receive. The runtime suspends threads with
     // signals, and deadlocks if one is lost. Threads that are stopped receive none.
     node.kill("SIGSTOP");
-    await until("the traced threads are stopped", () => tracedThreadsOf(node.pid).filter((one) => !isStopped(one)), {
-      equals: [],
+    await until("the traced threads are stopped", () => tracedThreadsOf(node.pid).map(lastEventOf), {
+      is: isSafeToDetach,
     });
     strace.kill("SIGINT");
     await strace.exited;
