@@ -26,6 +26,7 @@ const RUNTIME = Object.fromEntries(Object.entries(process.env).filter(([name]) =
 const processes = new Set<Bun.Subprocess>();
 const folders = new Set<string>();
 const mounts = new Set<string>();
+const loops = new Set<() => void>();
 /** The log of an ended agent may still explain a failure, so it is reported until `cleanUp`. */
 const reportedLogs: (() => void)[] = [];
 
@@ -43,6 +44,11 @@ export function tracked<T extends Bun.Subprocess>(child: T): T {
   processes.add(child);
   void child.exited.then(() => processes.delete(child));
   return child;
+}
+
+/** Has `cleanUp` stop a background loop. After a failed test, it would otherwise run on beside the next ones. */
+export function stopAtCleanUp(stop: () => void): void {
+  loops.add(stop);
 }
 
 /** A small file system in memory, to be filled up; undefined: this process may not mount one. */
@@ -136,6 +142,8 @@ function launch(
 
 /** Ends all remaining processes of a test by their ids, and removes its folders. */
 export async function cleanUp(): Promise<void> {
+  for (const stop of loops) stop();
+  loops.clear();
   for (const child of processes) {
     child.kill("SIGKILL");
     await child.exited;

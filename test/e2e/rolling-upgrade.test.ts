@@ -4,7 +4,15 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { CLUSTER_VERSION_MAX } from "../../src/base/index.ts";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
-import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
+import {
+  cleanUp,
+  konsul,
+  KONSUL,
+  startAgent,
+  stopAtCleanUp,
+  temporaryFolder,
+  type AgentProcess,
+} from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import { buildReleased, RELEASE_HISTORY, RELEASES } from "./released-build.ts";
 import { figureOf, missingOf, startWriters } from "./steady-writers.ts";
@@ -63,12 +71,14 @@ function restarting(cluster: ThreeNodes): {
     }
   };
   void watch();
+  const stop = (): void => void (isOver = true);
+  stopAtCleanUp(stop);
   return {
     with: (executable) =>
       `echo ${executable} >${folder}/{id}.ask; while [ ! -e ${folder}/{id}.done ]; do sleep 0.05; done; rm ${folder}/{id}.done`,
     done,
     agents,
-    stop: () => void (isOver = true),
+    stop,
   };
 }
 
@@ -167,13 +177,16 @@ describe("scripts/rolling-upgrade.sh", () => {
       expect([finalized.code, finalized.problems]).toEqual([0, `Raised: cluster version ${CLUSTER_VERSION_MAX}\n`]);
       expect((await fetch(`${url}/kv/after`, { method: "PUT", body: "raised" })).status).toBe(200);
       // One history, once the leader has written down the time of day, which it does a moment after this version began.
-      for (let tries = 0, told = new Set(); told.size !== 1; tries += 1) {
+      let tries = 0;
+      const histories = async () => {
+        tries += 1;
         expect((await fetch(`${url}/kv/told/${tries}`, { method: "PUT", body: "x" })).status).toBe(200);
         const versions = cluster.urls.map(async (one) =>
           (await fetch(`${one}/kv/told/${tries}?versions&consistent`)).text(),
         );
-        told = new Set(await Promise.all(versions));
-      }
+        return new Set(await Promise.all(versions));
+      };
+      await until("all servers report the same history", histories, { is: ({ size }) => size === 1 });
 
       const refused = await upgrade(back);
       expect([refused.code, done.length]).toEqual([1, 9]);

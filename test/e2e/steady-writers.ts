@@ -1,3 +1,5 @@
+import { stopAtCleanUp } from "./agent-process.ts";
+
 const RETRY_MS_MAX = 5000;
 const READERS = 16;
 
@@ -15,7 +17,7 @@ export interface WriterReport {
 interface WriterOptions {
   /** Called before each write. */
   readonly headers?: () => Readonly<Record<string, string>>;
-  /** Between two writes of a client. Without a pause, a long test takes all the CPU time that there is. */
+  /** Between two writes of a client. Without a pause, a long test takes all available CPU time. */
   readonly pauseMs?: number;
 }
 
@@ -58,6 +60,7 @@ export function startWriters(
       await Bun.sleep(20);
     }
   };
+  stopAtCleanUp(() => void (isOver = true));
   const clients = Array.from({ length: count }, async (_, client) => {
     for (let number = 0; !isOver; number += 1) {
       await put(client, number);

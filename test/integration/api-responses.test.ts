@@ -10,6 +10,8 @@ afterAll(stopAgents);
 type Send = (request: string, body?: unknown) => Promise<any>;
 
 test("every form of every operation's successful response is seen, and matches its schema", async () => {
+  // Earlier files of this process have added to it.
+  validated.clear();
   const { leader, followers, nodes, peers, token } = await startCluster({ "acl.enabled": true });
   const headers = { "x-konsul-token": token };
   const at =

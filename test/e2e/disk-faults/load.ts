@@ -1,4 +1,5 @@
 import { until } from "../../until.ts";
+import { stopAtCleanUp } from "../agent-process.ts";
 
 const CLIENTS = 4;
 const READ_TRIES = 200;
@@ -25,6 +26,7 @@ export class Load {
 
   start(): void {
     this.#isStopped = false;
+    stopAtCleanUp(() => void this.stop());
     for (let client = 0; client < CLIENTS; client += 1) this.#running.push(this.#run(client));
   }
 
