@@ -41,13 +41,14 @@ const UNIT = [
 ];
 /** Their subject is a timeout: they start clusters with `SHORT_TIMEOUTS`, or with timeouts of their own. */
 const TIMEOUTS = [
+  "test/conformance/etcd/semantics.test.ts",
   "test/e2e/autopilot-faults.test.ts",
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",
   "test/e2e/network-faults",
   "test/e2e/sabotage",
 ];
-/** Bun gives neighbouring files to one process. These are long, and would end minutes after all others. */
+/** Bun gives neighbouring files to one process. The disk faults take long, and would end minutes after all other files. */
 const DISK_FAULTS = "test/e2e/disk-faults";
 /** Too much CPU time for the standard level. */
 const SLOW = [
@@ -60,7 +61,11 @@ const SLOW = [
   "test/cli/migrate-again.test.ts",
   "test/cli/migrate-etcd.test.ts",
 ];
-const IN_OTHER_PARTS = [...UNIT, ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`)];
+const IN_OTHER_PARTS = [
+  ...UNIT,
+  ...TIMEOUTS,
+  ...["api", "cli", "e2e", "install", "released", "ui"].map((name) => `test/${name}`),
+];
 
 /** Test files and directories in so many processes. Slow files begin first, as the others would end long before them. */
 function test(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
@@ -77,7 +82,7 @@ function test(processes: number, paths: readonly string[], except: readonly stri
 }
 
 /**
- * Short-lived processes end before the last stage of the JIT compiler pays: without it they take a fifth less CPU time.
+ * Short-lived processes end before the last stage of the JIT compiler pays off: without it they take a fifth less CPU time.
  * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit both settings.
  */
 const NO_FTL = ["env", "BUN_JSC_useFTLJIT=0"];

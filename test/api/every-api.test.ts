@@ -11,7 +11,7 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 import { until } from "../until.ts";
-import { call, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
+import { call, SOON_MISSED, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 import { APIS } from "./every-api/apis.ts";
 import { PLACES } from "./every-api/places.ts";
@@ -238,8 +238,7 @@ test.each(EACH)("%s: a client agent that loses its server retries a read, but no
 });
 
 test("no API proposes a write whose client gave up during an election", async () => {
-  const timeouts = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
-  const settings = { ...timeouts, data_dir: temporaryFolder(), "etcd.port": 1, follower_writes: "forward" };
+  const settings = { ...SOON_MISSED, data_dir: temporaryFolder(), "etcd.port": 1, follower_writes: "forward" };
   const { leader, followers } = await startCluster(settings);
   const [other, agent] = followers;
   await other.stop();

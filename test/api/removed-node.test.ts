@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
 import { until } from "../until.ts";
-import { openAgent, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
+import { openAgent, SOON_MISSED, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterEach(stopAgents);
 
@@ -59,9 +59,8 @@ test("a node answers the writes that it had handed to the leader before it was r
 });
 
 test("a node that was removed while it was away hears of it from members that forgot it, and remembers it", async () => {
-  const short = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
   const trimmed = { "raft.snapshot_interval": "100ms", "raft.snapshot_threshold": 20, "raft.trailing_logs": 1 };
-  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...short, ...trimmed });
+  const { leader, followers } = await startCluster({ data_dir: temporaryFolder(), ...SOON_MISSED, ...trimmed });
   const [gone, other] = followers;
   const { server: id } = (await gone.call("GET /cluster/attention")).body;
   await leader.call("PUT /kv/a", "1");
@@ -71,8 +70,14 @@ test("a node that was removed while it was away hears of it from members that fo
   const snapshots = async (agent) =>
     Number(/snapshot_duration_seconds_count (\d+)/.exec((await agent.call("GET /metrics")).text)?.[1]);
   const before = await Promise.all(stay.map(snapshots));
-  while ((await Promise.all(stay.map(snapshots))).some((count, at) => count < before[at] + 3))
+  const write = async () => {
     await leader.call("PUT /kv/b", "1");
+    return Promise.all(stay.map(snapshots));
+  };
+  await until("both have taken three snapshots", write, {
+    is: (counts) => counts.every((count, at) => count >= before[at] + 3),
+    everyMs: 0,
+  });
   await Promise.all(stay.map(async (agent) => agent.stop()));
   const back = await Promise.all(stay.map(async (agent) => agent.again()));
 
@@ -85,9 +90,8 @@ test("a node that was removed while it was away hears of it from members that fo
 });
 
 test("a node that dies while its failed disk is being replaced comes back, although its old folder is whole again", async () => {
-  const short = { "raft.heartbeat_timeout": "1s", "raft.election_timeout": "1s", "raft.leader_lease_timeout": "1s" };
   const folder = temporaryFolder();
-  const { leader, followers, peers } = await startCluster({ data_dir: folder, ...short });
+  const { leader, followers, peers } = await startCluster({ data_dir: folder, ...SOON_MISSED });
   const [gone] = followers;
   const { server: id } = (await gone.call("GET /cluster/attention")).body;
   // A busy machine may hold an election meanwhile.
@@ -102,7 +106,7 @@ test("a node that dies while its failed disk is being replaced comes back, altho
     "raft.join_addresses": peers.filter((_, one) => one !== at),
     "raft.join_tokens": ["secret"],
     data_dir: lost,
-    ...short,
+    ...SOON_MISSED,
   });
   await until("a read succeeds", async () => (await next.call("GET /kv/a?consistent")).status, { equals: 200 });
   await next.stop();
