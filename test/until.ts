@@ -60,7 +60,9 @@ export async function until<T>(
     clearTimeout(timer);
   }
   if (seen !== undefined) last = Bun.inspect(seen.value, { depth: 6 }).slice(0, VALUE_CHARACTERS);
-  failure.message = [`Waited ${withinMs} ms in vain until ${what}`, `Last value: ${last}`, ...logTails()].join("\n");
+  failure.message = [`Timed out after ${withinMs} ms waiting until ${what}`, `Last value: ${last}`, ...logTails()].join(
+    "\n",
+  );
   throw failure;
 }
 

@@ -200,7 +200,10 @@ describe("TcpTransport", () => {
 
   test("a program that speaks HTTP to the port for peers is named as such, once a minute", async () => {
     const { transport, rejected, said } = startPeer();
-    while (rejected.length < 3) await fetch(`http://127.0.0.1:${transport.port}/health/live`).catch(() => undefined);
+    await until("three requests are rejected", async () => {
+      await fetch(`http://127.0.0.1:${transport.port}/health/live`).catch(() => undefined);
+      return rejected.length >= 3;
+    });
     expect(rejected[0]).toBe("malformed");
     expect(said).toEqual([expect.stringContaining("it speaks HTTP")]);
   });

@@ -107,7 +107,8 @@ test("a restarted node honours rights given meanwhile, also before it hears of a
   expect((await call(node, root, "GET /kv/a")).status).toBe(200);
   for (const { child } of [leader, other]) child.kill("SIGCONT");
   const statuses = new Set<number>();
-  while (!statuses.has(200)) statuses.add((await call(node, "", "GET /kv/a")).status);
+  const read = async () => statuses.add((await call(node, "", "GET /kv/a")).status);
+  await until("a read succeeds", read, { is: () => statuses.has(200), everyMs: 0 });
   expect([...statuses].filter((status) => status !== 503)).toEqual([200]);
   await started;
 }, 300_000);

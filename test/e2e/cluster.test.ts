@@ -271,10 +271,8 @@ test("a node that is started again gives no answer from before it ended", async 
   await node.end("SIGKILL");
   const started = restart(at);
   const seen = new Set<number>();
-  while (!seen.has(200)) {
-    const answer = await fetch(`${node.url}/kv/k`).catch(() => undefined);
-    if (answer !== undefined) seen.add(answer.status);
-  }
+  const read = async () => seen.add((await fetch(`${node.url}/kv/k`).catch(() => undefined))?.status ?? 0);
+  await until("a read succeeds", read, { is: () => seen.has(200), everyMs: 0 });
   await started;
   // Until the node is back in its cluster it refuses requests. It never answers that the key does not exist.
   expect(seen.has(404)).toBe(false);

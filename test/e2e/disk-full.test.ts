@@ -116,9 +116,11 @@ test.if(requires("permission to mount"))(
     const [url] = urls;
     Bun.spawnSync(["sh", "-c", 'cat /dev/zero > "$0"', join(disk, "ballast")], { stderr: "ignore" });
     const health = async (): Promise<string> => (await konsul(["cluster", "health"], { url })).out;
-    while (!(await health()).includes("node-2 has a full disk")) {
+    await until("the full disk is reported", async () => {
+      if ((await health()).includes("node-2 has a full disk")) return true;
       await fetch(`${url}/kv/a`, { method: "PUT", body: new Uint8Array(400_000) });
-    }
+      return false;
+    });
     const told = async (): Promise<readonly unknown[]> => {
       const { servers, failure_tolerance: tolerance } = await (await fetch(`${url}/cluster/health`)).json();
       const { items } = await (await fetch(`${url}/cluster/attention`)).json();

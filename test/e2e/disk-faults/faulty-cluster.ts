@@ -79,7 +79,7 @@ export async function startFaultyCluster(
     },
     untilWhole: async () => {
       const from = performance.now();
-      // The server that is not whole comes first, so that a long wait costs the others nothing.
+      // The server that is not ready comes first, so that a long wait costs the others nothing.
       let first = 0;
       const obstacle = async (): Promise<string | undefined> => {
         for (const at of [first, (first + 1) % 3, (first + 2) % 3]) {

@@ -1,5 +1,6 @@
 import { Resolver } from "node:dns/promises";
 import { afterAll, expect, test } from "bun:test";
+import { until } from "../../until.ts";
 import { cleanUp, startAgent, temporaryFolder } from "../agent-process.ts";
 import { freePorts } from "../free-ports.ts";
 
@@ -26,9 +27,8 @@ test("a killed node that replays its log does not say over DNS that a service is
   const resolver = new Resolver({ timeout: 100, tries: 1 });
   resolver.setServers([`127.0.0.1:${port}`]);
   const answers = new Set<string>();
-  while (!answers.has("127.0.0.7")) {
-    const answer = await resolver.resolve4("web.service.consul").catch(({ code }) => [String(code)]);
-    answers.add(String(answer));
-  }
+  const resolve = async () =>
+    answers.add(String(await resolver.resolve4("web.service.consul").catch(({ code }) => code)));
+  await until("the service resolves", resolve, { is: () => answers.has("127.0.0.7"), everyMs: 0 });
   expect([...answers]).not.toContain("ENOTFOUND");
 });
