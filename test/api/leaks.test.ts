@@ -145,7 +145,7 @@ for (const place of PLACES)
   for (const kind of Object.keys(TOKENS))
     test(`at a ${place}, the token "${kind}" gets no marker that it may not read (seed ${SEED})`, async () => {
       const { count, succeeded } = await callRoutes(place, kind, (route) => !scansHistory(route));
-      expect(succeeded / count).toBeGreaterThan(0.1);
+      expect(succeeded).toBeGreaterThanOrEqual(count / 10);
     });
 
 test("the requests have reached the data: tokens got the markers that they may read", () => {

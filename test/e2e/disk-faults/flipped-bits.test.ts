@@ -58,6 +58,7 @@ describe("a flipped bit in a stopped node's file", () => {
         });
       }
       const { served, repaired, anew, refused } = seen;
+      expect(served + repaired + anew + refused).toBeGreaterThan(0);
       console.log(`figure: a bit in ${file}: ${served} served, ${repaired} repaired, ${anew} anew, ${refused} refused`);
       for (const refusal of refusals) console.log(`figure:   ${refusal}`);
       for (const url of cluster.urls) expect(await cluster.load.missingAt(url, { enough: 3 })).toEqual([]);
