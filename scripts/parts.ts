@@ -98,6 +98,16 @@ function shortTest(processes: number, paths: readonly string[], except: readonly
   return [...SHORT_LIVED, ...sharedTest(processes, paths, except)];
 }
 
+/**
+ * Chromium aborts requests when any network interface changes, as when `install` starts a Docker engine. So the browser
+ * gets a network namespace of its own, where that is permitted.
+ */
+function inOwnNetwork(command: readonly string[]): readonly string[] {
+  const prefix = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+  const isPermitted = Bun.which("unshare") !== null && Bun.spawnSync([...prefix, "true"]).success;
+  return isPermitted ? [...prefix, ...command] : command;
+}
+
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
 function types(project: string, name: string): readonly string[] {
   return ["tsc", "-p", project, "--incremental", "--tsBuildInfoFile", `.cache/${name}.tsbuildinfo`];
@@ -169,7 +179,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "ui",
-    command: [...SHORT_LIVED, ...test(2, ["test/ui"])],
+    command: inOwnNetwork([...SHORT_LIVED, ...test(2, ["test/ui"])]),
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
