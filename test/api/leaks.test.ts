@@ -145,7 +145,8 @@ for (const place of PLACES)
   for (const kind of Object.keys(TOKENS))
     test(`at a ${place}, the token "${kind}" gets no marker that it may not read (seed ${SEED})`, async () => {
       const { count, succeeded } = await callRoutes(place, kind, (route) => !scansHistory(route));
-      expect(succeeded).toBeGreaterThanOrEqual(count / 10);
+      // LEAK_ROUTE may leave this token no route.
+      if (count > 0 || !("LEAK_ROUTE" in process.env)) expect(succeeded / count).toBeGreaterThan(0.1);
     });
 
 test("the requests have reached the data: tokens got the markers that they may read", () => {
