@@ -210,10 +210,20 @@ export class Planter {
       JSON.stringify(await Promise.all(["web", "pub"].map(async (prefix) => this.#try(`GET /kv/${prefix}/known`)))),
     );
     if (!isHeld || !KEYS.every(isIntact) || values.size < 2) await this.keys();
+    await this.#removeRenamed();
     const checks = (await this.ask("GET /v1/health/state/any")).map(({ CheckID }) => CheckID);
     const count = (id) => checks.filter((one) => one === id).length;
     const isGone = (at) => count(`ttl-${at}`) < 2 || count(`catalog-${at}`) < 1 || count(`service:native-${at}`) < 1;
     await Promise.all(SERVICES.map(async (one, at) => isGone(at) && this.#service(one, at, false)));
+  }
+
+  /** A token that may write two services can move an instance from one to the other, with the markers of its checks. */
+  async #removeRenamed() {
+    for (const { Node, ServiceID, ServiceName } of await this.ask("GET /v1/health/state/any")) {
+      const planted = SERVICES.find((_, at) => ServiceID === `agent-${at}`);
+      if (planted !== undefined && planted.name !== ServiceName)
+        await this.ask("PUT /v1/catalog/deregister", { Node, ServiceID });
+    }
   }
 
   async keys() {
