@@ -41,6 +41,7 @@ const UNIT = [
 ];
 /** Their subject is a timeout: they start clusters with `SHORT_TIMEOUTS`, or with timeouts of their own. */
 const TIMEOUTS = [
+  "test/api/abandoned-writes.test.ts",
   "test/conformance/etcd/semantics.test.ts",
   "test/e2e/autopilot-faults.test.ts",
   "test/e2e/lock-failover.test.ts",
@@ -105,7 +106,8 @@ function shortTest(processes: number, paths: readonly string[], except: readonly
 function inOwnNetwork(command: readonly string[]): readonly string[] {
   const prefix = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
   const isPermitted = Bun.which("unshare") !== null && Bun.spawnSync([...prefix, "true"]).success;
-  return isPermitted ? [...prefix, ...command] : command;
+  const note = "note: without a network namespace, requests of the browser fail if an interface changes";
+  return [...(isPermitted ? prefix : ["sh", "-c", `echo "${note}" && exec "$@"`, "sh"]), ...command];
 }
 
 /** Keeps its results in `.cache`, and checks again only what has changed since, and what depends on that. */
@@ -120,7 +122,13 @@ function types(project: string, name: string): readonly string[] {
 export const PARTS: readonly Part[] = [
   { name: "build", command: [bun, "scripts/build.ts"], levels: STANDARD, counts: "check" },
   { name: "slow", command: shortTest(3, SLOW), levels: ["all"], counts: "tests", needsBuild: true },
-  { name: "api", command: shortTest(4, ["test/api"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
+  {
+    name: "api",
+    command: shortTest(4, ["test/api"], [...SLOW, ...TIMEOUTS]),
+    levels: STANDARD,
+    counts: "tests",
+    needsBuild: true,
+  },
   { name: "unit", command: shortTest(2, UNIT), levels: EVERY, counts: "tests" },
   { name: "cli", command: shortTest(3, ["test/cli"], SLOW), levels: STANDARD, counts: "tests", needsBuild: true },
   { name: "lint", command: ["oxlint", "--type-aware", "src", "test", "scripts"], levels: EVERY, counts: "check" },

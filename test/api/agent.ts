@@ -115,6 +115,12 @@ export async function untilBody(agent: TestAgent, request: string, is: (body: an
   return until(`${request} has the expected body`, async () => (await agent.call(request)).body, { is });
 }
 
+/** The value of a metric without labels. */
+export async function metric(agent: TestAgent, name: string, headers = {}) {
+  const lines = (await agent.call("GET /metrics", undefined, headers)).text.split("\n");
+  return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
+}
+
 /** The leader's keepers look at least this often. */
 const QUIET_MS = 300;
 

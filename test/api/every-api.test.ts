@@ -11,7 +11,7 @@ import { freePorts } from "../e2e/free-ports.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
 import { rawRequest } from "../e2e/raw-request.ts";
 import { until } from "../until.ts";
-import { call, SOON_MISSED, startCluster, stopAgents, temporaryFolder, type TestAgent } from "./agent.ts";
+import { call, metric, startCluster, stopAgents, temporaryFolder } from "./agent.ts";
 import { beginRequest } from "./begin-request.ts";
 import { APIS } from "./every-api/apis.ts";
 import { PLACES } from "./every-api/places.ts";
@@ -30,11 +30,6 @@ const CONFIG = loadConfig({
 const send = async (agent, [line, body], headers = {}) => agent.call(line, body, headers);
 const bearer = (secret: string) => ({ authorization: `Bearer ${secret}` });
 const pathOf = ([line]) => line.split(" ")[1];
-
-async function metric(agent: TestAgent, name: string, headers = {}) {
-  const lines = (await agent.call("GET /metrics", undefined, headers)).text.split("\n");
-  return Number(lines.find((line) => line.startsWith(`${name} `))?.slice(name.length));
-}
 
 test("each API of the agent has an entry", () => {
   const names = apisOf(CONFIG).flatMap((api) => (api === UI_API ? [] : [api.name]));
@@ -235,28 +230,6 @@ test.each(EACH)("%s: a client agent that loses its server retries a read, but no
   await send(agent, api.put);
   // On a busy machine the next connection may come too late for the retry.
   await until("a read survives", async () => (await sendAndCut(api.get)).status, { equals: 200 });
-});
-
-test("no API proposes a write whose client gave up during an election", async () => {
-  const settings = { ...SOON_MISSED, data_dir: temporaryFolder(), "etcd.port": 1, follower_writes: "forward" };
-  const { leader, followers } = await startCluster(settings);
-  const [other, agent] = followers;
-  await other.stop();
-  await leader.stop();
-  await until("no leader is known", async () => (await agent.call("GET /cluster/leader")).status !== 200);
-  const abort = new AbortController();
-  let ended = 0;
-  for (const [, { put }] of EACH) {
-    const sent = { method: put[0].split(" ")[0], body: put[1], signal: abort.signal };
-    void fetch(agent.url + pathOf(put), sent).then(() => (ended += 1), String);
-  }
-  const inFlight = async () => metric(agent, "konsul_http_requests_in_flight");
-  await until("the writes wait, or were rejected", async () => (await inFlight()) + ended, { equals: EACH.length + 1 });
-  abort.abort();
-  await other.again();
-  await until("there is a leader", async () => (await agent.call("PUT /kv/other", "1")).status, { equals: 200 });
-  await until("the writes have ended", inFlight, { equals: 1 });
-  expect((await agent.call("GET /kv/a?consistent")).status).toBe(404);
 });
 
 test("every API rejects requests on a server that was removed", async () => {
