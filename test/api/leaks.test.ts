@@ -4,6 +4,7 @@ import http2 from "node:http2";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { createPrng } from "../../src/base/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { ADDRESSES, MARKERS, markersIn, maySee, NODE_NAMES, Planter, SERVICE_NAMES, TOKENS } from "./leaks/planted.ts";
@@ -12,6 +13,7 @@ import { sendGrpc, sendHttp, type Exchange } from "./leaks/send.ts";
 import { resolverOf } from "../resolver.ts";
 
 const SEED = Number(process.env["LEAK_SEED"] ?? 1);
+const HAS_ALL_ROUTES = !("LEAK_ROUTE" in process.env);
 const AT_ONCE = 32;
 /** Streams and waiting calls are read for so long behind a change. A busy machine only makes the test see less. */
 const LISTEN_MS = 30;
@@ -131,6 +133,11 @@ async function callRoutes(place: string, kind: string, isChosen: (route) => bool
   return { count, succeeded };
 }
 
+/** Requests that are all rejected show nothing. LEAK_ROUTE may leave a test no route. */
+function expectSomeSuccess({ count, succeeded }) {
+  if (count > 0 || HAS_ALL_ROUTES) expect(succeeded / count).toBeGreaterThan(0.1);
+}
+
 const PLACES = ["server", "machine"];
 const scansHistory = ({ path }) => path === "/changes";
 
@@ -138,35 +145,45 @@ const scansHistory = ({ path }) => path === "/changes";
 test(`no token gets a marker that it may not read from the list of changes (seed ${SEED})`, async () => {
   // More changes than one page of the history has.
   for (let round = 0; round < 12; round += 1) await planter.keys();
-  for (const place of PLACES) for (const kind of Object.keys(TOKENS)) await callRoutes(place, kind, scansHistory);
+  await planter.remove();
+  await planter.repair();
+  const total = { count: 0, succeeded: 0 };
+  for (const place of PLACES)
+    for (const kind of Object.keys(TOKENS)) {
+      const { count, succeeded } = await callRoutes(place, kind, scansHistory);
+      total.count += count;
+      total.succeeded += succeeded;
+    }
+  expectSomeSuccess(total);
 });
 
 for (const place of PLACES)
   for (const kind of Object.keys(TOKENS))
     test(`at a ${place}, the token "${kind}" gets no marker that it may not read (seed ${SEED})`, async () => {
-      const { count, succeeded } = await callRoutes(place, kind, (route) => !scansHistory(route));
-      // LEAK_ROUTE may leave this token no route.
-      if (count > 0 || !("LEAK_ROUTE" in process.env)) expect(succeeded / count).toBeGreaterThan(0.1);
+      expectSomeSuccess(await callRoutes(place, kind, (route) => !scansHistory(route)));
     });
 
-test("the requests have reached the data: tokens got the markers that they may read", () => {
-  const parts = ["key", "service"].flatMap((of) => ["name", "value", "past"].map((part) => `${of} ${part}`));
-  const routes = [
-    ...["/kv/", "/kv/:key", "/watch", "/changes", "/sessions", "/services/", "/machines", "/find"].map(
-      (path) => `GET ${path}`,
-    ),
-    ...["kv/{key}", "catalog/services", "health/state/{name}", "agent/services"].map((path) => `GET /v1/${path}`),
-    "POST /kv/txn",
-    "PUT /v1/txn",
-    "POST /v3/kv/range",
-    "POST /v3/watch",
-    "KV/Range",
-    "KV/Txn",
-    "Watch/Watch",
-  ];
-  const wanted = PLACES.flatMap((place) => [...parts, ...routes].map((one) => `${place} ${one}`));
-  expect(wanted.filter((one) => !delivered.has(one))).toEqual([]);
-});
+test.if(requires(["all routes", HAS_ALL_ROUTES]))(
+  "the requests have reached the data: tokens got the markers that they may read",
+  () => {
+    const parts = ["key", "service"].flatMap((of) => ["name", "value", "past"].map((part) => `${of} ${part}`));
+    const routes = [
+      ...["/kv/", "/kv/:key", "/watch", "/changes", "/sessions", "/services/", "/machines", "/find"].map(
+        (path) => `GET ${path}`,
+      ),
+      ...["kv/{key}", "catalog/services", "health/state/{name}", "agent/services"].map((path) => `GET /v1/${path}`),
+      "POST /kv/txn",
+      "PUT /v1/txn",
+      "POST /v3/kv/range",
+      "POST /v3/watch",
+      "KV/Range",
+      "KV/Txn",
+      "Watch/Watch",
+    ];
+    const wanted = PLACES.flatMap((place) => [...parts, ...routes].map((one) => `${place} ${one}`));
+    expect(wanted.filter((one) => !delivered.has(one))).toEqual([]);
+  },
+);
 
 for (const [place, port] of Object.entries({ server: serverDns, machine: machineDns }))
   test(`at a ${place}, DNS answers have nothing that the anonymous token may not read`, async () => {

@@ -210,20 +210,42 @@ export class Planter {
       JSON.stringify(await Promise.all(["web", "pub"].map(async (prefix) => this.#try(`GET /kv/${prefix}/known`)))),
     );
     if (!isHeld || !KEYS.every(isIntact) || values.size < 2) await this.keys();
-    await this.#removeRenamed();
+    const renamed = await this.#removeRenamed();
     const checks = (await this.ask("GET /v1/health/state/any")).map(({ CheckID }) => CheckID);
     const count = (id) => checks.filter((one) => one === id).length;
     const isGone = (at) => count(`ttl-${at}`) < 2 || count(`catalog-${at}`) < 1 || count(`service:native-${at}`) < 1;
-    await Promise.all(SERVICES.map(async (one, at) => isGone(at) && this.#service(one, at, false)));
+    await Promise.all(
+      SERVICES.map(async (one, at) => (renamed.has(one) || isGone(at)) && this.#service(one, at, false)),
+    );
   }
 
-  /** A token that may write two services can move an instance from one to the other, with the markers of its checks. */
+  /**
+   * A token that may write two services can move an instance from one to the other, with the markers of its checks.
+   * Returns the services that have lost an instance.
+   */
   async #removeRenamed() {
+    const renamed = new Set();
     for (const { Node, ServiceID, ServiceName } of await this.ask("GET /v1/health/state/any")) {
       const planted = SERVICES.find((_, at) => ServiceID === `agent-${at}`);
-      if (planted !== undefined && planted.name !== ServiceName)
-        await this.ask("PUT /v1/catalog/deregister", { Node, ServiceID });
+      if (planted === undefined || planted.name === ServiceName) continue;
+      await this.ask("PUT /v1/catalog/deregister", { Node, ServiceID });
+      renamed.add(planted);
     }
+    return renamed;
+  }
+
+  /** Leaves maintenance, deregistrations, unlocks and a lease's deletions in the history. `repair` plants the data again. */
+  async remove() {
+    for (const [at, { name, value }] of SERVICES.entries()) {
+      await this.ask("PUT /v1/catalog/deregister", { Node: "ext", ServiceID: `catalog-${at}` });
+      await this.ask(`DELETE /deregister/${name}?id=native-${at}`);
+      for (const agent of Object.values(this.#agents)) {
+        await this.ask(`PUT /v1/agent/service/maintenance/agent-${at}?enable=true&reason=${value}`, undefined, agent);
+        await this.ask(`PUT /v1/agent/service/deregister/agent-${at}`, undefined, agent);
+      }
+    }
+    await this.ask(`DELETE /sessions/${this.session}`);
+    await this.ask("POST /v3/lease/revoke", { ID: LEASE });
   }
 
   async keys() {
