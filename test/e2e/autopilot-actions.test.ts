@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
 import { cleanUp, KONSUL, konsul } from "./agent-process.ts";
-import { AutopilotNodes, PATIENT } from "./autopilot-nodes.ts";
+import { AutopilotNodes, THRESHOLDS } from "./autopilot-nodes.ts";
 import { buildReleased, RELEASE_HISTORY } from "./released-build.ts";
 
 afterEach(cleanUp);
@@ -25,7 +25,7 @@ describe("autopilot", () => {
         { id: "a2", zone: "a" },
         { id: "b2", zone: "b" },
       ],
-      [...PATIENT, "--autopilot-redundancy-zones"],
+      [...THRESHOLDS, "--autopilot-redundancy-zones"],
     );
     await nodes.startAll();
     const formed = await nodes.until(({ voters, members }) => voters.length === 3 && members.length === 5);
@@ -55,7 +55,7 @@ describe("autopilot", () => {
       const ids = ["o1", "o2", "o3", "n1", "n2", "n3"];
       const nodes = new AutopilotNodes(
         ids.map((id) => ({ id, executable: id.startsWith("n") ? KONSUL : older })),
-        PATIENT,
+        THRESHOLDS,
       );
       for (const id of ids.slice(0, 3)) await nodes.start(id);
       await nodes.until(({ voters }) => voters.length === 3);

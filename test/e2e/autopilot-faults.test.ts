@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { requires } from "../requires.ts";
 import { until, untilLogged } from "../until.ts";
 import { cleanUp, KONSUL } from "./agent-process.ts";
-import { AutopilotNodes, PATIENT, stateOf, type ClusterState } from "./autopilot-nodes.ts";
+import { AutopilotNodes, stateOf, THRESHOLDS, type ClusterState } from "./autopilot-nodes.ts";
 import { injectIntoSyncs } from "./disk-faults/tracer.ts";
 import { buildReleased, RELEASE_HISTORY } from "./released-build.ts";
 import { startWriters } from "./steady-writers.ts";
@@ -10,6 +10,7 @@ import { startThreeNodes } from "./three-nodes.ts";
 
 afterEach(cleanUp);
 
+const FLAGS = ["--heartbeat-timeout=2s", "--election-timeout=2s", "--leader-lease-timeout=1500ms", ...THRESHOLDS];
 const isLong = process.env["KONSUL_LONG"] === "1";
 if (!isLong) console.log("note: autopilot with a partition in the middle of each action runs with --long");
 
@@ -17,7 +18,7 @@ const named = (count: number): readonly { readonly id: string }[] =>
   Array.from({ length: count }, (_, at) => ({ id: `v${at}` }));
 
 test("followers stay healthy while the leader writes as much as it can", async () => {
-  const nodes = new AutopilotNodes(named(3), [...PATIENT, "--autopilot-max-trailing-logs=100"]);
+  const nodes = new AutopilotNodes(named(3), [...FLAGS, "--autopilot-max-trailing-logs=100"]);
   await nodes.startAll();
   const { leader = "" } = await nodes.until(({ voters, healthy }) => voters.length === 3 && healthy.length === 3);
   const url = nodes.urlOf(leader);
@@ -61,7 +62,7 @@ test.if(requires("prlimit"))(
 const isFormed = ({ voters, healthy }: ClusterState): boolean => voters.length === 3 && healthy.length === 3;
 
 /** The election timeout is far above the time of a slow write, so that only autopilot reacts. */
-const FOR_AUTOPILOT = PATIENT.map((flag) => flag.replace(/^--election-timeout=.*/, "--election-timeout=20s"));
+const FOR_AUTOPILOT = FLAGS.map((flag) => flag.replace(/^--election-timeout=.*/, "--election-timeout=20s"));
 
 /** From now on every sync of the node's disk takes this much longer. */
 async function slowDown(nodes: AutopilotNodes, id: string, ms: number): Promise<() => Promise<void>> {
@@ -82,7 +83,7 @@ async function writeUntil(nodes: AutopilotNodes, isReached: () => boolean): Prom
 
 describe.if(requires("root", "strace"))("a leader whose disk", () => {
   test("answers nothing any more loses the lead within an election timeout, and writes go on", async () => {
-    const nodes = new AutopilotNodes(named(3), PATIENT);
+    const nodes = new AutopilotNodes(named(3), FLAGS);
     await nodes.startAll();
     const { leader: sick = "" } = await nodes.until(isFormed);
     const undo = await slowDown(nodes, sick, 30_000);
@@ -139,7 +140,7 @@ test("a leader whose event loop chokes hands over by itself", async () => {
 describe.if(requires("--long"))("with a partition in the middle", () => {
   test("a dead voter is removed, but none that was cut off for a while, and none below the minimum", async () => {
     const flags = ["--autopilot-dead-server-after=6s", "--autopilot-min-quorum=4"];
-    const nodes = new AutopilotNodes(named(5), [...PATIENT, ...flags]);
+    const nodes = new AutopilotNodes(named(5), [...FLAGS, ...flags]);
     await nodes.startAll();
     const { leader: first = "", voters } = await nodes.until((state) => state.voters.length === 5);
     const [dead = "", next = ""] = voters.filter((id) => id !== first);
@@ -162,7 +163,7 @@ describe.if(requires("--long"))("with a partition in the middle", () => {
     const zones = ["a", "b", "c", "a", "b"];
     const nodes = new AutopilotNodes(
       zones.map((zone, at) => ({ id: `${zone}${at}`, zone })),
-      [...PATIENT, "--autopilot-redundancy-zones"],
+      [...FLAGS, "--autopilot-redundancy-zones"],
     );
     await nodes.startAll();
     const formed = await nodes.until(({ voters, members }) => voters.length === 3 && members.length === 5);
@@ -187,7 +188,7 @@ describe.if(requires("--long"))("with a partition in the middle", () => {
       const ids = ["o1", "o2", "o3", "n1", "n2", "n3"];
       const nodes = new AutopilotNodes(
         ids.map((id) => ({ id, executable: id.startsWith("n") ? KONSUL : older })),
-        PATIENT,
+        FLAGS,
       );
       for (const id of ids.slice(0, 3)) await nodes.start(id);
       await nodes.until(({ voters }) => voters.length === 3);

@@ -12,14 +12,8 @@ export interface ClusterState {
   readonly waiting: ReadonlyMap<string, string>;
 }
 
-/** Long timeouts, so that a moment's silence on a busy machine has no consequences. */
-export const PATIENT = [
-  "--heartbeat-timeout=2s",
-  "--election-timeout=2s",
-  "--leader-lease-timeout=1500ms",
-  "--autopilot-last-contact-threshold=2s",
-  "--autopilot-server-stabilization-time=3s",
-];
+/** Long enough that autopilot ignores a short stall of a busy machine. */
+export const THRESHOLDS = ["--autopilot-last-contact-threshold=2s", "--autopilot-server-stabilization-time=3s"];
 
 export interface NodeSpec {
   readonly id: string;

@@ -15,12 +15,7 @@ const save = async (url: string) => (await fetch(`${url}/snapshot`)).bytes();
 test.if(requires(RELEASE_HISTORY))(
   "a backup of 0.3.0 is restored with its TTLs once the upgrade is final",
   async () => {
-    const flags = [
-      "--heartbeat-timeout=3s",
-      "--election-timeout=3s",
-      "--leader-lease-timeout=2s",
-      "--follower-writes=forward",
-    ];
+    const flags = ["--follower-writes=forward"];
     const { nodes, urls, restart } = await startThreeNodes(flags, undefined, buildReleased({ commit: "49935f7" }));
     const lead = async (at: number) =>
       until(`node-${at} leads`, async () => {

@@ -82,8 +82,7 @@ async function namesTheUpgrade(url: string) {
 test.if(requires(RELEASE_HISTORY)).each(RELEASES)(
   "nodes of $version and of this build work in one cluster, whichever of them leads",
   async (release) => {
-    const patient = ["--heartbeat-timeout=3s", "--election-timeout=3s", "--leader-lease-timeout=2s"];
-    const { nodes, urls, restart } = await startThreeNodes(patient, undefined, buildReleased(release));
+    const { nodes, urls, restart } = await startThreeNodes([], undefined, buildReleased(release));
     const names: string[] = [];
     for (const [at, node] of nodes.entries()) {
       await node.end("SIGTERM");

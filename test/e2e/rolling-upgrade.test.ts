@@ -134,9 +134,7 @@ describe("scripts/rolling-upgrade.sh", () => {
     async (release) => {
       const older = buildReleased(release);
       const { understands } = release;
-      // Long timeouts: elections on a busy machine are not the subject of this test.
-      const patient = ["--heartbeat-timeout=3s", "--election-timeout=3s", "--leader-lease-timeout=2s"];
-      const cluster = await startThreeNodes(["--follower-writes=forward", ...patient], undefined, older);
+      const cluster = await startThreeNodes(["--follower-writes=forward"], undefined, older);
       const [url] = cluster.urls;
       const nodes = restarting(cluster);
       const { done } = nodes;

@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "bun:test";
 import { parseAllDocuments } from "yaml";
 import { helm } from "../../scripts/helm.ts";
 import { cleanUp, KONSUL, temporaryFolder } from "./agent-process.ts";
-import { AutopilotNodes, PATIENT } from "./autopilot-nodes.ts";
+import { AutopilotNodes, THRESHOLDS } from "./autopilot-nodes.ts";
 
 afterEach(cleanUp);
 
@@ -28,7 +28,7 @@ test("the chart's job lets the highest nodes leave, also one that is dead", asyn
   const ids = ["k-0", "k-1", "k-2", "k-3", "k-4"];
   const nodes = new AutopilotNodes(
     ids.map((id) => ({ id })),
-    PATIENT,
+    THRESHOLDS,
   );
   await nodes.startAll();
   await nodes.until(({ voters, healthy }) => voters.length === 5 && healthy.length === 5);
