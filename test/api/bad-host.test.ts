@@ -2,6 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { createStartingApp, startHttpServer, WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
 import { nativeApi } from "../../src/api/native/index.ts";
 import { rawRequest, type RawAnswer } from "../e2e/raw-request.ts";
+import { until } from "../until.ts";
 import { startAgent, stopAgents } from "./agent.ts";
 
 afterEach(stopAgents);
@@ -63,8 +64,10 @@ test("a request with an invalid host passes CORS and the rate limit like any oth
   const ask = async () => (await rawRequest(url, ["GET /health/live HTTP/1.1", "Host: a b"])).status;
   const statuses = new Set<number>();
   // Many requests at a time: one after the other may be too slow for the limit.
-  while (!statuses.has(429))
+  await until("the limit is reached", async () => {
     for (const status of await Promise.all(Array.from({ length: 50 }, ask))) statuses.add(status);
+    return statuses.has(429);
+  });
   expect([...statuses].filter((status) => status !== 400)).toEqual([429]);
 });
 

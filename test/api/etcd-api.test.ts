@@ -132,8 +132,7 @@ test("refuses foreign pages and hosts, and what asks too often", async () => {
   const { url } = await start({ "http.rate_limit": 1 });
   const ask = async (headers = {}) => call(url, "POST /v3/kv/range", { key: "YQ==" }, headers);
   expect((await ask({ origin: "https://evil.example" })).status).toBe(403);
-  let refused = await ask();
-  while (refused.status === 200) refused = await ask();
+  const refused = await until("the limit is reached", ask, { is: ({ status }) => status !== 200 });
   expect([refused.status, refused.body.message]).toEqual([429, "etcdserver: too many requests"]);
 });
 

@@ -74,13 +74,12 @@ describe("/metrics", () => {
   test("only the present leader reports the figures of a leader", async () => {
     const { nodes } = cluster;
     const before = await untilOnlyLeaderKnows(nodes);
-    let after = before;
-    while (after === before) {
-      // A busy machine may refuse or undo a transfer, so the request is repeated.
+    // A busy machine may refuse or undo a transfer, so the request is repeated.
+    const transfer = async () => {
       await fetch(`${nodes[before]?.url}/cluster/transfer`, { method: "POST", body: "{}" });
-      after = await untilOnlyLeaderKnows(nodes);
-    }
-    expect(after).not.toBe(before);
+      return untilOnlyLeaderKnows(nodes);
+    };
+    await until("another server leads and reports", transfer, { is: (after) => after !== before });
   });
 
   test("a write is counted by its operation, its outcome and its time", async () => {

@@ -33,27 +33,33 @@ async function interrupted(words: readonly string[], signal: "SIGINT" | "SIGTERM
   return child.exitCode ?? NaN;
 }
 
+/** A command may finish before the signal arrives. Then `whenFinished` is called, and the command runs again. */
+async function interrupt(words, signal, folder, whenFinished) {
+  const wanted = { SIGINT: 130, SIGTERM: 143 }[signal];
+  const attempt = async () => {
+    const code = await interrupted(words, signal, folder);
+    if (code !== wanted) whenFinished();
+    return code;
+  };
+  await until(`the command exits with ${wanted}`, attempt, { equals: wanted });
+}
+
 describe("a command that is interrupted leaves nothing behind", () => {
-  for (const [signal, code] of [
-    ["SIGINT", 130],
-    ["SIGTERM", 143],
-  ] as const) {
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
     test(`konsul debug log, by ${signal}`, async () => {
       const parent = temporaryFolder();
       const folder = await stoppedFolder(parent);
-      // The command may have finished before the signal came.
-      while ((await interrupted(["debug", "log", folder], signal, parent)) !== code)
-        expect(readdirSync(parent)).toEqual(["data"]);
+      await interrupt(["debug", "log", folder], signal, parent, () => expect(readdirSync(parent)).toEqual(["data"]));
       expect(readdirSync(parent)).toEqual(["data"]);
     });
 
     test(`konsul recover, by ${signal}`, async () => {
       const parent = temporaryFolder();
       const folder = await stoppedFolder(parent);
-      while ((await interrupted(["recover", "--from", folder], signal, parent)) !== code) {
+      await interrupt(["recover", "--from", folder], signal, parent, () => {
         expect(readdirSync(parent).toSorted()).toEqual(["data", "data.recovered"]);
         Bun.spawnSync(["rm", "-r", `${folder}.recovered`]);
-      }
+      });
       expect(readdirSync(parent)).toEqual(["data"]);
     });
   }
@@ -80,10 +86,10 @@ describe("a command that is interrupted leaves nothing behind", () => {
       await fetch(`${node.url}/kv/${at}`, { method: "PUT", body: crypto.getRandomValues(new Uint8Array(65_536)) });
     const folder = temporaryFolder();
     const words = ["snapshot", "save", join(folder, "backup"), "--http-addr", node.url];
-    while ((await interrupted(words, "SIGINT", folder)) !== 130) {
+    await interrupt(words, "SIGINT", folder, () => {
       expect(readdirSync(folder)).toEqual(["backup"]);
       Bun.spawnSync(["rm", join(folder, "backup")]);
-    }
+    });
     expect(readdirSync(folder)).toEqual([]);
   });
 });

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryFolder, tracked, type AgentProcess } from "./agent-process.ts";
+import { untilAttached } from "./disk-faults/tracer.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
 const WRITES = 20;
@@ -22,14 +23,7 @@ async function trace(node: AgentProcess, folder: string, syncDelayMs: number): P
       stdio: ["ignore", "ignore", "pipe"],
     }),
   );
-  let said = "";
-  const decoder = new TextDecoder();
-  const reader = child.stderr.getReader();
-  while (!/attached/.test(said)) {
-    const { value, done } = await reader.read();
-    if (done) throw new Error(`strace ended: ${said}`);
-    said += decoder.decode(value, { stream: true });
-  }
+  await untilAttached(child);
   return {
     stop: async () => {
       child.kill("SIGINT");

@@ -112,12 +112,14 @@ export async function tryStopped(
   await load.more(50);
   if (fault.isToldByLog === true) await untilLogTells(cluster);
   await cluster.nodeAt(at).end("SIGKILL");
-  while (fault.needsWal === true && isWalEmpty(cluster.folderOf(at))) {
+  await until("the node was killed with the files that the fault needs", async () => {
+    if (fault.needsWal !== true || !isWalEmpty(cluster.folderOf(at))) return true;
     await cluster.start(at);
     await cluster.untilWhole();
     await load.more(20);
     await cluster.nodeAt(at).end("SIGKILL");
-  }
+    return false;
+  });
   fault.damage(cluster.folderOf(at));
   await load.more(20);
   await cluster.start(at);

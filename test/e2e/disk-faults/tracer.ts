@@ -22,17 +22,11 @@ export async function injectIntoSyncs(
       stdio: ["ignore", "ignore", "pipe"],
     }),
   );
-  let output = "";
-  void (async () => {
-    const decoder = new TextDecoder();
-    for await (const chunk of strace.stderr) output += decoder.decode(chunk, { stream: true });
-  })();
-  await until("strace is attached", () => {
-    if (strace.exitCode !== null) throw new Error(`strace ended: ${output}`);
-    return output.includes("attached");
-  });
+  const output = await untilAttached(strace);
   const lastEventOf = (thread: string): string =>
-    output.split("\n").findLast((line) => line.includes(` ${thread}] `)) ?? "";
+    output()
+      .split("\n")
+      .findLast((line) => line.includes(` ${thread}] `)) ?? "";
   // A thread in a delayed sync need not be awaited: once any thread has stopped, it stops before it receives a signal.
   const isSafeToDetach = (events: readonly string[]): boolean =>
     events.length === 0 ||
@@ -49,6 +43,20 @@ export async function injectIntoSyncs(
     await strace.exited;
     node.kill("SIGCONT");
   };
+}
+
+/** Returns a function that reads what strace has printed so far. */
+export async function untilAttached(strace: Bun.Subprocess<"ignore", "ignore", "pipe">): Promise<() => string> {
+  let output = "";
+  void (async () => {
+    const decoder = new TextDecoder();
+    for await (const chunk of strace.stderr) output += decoder.decode(chunk, { stream: true });
+  })();
+  await until("strace is attached", () => {
+    if (strace.exitCode !== null) throw new Error(`strace ended: ${output}`);
+    return output.includes("attached");
+  });
+  return () => output;
 }
 
 /** None, if the process has ended. */
