@@ -83,12 +83,19 @@ function test(processes: number, paths: readonly string[], except: readonly stri
 }
 
 /**
- * Short-lived processes end before the last stage of the JIT compiler pays off: without it they take a fifth less CPU time.
- * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit both settings.
+ * Short-lived processes end before most JIT compilation pays off. Without its last stage they take a fifth less CPU time,
+ * and up to a seventh less again if the other stages compile only hot code. An allocator that keeps freed memory, as in
+ * the image, saves a little more. Agents inherit these settings.
  */
-const NO_FTL = ["env", "BUN_JSC_useFTLJIT=0"];
+const LESS_JIT = [
+  "env",
+  "BUN_JSC_useFTLJIT=0",
+  "BUN_JSC_thresholdForJITAfterWarmUp=5000",
+  "BUN_JSC_thresholdForJITSoon=1000",
+  ...["AfterWarmUp", "AfterLongWarmUp", "Soon"].map((when) => `BUN_JSC_thresholdForOptimize${when}=20000`),
+];
 const KEEP_MEMORY = ["env", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
-const SHORT_LIVED = [...NO_FTL, ...KEEP_MEMORY];
+const SHORT_LIVED = [...LESS_JIT, ...KEEP_MEMORY];
 
 /** The files of a process share their modules, so that these are loaded and compiled once. */
 function sharedTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
@@ -138,7 +145,7 @@ export const PARTS: readonly Part[] = [
   {
     // Every test file that no other part has. With KEEP_MEMORY, the test of the benchmarks' allocator could not fail.
     name: "integration",
-    command: [...NO_FTL, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
+    command: [...LESS_JIT, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
