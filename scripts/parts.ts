@@ -83,19 +83,19 @@ function test(processes: number, paths: readonly string[], except: readonly stri
 }
 
 /**
- * Short-lived processes end before most JIT compilation pays off. Without its last stage they take a fifth less CPU time,
- * and up to a seventh less again if the other stages compile only hot code. An allocator that keeps freed memory, as in
- * the image, saves a little more. Agents inherit these settings.
+ * Short-lived processes end before the last stage of the JIT compiler pays off: without it they take a fifth less CPU time.
+ * An allocator that keeps freed memory, as in the image, saves a little more. Agents inherit these settings.
  */
-const LESS_JIT = [
+const NO_FTL = ["env", "BUN_JSC_useFTLJIT=0"];
+const KEEP_MEMORY = ["env", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
+const SHORT_LIVED = [...NO_FTL, ...KEEP_MEMORY];
+/** The other stages compile only hot code. This pays where each agent is a process, and costs where agents run in-process. */
+const LATE_JIT = [
   "env",
-  "BUN_JSC_useFTLJIT=0",
   "BUN_JSC_thresholdForJITAfterWarmUp=5000",
   "BUN_JSC_thresholdForJITSoon=1000",
   ...["AfterWarmUp", "AfterLongWarmUp", "Soon"].map((when) => `BUN_JSC_thresholdForOptimize${when}=20000`),
 ];
-const KEEP_MEMORY = ["env", "MIMALLOC_PURGE_DELAY=-1", "MIMALLOC_PURGE_HOLES=0"];
-const SHORT_LIVED = [...LESS_JIT, ...KEEP_MEMORY];
 
 /** The files of a process share their modules, so that these are loaded and compiled once. */
 function sharedTest(processes: number, paths: readonly string[], except: readonly string[] = []): readonly string[] {
@@ -145,12 +145,18 @@ export const PARTS: readonly Part[] = [
   {
     // Every test file that no other part has. With KEEP_MEMORY, the test of the benchmarks' allocator could not fail.
     name: "integration",
-    command: [...LESS_JIT, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
+    command: [...NO_FTL, ...sharedTest(2, ["test", "scripts"], IN_OTHER_PARTS)],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
   },
-  { name: "released", command: shortTest(1, ["test/released"]), levels: ["all"], counts: "tests", needsBuild: true },
+  {
+    name: "released",
+    command: [...LATE_JIT, ...shortTest(1, ["test/released"])],
+    levels: ["all"],
+    counts: "tests",
+    needsBuild: true,
+  },
   { name: "old-builds", command: [bun, "test/e2e/released-build.ts"], levels: ["all"], counts: "check" },
   { name: "rules", command: [bun, "test/rules/check.ts"], levels: ["all"], counts: "check" },
   {
@@ -162,7 +168,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "e2e",
-    command: shortTest(5, ["test/e2e"], [...TIMEOUTS, DISK_FAULTS]),
+    command: [...LATE_JIT, ...shortTest(5, ["test/e2e"], [...TIMEOUTS, DISK_FAULTS])],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
@@ -170,7 +176,7 @@ export const PARTS: readonly Part[] = [
   },
   {
     name: "disk-faults",
-    command: shortTest(2, [DISK_FAULTS]),
+    command: [...LATE_JIT, ...shortTest(2, [DISK_FAULTS])],
     levels: ["all"],
     counts: "tests",
     needsBuild: true,
