@@ -1,6 +1,8 @@
+import { appendFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, expect, test } from "bun:test";
-import { startAgent, stopAgents } from "./api/agent.ts";
-import { until } from "./until.ts";
+import { startAgent, stopAgents, temporaryFolder } from "./api/agent.ts";
+import { until, untilLines } from "./until.ts";
 
 afterEach(stopAgents);
 
@@ -21,6 +23,14 @@ test("a failure names the condition, the last value and the agents' logs", async
   expect(failure).toContain(`Log of the agent at ${agent.url}:`);
   expect(line).not.toBe("");
   expect(failure).toContain(line);
+});
+
+test.each(["", "fir"])("a file with only %j has no line yet", async (start) => {
+  const file = join(temporaryFolder(), "lines");
+  writeFileSync(file, start);
+  const lines = untilLines(file);
+  appendFileSync(file, "first\nsec".slice(start.length));
+  expect(await lines).toEqual(["first"]);
 });
 
 test("the deadline ends a probe that hangs, and an error ends the wait", async () => {

@@ -1,4 +1,5 @@
 // The one way in which tests wait for a condition.
+import { existsSync, readFileSync } from "node:fs";
 
 /** Generous, for a busy machine, and well below the time limit of a test, which could only say "timed out". */
 const DEADLINE_MS = 120_000;
@@ -70,6 +71,15 @@ export async function untilLogged(agent: { readonly log: () => string }, text: s
   await until(`the log has ${String(text)}`, () =>
     typeof text === "string" ? agent.log().includes(text) : text.test(agent.log()),
   );
+}
+
+/** Returns the complete lines of a file once they are accepted. A file exists before its first line is written. */
+export async function untilLines(
+  file: string,
+  is: (lines: string[]) => unknown = (lines) => lines.length > 0,
+): Promise<string[]> {
+  const lines = (): string[] => (existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : []);
+  return until(`${file} has the expected lines`, lines, { is });
 }
 
 function logTails(): string[] {

@@ -30,4 +30,21 @@ const noOpenWait = {
   },
 };
 
-export default { meta: { name: "tests" }, rules: { "no-open-wait": noOpenWait } };
+const WAITS_FOR_FILE = /^await until\(.*=> (?:existsSync\(|Bun\.file\(.*\.exists\(\))/s;
+const READS_FILE = /\breadFileSync\(|\bBun\.file\(/;
+
+/** A file exists before it is written, so a read right after a wait for its existence may find it empty. */
+const noEarlyRead = {
+  create(context) {
+    const textOf = (node) => context.sourceCode.getText(node);
+    return {
+      BlockStatement({ body }) {
+        for (const [at, node] of body.slice(1).entries())
+          if (WAITS_FOR_FILE.test(textOf(body[at])) && READS_FILE.test(textOf(node)))
+            context.report({ node, message: "wait for the content with `untilLines` of test/until.ts" });
+      },
+    };
+  },
+};
+
+export default { meta: { name: "tests" }, rules: { "no-open-wait": noOpenWait, "no-early-read": noEarlyRead } };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as M from "../../src/api/etcd/messages.ts";
 import { freePorts } from "../e2e/free-ports.ts";
-import { until } from "../until.ts";
+import { untilLines } from "../until.ts";
 import { call, startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, key } from "./etcd-client.ts";
 
@@ -25,12 +25,8 @@ beforeAll(async () => {
 afterAll(stopAgents);
 
 async function lineIn(file, isWanted) {
-  const lines = () => (existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : []);
-  const found = await until("the line is written", () =>
-    lines()
-      .map((line) => JSON.parse(line))
-      .find(isWanted),
-  );
+  const find = (lines) => lines.map((line) => JSON.parse(line)).find(isWanted);
+  const found = find(await untilLines(file, find));
   const { time: _, actor: _a, address: _b, request_id: _c, method: _d, path: _e, status: _f, ...names } = found;
   return names;
 }

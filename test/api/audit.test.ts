@@ -1,7 +1,7 @@
 import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
-import { until } from "../until.ts";
+import { untilLines } from "../until.ts";
 import { startAgent, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 
 afterAll(stopAgents);
@@ -15,11 +15,8 @@ test("the audit log has each change and each denial of every API, and no secret,
   await call("GET /kv/a", undefined, headers);
   await call(`PUT /v1/kv/b?token=${root.secret}`, "1");
   await call("GET /v1/kv/b");
-  const lines = async (count) => {
-    const read = () => readFileSync(file, "utf8").trim().split("\n");
-    await until("the audit log has all lines", () => read().length, { is: (latest) => latest >= count });
-    return read().map((line) => JSON.parse(line));
-  };
+  const lines = async (count) =>
+    (await untilLines(file, ({ length }) => length >= count)).map((line) => JSON.parse(line));
   const found = await lines(4);
   expect(found.map(({ method, path, status }) => `${method} ${path} ${status}`)).toEqual([
     "POST /acl/bootstrap 200",
@@ -31,7 +28,6 @@ test("the audit log has each change and each denial of every API, and no secret,
   expect(readFileSync(file, "utf8")).not.toContain(root.secret);
   renameSync(file, `${file}.1`);
   await call("DELETE /kv/a", undefined, headers);
-  await until("the audit log exists", () => Bun.file(file).exists());
   expect(await lines(1)).toMatchObject([{ method: "DELETE" }]);
 });
 
@@ -41,8 +37,7 @@ test("the audit log has what clients of machines change, with the machine's name
   const own = join(temporaryFolder(), "own.jsonl");
   const machine = await startMachine(peers, { "raft.node_name": "m1", "audit.file": own });
   expect((await machine.call("PUT /kv/a", "1")).status).toBe(200);
-  await until("the audit log exists", () => Bun.file(file).exists());
-  const line = JSON.parse(readFileSync(file, "utf8"));
+  const line = JSON.parse((await untilLines(file)).join("\n"));
   expect(line).toMatchObject({ method: "PUT", path: "/kv/a", status: 200, address: "m1" });
   expect((await machine.call("PUT /v1/agent/service/register", { Name: "web" })).status).toBe(200);
   await machine.stop();

@@ -1,6 +1,5 @@
 // What is special about gRPC: a unary call passes the pipeline without a `Request`, and has a deadline.
 import { afterEach, expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
 import { connect as connectTcp } from "node:net";
 import { join } from "node:path";
 import * as M from "../../src/api/etcd/messages.ts";
@@ -9,7 +8,7 @@ import { PREFACE } from "../../src/http2/frames.ts";
 import * as frames from "../../src/http2/testing/peer.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { startOtlpReceiver } from "../e2e/otlp-receiver.ts";
-import { until, untilLogged } from "../until.ts";
+import { until, untilLines, untilLogged } from "../until.ts";
 import { startAgent, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, key, under } from "./etcd-client.ts";
 
@@ -32,13 +31,8 @@ test("a unary call is authorised, audited, traced, counted and rate-limited", as
   expect(await connect(agent.etcd).ask("KV/Range", RANGE, key("a"))).toMatchObject({ code: 3 });
   const { text } = await agent.call("GET /metrics", undefined, { "x-konsul-token": secret });
   expect(text).toContain('konsul_http_requests_total{method="POST",route="/v3/kv/put",status="200"} 1');
-  const lines = () => (existsSync(file) ? readFileSync(file, "utf8").trim().split("\n") : []);
-  await until("both calls are audited", () => lines().length === 3);
-  expect(
-    lines()
-      .map((line) => JSON.parse(line))
-      .slice(1),
-  ).toMatchObject([
+  const lines = await untilLines(file, ({ length }) => length === 3);
+  expect(lines.map((line) => JSON.parse(line)).slice(1)).toMatchObject([
     { path: "/v3/kv/put", status: 200, keys: ["a"], actor, address: "127.0.0.1", request_id: "mine" },
     { path: "/v3/kv/range", status: 401 },
   ]);

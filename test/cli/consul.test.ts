@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { freePorts } from "../e2e/free-ports.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
 import { KONSUL } from "../executable.ts";
-import { until } from "../until.ts";
+import { until, untilLines } from "../until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "konsul-consul-"));
 const ANY = expect.any(String);
@@ -117,10 +117,9 @@ test("a command runs under a lock, which is gone afterwards", async () => {
 /** Starts an endless command under a lock. `worker` is its process. */
 async function hold(key: string, at = url) {
   const file = join(folder, `${key}.pid`);
-  const script = `trap "" TERM; echo $$ > ${file}.part; mv ${file}.part ${file}; while :; do sleep 0.1; done`;
+  const script = `trap "" TERM; echo $$ > ${file}; while :; do sleep 0.1; done`;
   const held = start(["lock", key, script], at);
-  await until("the command has created its file", () => existsSync(file));
-  const worker = Number(readFileSync(file, "utf8"));
+  const worker = Number((await untilLines(file))[0]);
   return {
     held,
     isAtWork: () => existsSync(`/proc/${worker}/cmdline`) && readFileSync(`/proc/${worker}/cmdline`, "utf8") !== "",
@@ -157,8 +156,7 @@ test("a lock that is not free in time is told", async () => {
 test("a watch that is told to stop takes its handler along, and that is no failure", async () => {
   const file = join(folder, "handler.pid");
   const watch = start(["watch", "-type=nodes", "-shell=false", "sh", "-c", `echo $$ > ${file}; exec sleep 60`]);
-  await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
-  const handler = Number(readFileSync(file, "utf8"));
+  const handler = Number((await untilLines(file))[0]);
   watch.kill("SIGTERM");
   expect(await watch.exited).toBe(0);
   await until(

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { startAgent, startCluster, stopAgents, temporaryFolder, type TestAgent } from "../api/agent.ts";
-import { until } from "../until.ts";
+import { until, untilLines } from "../until.ts";
 import { konsul, startCommand } from "./command.ts";
 
 let agent: TestAgent;
@@ -23,19 +23,10 @@ function isAtWork(pid: number): boolean {
 async function begin(key: string, flags: readonly string[], script: string) {
   const file = join(temporaryFolder(), "pid");
   const lock = startCommand(
-    [
-      "lock",
-      key,
-      ...flags,
-      "--",
-      "sh",
-      "-c",
-      `${script}; echo $$ > ${file}.part; mv ${file}.part ${file}; while :; do sleep 0.1; done`,
-    ],
+    ["lock", key, ...flags, "--", "sh", "-c", `${script}; echo $$ > ${file}; while :; do sleep 0.1; done`],
     { url: agent.url },
   );
-  await until("the command has created its file", () => existsSync(file));
-  return { lock, worker: Number(readFileSync(file, "utf8")) };
+  return { lock, worker: Number((await untilLines(file))[0]) };
 }
 
 test("a command that does not obey is killed before a short lock delay is over", async () => {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
-import { until } from "../until.ts";
+import { until, untilLines } from "../until.ts";
 import { cleanUp, konsul, KONSUL, startAgent, temporaryFolder, tracked, type AgentProcess } from "./agent-process.ts";
 import { startThreeNodes } from "./three-nodes.ts";
 
@@ -80,8 +80,7 @@ describe("konsul lock", () => {
       rmSync(file, { force: true });
       const command = [KONSUL, "lock", "k", `--http-addr=${node.url}`, "--lock-delay=0s", "--", "sh", "-c", script];
       const child = tracked(Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] }));
-      await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
-      return { child, worker: Number(readFileSync(file, "utf8")) };
+      return { child, worker: Number((await untilLines(file))[0]) };
     };
     const lost = await begin();
     const { body } = await call(node, "GET", "/kv/k");
@@ -101,7 +100,7 @@ describe("konsul lock", () => {
     const locked = (key: string): readonly string[] => [KONSUL, "lock", key, `--http-addr=${node.url}`, "--"];
     const command = [...locked("outer"), ...locked("inner"), "sh", "-c", script];
     const outer = tracked(Bun.spawn(command, { stdio: ["ignore", "ignore", "ignore"] }));
-    await until("the command has written its file", () => existsSync(file) && readFileSync(file, "utf8") !== "");
+    await untilLines(file);
     const { body } = await call(node, "GET", "/kv/outer");
     await call(node, "DELETE", `/sessions/${body.session}`);
     expect(await outer.exited).toBe(1);
