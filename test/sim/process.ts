@@ -328,7 +328,7 @@ export class Process implements Running {
       clock: this.#clock(),
       requestTimeoutMs: deadlineMs,
       callMember,
-      onHeard: options.hasMachines === true ? ledger.machinesHeard.bind(ledger) : undefined,
+      ledger: options.hasMachines === true ? ledger : undefined,
       now: () => scheduler.now,
     });
     fsm.changes.onChange((change) => {

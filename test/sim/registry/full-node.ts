@@ -23,13 +23,13 @@ export interface FullNodeParts {
   readonly requestTimeoutMs: number;
   readonly callMember: CallAny;
   /** Undefined: this run has no machines. */
-  readonly onHeard: HolderParts["onHeard"] | undefined;
+  readonly ledger: HolderParts["ledger"] | undefined;
   readonly now: () => number;
 }
 
 export function createFullNode(
   gate: Gate,
-  { node, fsm, clock, requestTimeoutMs, callMember, onHeard, now }: FullNodeParts,
+  { node, fsm, clock, requestTimeoutMs, callMember, ledger, now }: FullNodeParts,
 ): FullNode {
   const guarded = guard(gate, node);
   const limits = { requestTimeoutMs, waitMsMax: 60_000, watchersMax: 1000, stateBytesMax: 1e9 };
@@ -49,7 +49,7 @@ export function createFullNode(
     toEnd: ([id = ""]) => ({ kind: "session-destroy", id }),
     endedMax: 1,
   });
-  const machines = onHeard && holdMachines({ replica, clock, callMember, onHeard, now });
+  const machines = ledger && holdMachines({ replica, clock, callMember, ledger, now });
   return {
     fsm,
     replica,

@@ -11,6 +11,7 @@ import {
   type MemberCallOutcome,
   type Replica,
 } from "../../../src/replica/index.ts";
+import type { Ledger } from "./ledger.ts";
 
 /** Silence after which a machine is critical. */
 export const MACHINE_TTL_MS = 6000;
@@ -37,18 +38,20 @@ export interface HolderParts {
   readonly replica: Replica & { readonly fsm: KonsulFsm };
   readonly clock: Clock;
   readonly callMember: CallAny;
-  /** A leader has heard that these machines are there. */
-  readonly onHeard: (names: readonly string[], sentAt: number) => void;
+  readonly ledger: Pick<Ledger, "machinesHeard" | "machinesJudged">;
   readonly now: () => number;
 }
 
-export function holdMachines({ replica, clock, callMember, onHeard, now }: HolderParts): HeldMachines {
+export function holdMachines({ replica, clock, callMember, ledger, now }: HolderParts): HeldMachines {
   const { fsm } = replica;
   const keeper = new MachineKeeper({
     fsm,
     clock,
     leadingTerm: () => replica.leadingTerm(),
-    write: replica.write.bind(replica),
+    write: async (command) => {
+      ledger.machinesJudged(command);
+      return replica.write(command);
+    },
     terms: () => TERMS,
     note: () => undefined,
   });
@@ -85,7 +88,7 @@ export function holdMachines({ replica, clock, callMember, onHeard, now }: Holde
       for (const { name } of report.gone) known.delete(name);
       for (const name of report.here) known.add(name);
       for (const name of answer.taken ?? []) known.delete(name);
-      onHeard([...known], sentAt);
+      ledger.machinesHeard([...known], sentAt);
       return answer;
     },
   });

@@ -33,6 +33,8 @@ export class Ledger {
   readonly #options: LedgerOptions;
   readonly #sessions = new Map<string, Lease>();
   readonly #instances = new Map<string, Lease>();
+  /** Each machine's lease when a leader last proposed that it is critical. */
+  readonly #judged = new Map<string, Lease | undefined>();
   /** Holder of each key, by the log alone. */
   readonly #holders = new Map<string, string>();
   readonly #tokens = new Map<string, number>();
@@ -120,6 +122,11 @@ export class Ledger {
     for (const name of names) this.beaten(machineKey(name), MACHINE_TTL_MS, sentAt);
   }
 
+  /** A leader proposes this command. A machine that reconnects after that turns critical first, and then passing. */
+  machinesJudged(command: Command): void {
+    for (const node of criticalMachines(command)) this.#judged.set(node, this.#instances.get(machineKey(node)));
+  }
+
   /** A write under an idempotency key was answered. */
   doneOnce(value: string, index: number): void {
     const effect = this.#effects.get(value);
@@ -158,7 +165,7 @@ export class Ledger {
   }
 
   #follow({ index, time }: Entry, command: Command, result: FsmResult): void {
-    if (command.kind === "registry-report") this.#followReport(command);
+    this.#followMachines(command);
     if (command.kind === "session-create" && result.kind === "session-created") {
       this.#delayOf.set(command.id, command.terms.lockDelayMs);
     }
@@ -184,10 +191,10 @@ export class Ledger {
     this.#tokens.set(key, result.lockIndex);
   }
 
-  #followReport({ results }: Extract<Command, { readonly kind: "registry-report" }>): void {
-    for (const { node, checkId, status } of results) {
-      const lease = this.#instances.get(machineKey(node));
-      if (checkId !== SERF_HEALTH || status !== "critical" || lease === undefined) continue;
+  #followMachines(command: Command): void {
+    for (const node of criticalMachines(command)) {
+      const lease = this.#judged.get(node);
+      if (lease === undefined) continue;
       this.#options.marks.hit("machine taken for dead");
       this.#checkNotEarly("machine", node, { ...lease, endedAt: this.#options.now() });
     }
@@ -221,6 +228,13 @@ export class Ledger {
     const jumps = this.#jumps.filter((at) => at >= renewedAt - ttlMs).length;
     return renewedAt + ttlMs / (1 + this.#options.driftMax) - JUMP_MS * jumps - 1;
   }
+}
+
+function criticalMachines(command: Command): readonly string[] {
+  if (command.kind !== "registry-report") return [];
+  return command.results
+    .filter(({ checkId, status }) => checkId === SERF_HEALTH && status === "critical")
+    .map(({ node }) => node);
 }
 
 function machineKey(name: string): string {
