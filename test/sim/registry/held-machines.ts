@@ -11,10 +11,8 @@ import {
   type MemberCallOutcome,
   type Replica,
 } from "../../../src/replica/index.ts";
-import type { Ledger } from "./ledger.ts";
+import { MACHINE_TTL_MS, type Ledger } from "./ledger.ts";
 
-/** Silence after which a machine is critical. */
-export const MACHINE_TTL_MS = 6000;
 const TERMS = { ttlMs: MACHINE_TTL_MS, holdShare: 0, holdMs: 0, forgetAfterMs: 30_000 };
 const REPORT_MS_MAX = 1000;
 

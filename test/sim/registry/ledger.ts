@@ -3,7 +3,9 @@ import { decodeCommand, SERF_HEALTH, type Change, type Command, type FsmResult }
 import type { Entry } from "../../../src/raft/index.ts";
 import type { Fail } from "../invariants/reporter.ts";
 import type { Marks } from "../marks.ts";
-import { MACHINE_TTL_MS } from "./held-machines.ts";
+
+/** Silence after which a machine is critical. */
+export const MACHINE_TTL_MS = 6000;
 
 /** Largest error by one jump of a leader's clock, as a tick counts at most this much time. */
 const JUMP_MS = 250;

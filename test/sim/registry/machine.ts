@@ -1,7 +1,7 @@
 import { RequestReceiver } from "../../../src/agent/server/client-agents/request-receiver.ts";
 import type { Session } from "../../../src/agent/server/client-agents/session.ts";
 import type { Process } from "../process.ts";
-import { MACHINE_TTL_MS } from "./held-machines.ts";
+import { MACHINE_TTL_MS } from "./ledger.ts";
 import { Tenant } from "./tenant.ts";
 
 const POLL_MS = 100;

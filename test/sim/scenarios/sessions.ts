@@ -2,7 +2,7 @@ import { drainMicrotasks } from "bun:jsc";
 import { expect } from "bun:test";
 import { SERF_HEALTH } from "../../../src/fsm/index.ts";
 import type { FullNode } from "../registry/full-node.ts";
-import { MACHINE_TTL_MS } from "../registry/held-machines.ts";
+import { MACHINE_TTL_MS } from "../registry/ledger.ts";
 import { connectMachine } from "../registry/machine.ts";
 import { calmOptions, type SceneSetup } from "./calm-options.ts";
 import type { Scenario } from "./scenario.ts";
