@@ -154,7 +154,7 @@ describe("konsul", () => {
     expect(config).toMatch(/^learners +-$/m);
     expect(config).toMatch(/^epoch +1$/m);
     const raw = await konsul(["cluster", "config", "--json"], { url });
-    expect(JSON.parse(raw.out)).toMatchObject({ voters: [id], outgoing: [], learners: [], cluster_version: 4 });
+    expect(JSON.parse(raw.out)).toMatchObject({ voters: [id], outgoing: [], learners: [], cluster_version: 5 });
   });
 
   test("completion knows the commands in each shell", async () => {

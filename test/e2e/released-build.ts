@@ -12,6 +12,7 @@ export const RELEASES = [
   { version: "0.1.0", commit: "f805d76", understands: 1 },
   { version: "0.2.0", commit: "900e361", understands: 2 },
   { version: "0.3.0", commit: "49935f7", understands: 3 },
+  { version: "0.4.0", commit: "c2178c0", understands: 4 },
 ] as const;
 
 /** A shallow clone has no history. */
