@@ -45,6 +45,8 @@ export interface KonsulFsmOptions {
 export interface KonsulFsm {
   /** @throws UndecodableCommand, before anything was changed */
   apply(entry: FsmEntry): FsmResult;
+  /** Applies an empty entry at this later index, as if all entries before it were empty, too. In constant time. */
+  skipTo(index: LogIndex): void;
   /**
    * Takes over rows of a server's state, instead of entries: this state is a copy. It holds the registry, and what
    * `AclQueries.rowsFor` gives.

@@ -83,7 +83,7 @@ test("after the loss of two of three nodes, a cluster of one is made from the su
   }
   const write = await fetch(`${url(2)}/kv/new`, { method: "PUT", body: "1" });
   const body: { readonly modify_index?: number } = Object(await write.json());
-  expect(body.modify_index).toBeGreaterThan(index + 2 ** 20);
+  expect(body.modify_index).toBeGreaterThan(index + 2 ** 40);
 }, 300_000);
 
 test("a majority that was taken for lost does not serve beside the recovered cluster, whether it runs or comes back", async () => {

@@ -1,17 +1,9 @@
-import { randomInt } from "node:crypto";
 import { existsSync, readdirSync, renameSync, rmdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, memberKey, messageOf, ok, parseMemberKey, type LogIndex, type Result } from "../../base/index.ts";
 import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
-import { recover, type Identity, type Member, type SnapshotDraft, type SnapshotStore } from "../../node/index.ts";
-import {
-  chainStart,
-  decodeMembership,
-  EMPTY_MEMBERSHIP,
-  lastRecovered,
-  recoveredTerm,
-  type Membership,
-} from "../../raft/index.ts";
+import { recover, type Identity, type SnapshotStore } from "../../node/index.ts";
+import { decodeMembership, lastRecovered, recoveredTerm, type Membership } from "../../raft/index.ts";
 import { openStores, syncDirectory } from "../../storage/index.ts";
 import { mintPeerKey } from "../../transport/index.ts";
 import { mintBootId, mintIncarnation } from "../identity.ts";
@@ -20,9 +12,8 @@ import { createSystemClock } from "../system-clock.ts";
 import { unfinished } from "../unfinished.ts";
 import { withDirectoryCopy, type CopyOptions, type DirectoryContents } from "./directory-copy.ts";
 import { RecoveredHistory } from "./recovered-history.ts";
+import { recoveredSnapshot, type RecoveredSnapshot } from "./recovered-snapshot.ts";
 
-/** Skips the indexes that lost entries may have had, so that no `modify_index` or fencing token is reused. */
-const INDEX_GAP = 2 ** 20;
 const PART_BYTES = 256 * 1024;
 
 /** A summary of a data directory. */
@@ -92,21 +83,18 @@ async function recoverWith(
   const epoch = { counter: old.epoch.counter + 1, random: randomHex(4) };
   const { secret: peerSecret, publicKey } = mintPeerKey();
   const identity: Identity = { ...old, epoch, incarnation: mintIncarnation(), peerSecret };
-  // Random, so that a second recovery from another survivor does not give the same index to different writes.
-  const newIndex = findings.lastIndex + INDEX_GAP + randomInt(INDEX_GAP);
-  for (let index = machine.appliedIndex + 1; index <= newIndex; index += 1) {
-    machine.apply({ index, kind: "noop", time: machine.appliedTime, data: new Uint8Array(0) });
-  }
+  const snapshot = recoveredSnapshot({
+    machine,
+    identity,
+    member: { ...own, publicKey },
+    term: findings.term,
+    clusterVersion: membership.clusterVersion,
+    random: Math.random,
+  });
   // A partial directory would look like a member that lost its snapshot, or like a new node.
   const part = existsSync(to) ? join(to, `.part-${randomHex(8)}`) : `${to}.part-${randomHex(8)}`;
   const half = unfinished(part);
-  const written = await write(part, identity, {
-    machine,
-    term: findings.term + 1,
-    // The only node must be a voter, even if it was a read replica before.
-    self: { ...own, nonVoter: false, incarnation: identity.incarnation, admitted: newIndex, publicKey },
-    clusterVersion: membership.clusterVersion,
-  });
+  const written = await write(part, identity, snapshot);
   if (written.ok) await past.moveTo(part, identity);
   const named = written.ok ? giveName(part, to) : written;
   if (!named.ok) {
@@ -114,7 +102,7 @@ async function recoverWith(
     return err(`Cannot write to ${to}: ${named.error.replaceAll(part, to)}`);
   }
   half.keep();
-  return ok({ ...findings, to, epoch, newIndex, historyProblem: past.problem });
+  return ok({ ...findings, to, epoch, newIndex: snapshot.draft.index, historyProblem: past.problem });
 }
 
 /** A dedicated file system has `lost+found` from the start. */
@@ -177,50 +165,19 @@ async function replay(
   return ok({ findings, machine, membership });
 }
 
-interface Beginning {
-  readonly machine: KonsulFsm;
-  readonly term: number;
-  readonly self: Member;
-  readonly clusterVersion: number;
-}
-
 /**
  * Writes an empty log and one snapshot. That looks like an interrupted snapshot install, which the next start
  * completes.
  */
-async function write(to: string, identity: Identity, beginning: Beginning): Promise<Result<undefined, string>> {
-  const { machine, term, self, clusterVersion } = beginning;
+async function write(to: string, identity: Identity, snapshot: RecoveredSnapshot): Promise<Result<undefined, string>> {
+  const { term } = snapshot.draft;
   const stores = await openStores({ dataDir: to, boot: mintBootId(), reserveBytes: 0 });
   if (stores.kind !== "opened") return err(stores.message);
   const { log, snapshots } = stores;
   const bootstrapped = await new Promise<Result<unknown, { readonly message: string }>>((resolve) => {
     log.bootstrap(identity, { hard: { term, vote: undefined }, entries: [] }, resolve);
   });
-  const key = memberKey(identity.nodeId, identity.incarnation);
-  const index = machine.appliedIndex;
-  const frozen = machine.freeze();
-  const draft: SnapshotDraft = {
-    id: `${term}-${index}-recovered`,
-    clusterId: identity.clusterId,
-    epoch: identity.epoch,
-    index,
-    term,
-    chain: chainStart(identity.clusterId, identity.epoch),
-    time: machine.appliedTime,
-    membership: {
-      ...EMPTY_MEMBERSHIP,
-      voters: [key],
-      members: new Map([[key, self]]),
-      clusterVersion,
-    },
-    membershipIndex: index,
-    seqs: [],
-    stateHash: machine.stateHash(),
-    hashVersion: frozen.hashVersion,
-    format: frozen.format,
-    origin: "received",
-  };
-  const stored = bootstrapped.ok ? await store(snapshots, frozen, draft) : err(bootstrapped.error.message);
+  const stored = bootstrapped.ok ? await store(snapshots, snapshot) : err(bootstrapped.error.message);
   await new Promise<void>((resolve) => log.close(resolve));
   await new Promise<void>((resolve) => snapshots.close(resolve));
   return stored;
@@ -228,8 +185,7 @@ async function write(to: string, identity: Identity, beginning: Beginning): Prom
 
 async function store(
   snapshots: SnapshotStore,
-  frozen: ReturnType<KonsulFsm["freeze"]>,
-  draft: SnapshotDraft,
+  { frozen, draft }: RecoveredSnapshot,
 ): Promise<Result<undefined, string>> {
   const writer = snapshots.create();
   for (let part = frozen.next(PART_BYTES); part !== undefined; part = frozen.next(PART_BYTES)) {

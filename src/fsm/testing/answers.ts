@@ -110,6 +110,7 @@ const LEASES: Questions<LeaseQueries, "onChange"> = {
 
 type Commands =
   | "apply"
+  | "skipTo"
   | "takeRows"
   | "follow"
   | "restoreStart"
