@@ -62,7 +62,9 @@ export async function identify(config: Config, { log, self, peerKey, form }: Ide
   if (formed.kind === "stop") return err(formed.reason);
   const { secret } = peerKey;
   const { identity, first } =
-    formed.kind === "create" ? createCluster(self, secret, FIRST_COMMANDS) : joinCluster(self, formed, secret);
+    formed.kind === "create"
+      ? createCluster(self, secret, FIRST_COMMANDS, formed.votersExpected)
+      : joinCluster(self, formed, secret);
   return new Promise((resolve) => {
     log.bootstrap(identity, { hard: first.hard, entries: first.entries }, (result) => {
       if (result.ok) resolve(ok({ identity, stored: { ...first, seq: result.value.seq } }));
@@ -76,11 +78,15 @@ export function lineageOf({ clusterId, epoch }: Identity): string {
   return `${clusterId}.${epoch.counter}`;
 }
 
-/** A new cluster: its identity and its first entries, which are the membership of one voter and these commands. */
+/**
+ * A new cluster: its identity and its first entries, which are the membership of one voter and these commands. It
+ * accepts no other command until it has `votersExpected` voters.
+ */
 export function createCluster(
   self: Member,
   peerSecret: string,
   commands: readonly Uint8Array[] = [],
+  votersExpected = 1,
 ): { readonly identity: Identity; readonly first: StoredState } {
   const identity: Identity = {
     clusterId: mintClusterId(),
@@ -95,6 +101,7 @@ export function createCluster(
     voters: [key],
     members: new Map([[key, { ...self, admitted: 1 }]]),
     clusterVersion: CLUSTER_VERSION_MAX,
+    ...(votersExpected > 1 ? { votersExpected } : {}),
   };
   const base = { index: 0, term: 0, chain: chainStart(identity.clusterId, identity.epoch), time: 0 };
   const entries: Entry[] = [];

@@ -49,6 +49,12 @@ export function writeFailure(outcome: Exclude<WriteOutcome, { kind: "done" }>): 
         `This write did not happen, because the leader cannot be reached from this node (${refusal.reason}): try again`,
         { headers: RETRY_SOON },
       );
+    case "forming":
+      return new ApiError(
+        "no_leader",
+        "The cluster is still forming: this write did not happen, try again. It accepts writes once raft.bootstrap_expect servers are voters",
+        { headers: RETRY_SOON },
+      );
     case "overloaded":
       return new ApiError("overloaded", "Too many writes are queued: this write did not happen, try again later", {
         headers: RETRY_SOON,

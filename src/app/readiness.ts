@@ -8,6 +8,7 @@ export function notReady(context: Pick<ServerContext, "replica" | "health">): st
   if (condition.kind !== "running") return "this node is not running";
   if (core.role === "removed") return REMOVED_MESSAGE;
   if (core.leader === undefined) return "no cluster leader";
+  if (core.isForming) return "the cluster is still forming: it waits for raft.bootstrap_expect voters";
   const { lagEntriesMax, lagMsMax, lastContactMsMax } = context.health;
   const lag = leaderCommit - core.applied;
   const lagMs = context.replica.lagMs();

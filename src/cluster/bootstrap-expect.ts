@@ -23,7 +23,7 @@ interface Survey {
 }
 
 /**
- * Bootstraps a cluster with `bootstrap_expect`. The node with the smallest key proposes it, and creates it only when
+ * Bootstraps a cluster with `bootstrap_expect`. The voter with the smallest key proposes it, and creates it only when
  * `expect` nodes, itself included, have promised on disk to join no other. Undefined: there is a cluster to join.
  */
 export async function bootstrapExpected(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
@@ -43,13 +43,20 @@ export async function bootstrapExpected(options: BootstrapOptions): Promise<Boot
     if (rival !== undefined) return { kind: "stop", reason: bothToldTo(options, rival) };
     if (isForsaken(before, formations.read(), seen)) formations.write(undefined);
     const others = proposedTo(options, seen);
-    if (others !== undefined && (await propose(options, others))) return { kind: "create" };
+    if (others !== undefined && (await propose(options, others))) {
+      return { kind: "create", votersExpected: votersExpected(options, seen) };
+    }
     if (others === undefined && clock.now() - notedAt >= SILENCE_NOTE_EVERY_MS) {
       notedAt = clock.now();
       note(waitingFor(options, seen));
     }
     await pause(clock, ROUND_MS * (1 + random()));
   }
+}
+
+/** `expect` counts non-voters too, so there may be fewer servers that can vote. An unreachable server may be one. */
+function votersExpected({ expect }: BootstrapOptions, { pristine, silent }: Survey): number {
+  return Math.min(expect, 1 + silent.length + pristine.filter(({ answer }) => !answer.isNonVoter).length);
 }
 
 function bothToldTo({ self }: BootstrapOptions, { answer, address }: Pristine): string {
@@ -87,7 +94,8 @@ function proposedTo(options: BootstrapOptions, { pristine, former }: Survey): re
   const fitting = pristine.filter(({ answer }) => answer.expect === expect);
   if (fitting.length + 1 < expect) return undefined;
   const known = formations.read();
-  const isFirst = fitting.every(({ answer }) => key < answer.key);
+  // The proposer is the first voter.
+  const isFirst = !self.nonVoter && fitting.every(({ answer }) => answer.isNonVoter || key < answer.key);
   if (known === undefined ? !isFirst : !known.isOwn) return undefined;
   return fitting.toSorted((a, b) => (a.answer.key < b.answer.key ? -1 : 1)).slice(0, expect - 1);
 }

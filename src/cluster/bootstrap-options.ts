@@ -6,8 +6,8 @@ import type { PeerCalls } from "./peer-calls.ts";
 
 /** How a node without data becomes part of a cluster. */
 export type BootstrapOutcome =
-  /** There is no cluster yet: this node creates it. */
-  | { readonly kind: "create" }
+  /** There is no cluster yet: this node creates it. It accepts writes once it has `votersExpected` voters; default 1. */
+  | { readonly kind: "create"; readonly votersExpected?: number }
   | { readonly kind: "joined"; readonly clusterId: ClusterId; readonly epoch: Epoch }
   /** Continuing would risk a split brain. */
   | { readonly kind: "stop"; readonly reason: string };

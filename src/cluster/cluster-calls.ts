@@ -75,6 +75,7 @@ function standing({ self, isBootstrap, expect, formations, formerCluster, ...mor
     formation: formation?.id ?? "",
     isProposer: formation?.isOwn === true,
     leaderAddress: leader?.address ?? "",
+    isNonVoter: self.nonVoter,
   });
 }
 

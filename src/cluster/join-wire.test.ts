@@ -43,18 +43,24 @@ function bytesOf<T>(name: string, as: format.Format<T>, value: T, hex: string): 
 
 describe("the bytes between a node and a cluster that it may join", () => {
   test.each([
-    bytesOf(
-      "a standing",
-      joinStateFormat,
+    [
       { ...standing, standing: "former", isProposer: false, leaderAddress: "b:1" },
       "0106000000666f726d657220000000303132333435363738396162636465663031323334353637383961626364656612000000617e30303030303030303030303030306131010300000001000000660003000000623a31",
-    ),
-    bytesOf(
-      "the standing of an empty node",
-      joinStateFormat,
+    ],
+    [
       { ...pristine, standing: "pristine", isProposer: true, leaderAddress: "" },
       "01080000007072697374696e650000000012000000617e303030303030303030303030303061310000000000000000000100000000",
-    ),
+    ],
+  ])("a standing is that of release 0.1.0, and one more byte", (value, hex) => {
+    const bytes = format.encode(joinStateFormat, { ...value, isNonVoter: true });
+
+    expect(Buffer.from(bytes).toString("hex")).toBe(`${hex}01`);
+    expect(format.decode(joinStateFormat, Uint8Array.of(...bytes, 7))).toEqual({ ...value, isNonVoter: true });
+    expect(format.decode(joinStateFormat, bytes.slice(0, -1))).toEqual({ ...value, isNonVoter: false });
+    expect(() => format.decode(joinStateFormat, bytes.slice(0, -2))).toThrow(MalformedBytes);
+  });
+
+  test.each([
     bytesOf(
       "an applicant",
       joinRequestFormat,

@@ -3,6 +3,12 @@ import { memberFields } from "../node/index.ts";
 
 const { flag, record, text, u32, union, versioned, word } = format;
 
+/** A last field that releases before 0.5.0 neither write nor read. */
+const addedFlag: format.Format<boolean> = {
+  write: (out, value) => flag.write(out, value),
+  read: (from) => from.remaining > 0 && flag.read(from),
+};
+
 /** Whether a node belongs to a cluster. Any node with a join token or a certificate may ask. */
 export const joinStateFormat = versioned(
   1,
@@ -22,6 +28,7 @@ export const joinStateFormat = versioned(
     isProposer: flag,
     /** Peer address of the leader as far as this node knows; empty: none. */
     leaderAddress: text(),
+    isNonVoter: addedFlag,
   }),
 );
 export type JoinState = format.ValueOf<typeof joinStateFormat>;

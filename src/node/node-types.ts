@@ -43,7 +43,8 @@ export type NodeCondition =
   | { readonly kind: "starting" }
   | { readonly kind: "running" }
   | { readonly kind: "untrusted"; readonly reason: string }
-  | { readonly kind: "halted"; readonly reason: string }
+  /** `isDiverged`: this node's history contradicts a peer's. A restart may forget that, and overwrite it. */
+  | { readonly kind: "halted"; readonly reason: string; readonly isDiverged?: boolean }
   | { readonly kind: "stopped" };
 
 export interface NodeStatus {

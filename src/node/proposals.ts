@@ -5,6 +5,8 @@ import type { NodeObserver, ProposeOutcome } from "./node-types.ts";
 import type { NodeLimits } from "./options.ts";
 import type { ApplyResult } from "./ports.ts";
 
+const OVERLOADED: Refusal = { kind: "overloaded" };
+
 interface Waiting {
   readonly command: Uint8Array;
   readonly deadline: number;
@@ -60,7 +62,7 @@ export class Proposals {
   add(command: Uint8Array, deadline: number, done: (outcome: ProposeOutcome) => void, trace?: string): void {
     const { waitingCountMax, waitingBytesMax } = this.#limits;
     if (this.#waiting.length >= waitingCountMax || this.#waitingBytes + command.length > waitingBytesMax) {
-      this.#clock.defer(() => this.#refuse(done, { kind: "overloaded" }));
+      this.#clock.defer(() => this.#refuse(done, OVERLOADED));
       return;
     }
     this.#waiting.push({ command, deadline, startedAt: this.#clock.now(), trace, done, term: 0 });
@@ -69,7 +71,7 @@ export class Proposals {
 
   /** All that waits, as one event for the core, up to the turn's budget. */
   nextEvent(request: number, now: number): RaftEvent | undefined {
-    this.#refuseLate(now);
+    this.refuseLate(now, OVERLOADED);
     if (this.#waiting.length === 0) return undefined;
     let bytes = 0;
     let taken = 0;
@@ -138,7 +140,7 @@ export class Proposals {
    * earlier.
    */
   expire(now: number, lostTerm: Term): void {
-    this.#refuseLate(now);
+    this.refuseLate(now, OVERLOADED);
     this.#failWhere(({ deadline }) => deadline <= now, "it was not committed in time");
     this.#failWhere(({ term }) => term <= lostTerm, "leadership was lost before it was committed");
   }
@@ -156,12 +158,12 @@ export class Proposals {
   }
 
   /** Refuses waiting proposals that are past their deadline. They were never appended. */
-  #refuseLate(now: number): void {
+  refuseLate(now: number, refusal: Refusal): void {
     if (!this.#waiting.some(({ deadline }) => deadline <= now)) return;
     const late = this.#waiting.filter(({ deadline }) => deadline <= now);
     this.#waiting = this.#waiting.filter(({ deadline }) => deadline > now);
     for (const { command } of late) this.#waitingBytes -= command.length;
-    for (const { done } of late) this.#refuse(done, { kind: "overloaded" });
+    for (const { done } of late) this.#refuse(done, refusal);
   }
 
   #failWhere(matches: (waiting: Waiting, index: LogIndex) => boolean, reason: string): void {

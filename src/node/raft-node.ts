@@ -104,6 +104,7 @@ class Node implements RaftNode {
       canStep: () => this.#canStep,
       distrust: (reason) => this.#fail({ kind: "untrusted", reason }),
       halt: (reason) => this.#fail({ kind: "halted", reason }),
+      haltDiverged: (reason) => this.#fail({ kind: "halted", reason, isDiverged: true }),
     });
   }
 
@@ -225,6 +226,7 @@ class Node implements RaftNode {
     const turn = this.#turn;
     this.#setCondition({ kind: "stopped" });
     turn.taker.stop();
+    turn.beginStop();
     shutDown(
       {
         clock: this.#options.clock,
@@ -275,6 +277,7 @@ class Node implements RaftNode {
     const turn = this.#turn;
     this.#expireTimer = clock.at(clock.now() + EXPIRE_EVERY_MS, () => {
       const now = clock.now();
+      if (turn.core.isForming) turn.proposals.refuseLate(now, { kind: "forming" });
       turn.proposals.expire(now, turn.givenUpTerm());
       turn.operations.expire(now);
       for (const request of turn.reads.expire(now, turn.core.leader !== undefined)) {

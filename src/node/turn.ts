@@ -1,4 +1,4 @@
-import { InvariantViolation, type Clock, type LogIndex, type Term } from "../base/index.ts";
+import { crc32, InvariantViolation, utf8, type Clock, type LogIndex, type Term } from "../base/index.ts";
 import type { Effects, RaftCore, RaftEvent } from "../raft/index.ts";
 import { Applier } from "./applier.ts";
 import { Disk } from "./disk.ts";
@@ -28,6 +28,7 @@ export interface TurnOptions {
   readonly canStep: () => boolean;
   readonly distrust: (reason: string) => void;
   readonly halt: (reason: string) => void;
+  readonly haltDiverged: (reason: string) => void;
 }
 
 /**
@@ -53,7 +54,9 @@ export class Turn implements Driver {
   #isScheduled = false;
   #isRunning = false;
   #isRetryingReads = false;
-  #nextRequest = 1;
+  #isStopping = false;
+  /** Differs between processes, so that a late reply to a read of the last one fits no request of this one. */
+  #nextRequest: number;
   #commit: LogIndex;
   /** A snapshot that is being installed. The state is restored once the transaction with this ticket is on disk. */
   #install: { readonly ticket: number; readonly meta: NonNullable<Effects["installSnapshot"]> } | undefined;
@@ -65,6 +68,7 @@ export class Turn implements Driver {
     this.clock = clock;
     this.core = core;
     this.#commit = options.commit;
+    this.#nextRequest = 1 + crc32(utf8(node.boot));
     this.proposals = new Proposals(clock, node.limits, observers);
     this.disk = new Disk(node.log, clock, {
       onPersisted: (ticket, receipt, measure) => {
@@ -145,6 +149,12 @@ export class Turn implements Driver {
     return this.#leadership.givenUpTerm(this.clock.now(), this.#options.node.timing.electionTimeoutMs);
   }
 
+  /** Refuses the proposals that wait for the cluster to form, as they would delay the shutdown. */
+  beginStop(): void {
+    this.#isStopping = true;
+    if (this.core.isForming) this.schedule();
+  }
+
   schedule(): void {
     if (this.#isScheduled || this.#isRunning) return;
     this.#isScheduled = true;
@@ -200,7 +210,8 @@ export class Turn implements Driver {
   /**
    * Whether the waiting proposals may be appended now. During a transaction they wait for the next one: no proposal is
    * answered before it is on this disk, so appending earlier would only split the work into smaller pieces. After that,
-   * `Gathering` may wait for more of them. A node that does not lead, or has no space, refuses them at once.
+   * `Gathering` may wait for more of them. They also wait while the cluster is forming, which normally takes a moment. A
+   * node that does not lead, or has no space, refuses them at once.
    */
   #mayPropose(): boolean {
     const { waitingCount, underWayCount, fillsTurn } = this.proposals;
@@ -209,6 +220,7 @@ export class Turn implements Driver {
       return false;
     }
     if (this.disk.isFull || !this.#leadership.isLeading) return true;
+    if (this.core.isForming) return this.#isStopping;
     return this.disk.isIdle && (fillsTurn || !this.gathering.holds(waitingCount, underWayCount));
   }
 
@@ -320,9 +332,9 @@ export class Turn implements Driver {
     }
     this.#options.observers.onObservation(observation);
     if (observation.kind === "diverged") {
-      this.halt(
-        `The log of ${observation.peer} and this node's differ at index ${observation.index}, term ${observation.term}, ` +
-          "although both claim the same entry there. Nothing was changed",
+      this.#options.haltDiverged(
+        `The log of ${observation.peer} and this node's differ at index ${observation.index}, term ${observation.term}: ` +
+          "their histories have diverged, and both may hold acknowledged writes. Nothing was changed",
       );
     }
     if (observation.kind === "version-unknown") {

@@ -3,7 +3,7 @@ import { becomeFollower } from "./follower.ts";
 import type { Message, Replaced } from "./message.ts";
 import { peerOf, tellIfRemoved } from "./peers.ts";
 import { publishRole } from "./role.ts";
-import { tellRolledBack } from "./rollback.ts";
+import { tellIfDistrusted } from "./rollback.ts";
 import type { State } from "./state.ts";
 
 /**
@@ -92,11 +92,6 @@ function isAskedByTwo(s: State, { kind, from }: Message): boolean {
 }
 
 /** Tells a removed or distrusted sender that it no longer counts. True: its message is ignored. */
-function answerRetired(s: State, message: Message): boolean {
-  const to = message.from;
-  if (s.distrusted.has(to) && message.kind !== "append") {
-    tellRolledBack(s, to);
-    return true;
-  }
-  return tellIfRemoved(s, to);
+function answerRetired(s: State, { from }: Message): boolean {
+  return tellIfDistrusted(s, from) || tellIfRemoved(s, from);
 }

@@ -1,7 +1,7 @@
 import { assert, type BootId, type LogIndex, type MemberKey } from "../base/index.ts";
 import { commitTo } from "./commit.ts";
 import { chainAfter, type Entry, type EntryId } from "./entry.ts";
-import { heardLeader } from "./follower.ts";
+import { diverged, heardLeader } from "./follower.ts";
 import { decodeMembership } from "./membership-codec.ts";
 import type { Append } from "./message.ts";
 import { decodeCheck } from "./pair-seq.ts";
@@ -17,7 +17,7 @@ interface From {
 
 /** Takes an append of the current term's leader. @see Raft §5.3 */
 export function onAppend(s: State, from: From, append: Append): void {
-  heardLeader(s, from.key, from.boot);
+  if (!heardLeader(s, from.key, from.boot)) return;
   if (!isSound(append, s.log.base)) {
     s.out.observe({ kind: "dropped", reason: "an append whose entries do not fit together", from: from.key });
     return;
@@ -28,8 +28,7 @@ export function onAppend(s: State, from: From, append: Append): void {
   // Entries up to the base are committed, so the leader has the same ones.
   if (prevIndex >= log.base.index && prevIndex > 0) {
     if (log.termAt(prevIndex) !== prevTerm) {
-      assert(prevIndex > s.commit, () => `The leader's log must hold the committed entry ${prevIndex}`);
-      return reject(s, from.key, append);
+      return prevIndex > s.commit ? reject(s, from.key, append) : diverged(s, from.key, prevIndex);
     }
     if (log.chainAt(prevIndex) !== append.prevChain) return diverged(s, from.key, prevIndex);
   }
@@ -58,6 +57,10 @@ function store(s: State, from: MemberKey, entries: readonly Entry[]): boolean {
   }
   const first = entries[fresh];
   if (first === undefined) return true;
+  if (first.index <= s.commit) {
+    diverged(s, from, first.index);
+    return false;
+  }
   for (let i = fresh; i < entries.length; i += 1) if (isTooNew(s, entries[i])) return false;
   if (first.index <= log.lastIndex) truncate(s, first.index);
   for (let i = fresh; i < entries.length; i += 1) {
@@ -145,10 +148,6 @@ function isTooNew(s: State, entry: Entry | undefined): boolean {
   if (version <= s.options.commandVersion) return false;
   s.out.observe({ kind: "version-unknown", version });
   return true;
-}
-
-function diverged(s: State, peer: MemberKey, index: LogIndex): void {
-  s.out.observe({ kind: "diverged", index, term: s.log.termAt(index) ?? 0, peer });
 }
 
 /** Whether indexes, terms and chains of the entries follow from the one before them. */

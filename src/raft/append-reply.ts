@@ -1,7 +1,7 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import type { AppendReply, SnapshotReply } from "./message.ts";
 import type { Progress } from "./progress.ts";
-import { learnSeq } from "./rollback.ts";
+import { accuse, learnSeq, provesLoss } from "./rollback.ts";
 import type { Leading, State } from "./state.ts";
 
 interface From {
@@ -16,6 +16,8 @@ export function onAppendReply(s: State, leading: Leading, from: From, reply: App
     s.out.mark("ack-of-another-session");
     return;
   }
+  // planted: lost-acknowledgement-unnoticed
+  if (provesLoss(progress, reply)) return accuse(s, from.key, from.boot);
   learnSeq(s, { ...from, seq: reply.seq });
   progress.applied = Math.max(progress.applied, reply.applied);
   if (reply.round > progress.ackedRound) {
@@ -63,7 +65,8 @@ function onMatch(s: State, leading: Leading, progress: Progress, match: number):
  */
 function onRejection(s: State, progress: Progress, reply: AppendReply): void {
   const refused = reply.match;
-  const isStale = progress.state === "probe" ? refused !== progress.next - 1 : refused <= progress.match;
+  // A probe cannot go below `match`: sent again at once, it would be refused without pause.
+  const isStale = refused <= progress.match || (progress.state === "probe" && refused !== progress.next - 1);
   if (isStale || progress.state === "snapshot") return;
   const hint = s.log.lastIndexOfTermAtMost(reply.hintIndex, reply.hintTerm);
   progress.becomeProbe(Math.max(1, Math.min(refused, hint + 1)));

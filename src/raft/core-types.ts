@@ -101,6 +101,10 @@ export interface CoreStatus {
   readonly isTransferring: boolean;
   /** Pairs that two live processes claim, as this node sees it. */
   readonly duplicates: readonly MemberKey[];
+  /** Members that this node knows to be rolled back, or that reported a failed disk. They do not count. */
+  readonly distrusted: readonly MemberKey[];
+  /** The cluster has never had its expected number of voters, so it accepts no writes. */
+  readonly isForming: boolean;
   /** The other members, as the leader knows them. Empty on other nodes. */
   readonly peers: readonly PeerStatus[];
   /** Members without a connection to this node. */
@@ -114,6 +118,7 @@ export interface RaftCore {
   /** The same values as in the status, without the cost of copying all of it. */
   readonly term: Term;
   readonly leader: MemberKey | undefined;
+  readonly isForming: boolean;
   /** The term that this node leads in; undefined: it does not lead. */
   readonly leadingTerm: Term | undefined;
   /** The cluster time of an entry that is appended at this monotonic time; undefined: this node is not the leader. */

@@ -7,6 +7,7 @@ import type { RaftEvent } from "./event.ts";
 import { onLeaderGone } from "./failover.ts";
 import { retire } from "./admit.ts";
 import { becomeFollower } from "./follower.ts";
+import { isForming } from "./forming.ts";
 import { Invariants } from "./invariants.ts";
 import { advanceTime, clusterTimeAt } from "./leader.ts";
 import { onEntriesLoaded, orderLoad } from "./load.ts";
@@ -61,6 +62,10 @@ class Core implements RaftCore {
 
   get leader(): MemberKey | undefined {
     return this.#state.leader;
+  }
+
+  get isForming(): boolean {
+    return isForming(this.#state);
   }
 
   get leadingTerm(): Term | undefined {
@@ -146,7 +151,7 @@ function dispatch(s: State, event: RaftEvent): void {
     case "leader-gone":
       return onLeaderGone(s, event.key, event.boot);
     case "confession":
-      onConfession(s, event.key);
+      onConfession(s, event.key, event.boot);
       return onLeaderGone(s, event.key, event.boot);
     case "removed":
       return retire(s, { reason: "removed", at: event.at });

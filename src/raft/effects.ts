@@ -43,6 +43,8 @@ export type Refusal =
   | { readonly kind: "transfer-in-progress" }
   | { readonly kind: "stopping" }
   | { readonly kind: "disk-full" }
+  /** The cluster does not have its expected voters yet. */
+  | { readonly kind: "forming" }
   /** A membership change or transfer that the rules forbid now, with the reason in words. */
   | { readonly kind: "rejected"; readonly code: RejectionCode; readonly reason: string };
 
@@ -90,7 +92,7 @@ export type Observation =
   | { readonly kind: "distrusted"; readonly reason: "replaced" | "removed" | "rolled-back"; readonly at: LogIndex }
   /** Two live processes claim one pair, or no longer: an alarm. */
   | { readonly kind: "duplicate"; readonly key: MemberKey; readonly isPresent: boolean }
-  /** Logs with equal (index, term) differ in content: halt with data kept. */
+  /** The peer's log contradicts an entry of the same term or a committed one, or a term has two leaders: halt. */
   | { readonly kind: "diverged"; readonly index: LogIndex; readonly term: Term; readonly peer: MemberKey }
   /** The cluster was raised to a version that this program does not know: halt with data kept. */
   | { readonly kind: "version-unknown"; readonly version: number }

@@ -1,4 +1,4 @@
-import { assert, type BootId, type MemberKey, type Term } from "../base/index.ts";
+import type { BootId, LogIndex, MemberKey, Term } from "../base/index.ts";
 import { committedIndex } from "./quorum.ts";
 import { publishRole } from "./role.ts";
 import { setHard, send } from "./send.ts";
@@ -33,16 +33,27 @@ export function becomeFollower(s: State, term: Term, reason: string): void {
   publishRole(s, reason);
 }
 
-/** Takes a message of the current term's leader: it is alive, and protected from elections for a while. */
-export function heardLeader(s: State, leader: MemberKey, boot: BootId): void {
-  assert(s.leader === undefined || s.leader === leader, () => `Term ${s.hard.term} must have one leader`);
-  assert(s.role !== "leader", () => `Term ${s.hard.term} must have one leader: this node leads it`);
+/**
+ * Takes a message of the current term's leader: it is alive, and protected from elections for a while. False: the term
+ * has another leader, which only a voter that forgot its vote can cause.
+ */
+export function heardLeader(s: State, leader: MemberKey, boot: BootId): boolean {
+  if (s.leader !== undefined && s.leader !== leader) {
+    diverged(s, leader, s.log.lastIndex);
+    return false;
+  }
   if (s.role !== "follower") becomeFollower(s, s.hard.term, `${leader} leads`);
   setLeader(s, leader, boot);
   s.leaderContact = s.now;
   s.isLeaderGone = false;
   s.fast = undefined;
   restartElectionTimer(s);
+  return true;
+}
+
+/** This node's history and the peer's cannot both be true. The driver halts, and neither is changed. */
+export function diverged(s: State, peer: MemberKey, index: LogIndex): void {
+  s.out.observe({ kind: "diverged", index, term: s.log.termAt(index) ?? 0, peer });
 }
 
 export function setLeader(s: State, leader: MemberKey | undefined, boot: BootId | undefined): void {

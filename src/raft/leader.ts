@@ -112,6 +112,8 @@ function syncProgress(s: State, leading: Leading): void {
   for (const key of members.keys()) {
     if (key === s.self || leading.progress.has(key)) continue;
     leading.lastSession += 1;
-    leading.progress.set(key, new Progress(key, s.log.lastIndex + 1, leading.lastSession, s.now));
+    const progress = new Progress(key, s.log.lastIndex + 1, leading.lastSession, s.now);
+    progress.seqFloor = s.seqs.get(key)?.seq ?? 0;
+    leading.progress.set(key, progress);
   }
 }

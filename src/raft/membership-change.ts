@@ -54,7 +54,7 @@ export function applyChanges(
   }
   const roles = changeRoles(rolesOf(current), draft);
   if (!roles.ok) return roles;
-  const next = assemble(roles.value, draft);
+  const next = stillExpecting(assemble(roles.value, draft), current);
   const refusal = findConflict(next);
   if (refusal !== undefined) return err(refusal);
   assertMembership(next);
@@ -66,7 +66,7 @@ export function leaveJoint(membership: Membership): Membership {
   const change = leaveJointRoles(rolesOf(membership));
   assert(change.ok, "Cannot leave a joint membership as it must be joint");
   const { clusterVersion, members } = membership;
-  const left = assemble(change.value.roles, { members, clusterVersion });
+  const left = stillExpecting(assemble(change.value.roles, { members, clusterVersion }), membership);
   assertMembership(left);
   return left;
 }
@@ -75,6 +75,12 @@ export function leaveJoint(membership: Membership): Membership {
 export function assertMembership(membership: Membership): void {
   const problem = membershipProblem(membership);
   assert(problem === undefined, () => `A membership must be sound: ${problem ?? ""}`);
+}
+
+/** A joint membership still depends on its outgoing voters, so it does not end the wait for the expected ones. */
+function stillExpecting(next: Membership, { votersExpected }: Membership): Membership {
+  if (votersExpected === undefined || (next.outgoing.length === 0 && next.voters.length >= votersExpected)) return next;
+  return { ...next, votersExpected };
 }
 
 /** The membership after the changes that were planned so far. Only `plan` modifies it. */

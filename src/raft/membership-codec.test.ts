@@ -97,8 +97,16 @@ describe("decodeMembership()", () => {
 
   test("decodeMembership() refuses an unknown format", () => {
     const bytes = encodeMembership(EMPTY_MEMBERSHIP);
-    bytes[0] = 2;
-    expect(() => decodeMembership(bytes)).toThrow("Cannot read a membership of version 2: known is 1");
+    bytes[0] = 3;
+    expect(() => decodeMembership(bytes)).toThrow("Cannot read a membership of version 3");
+  });
+
+  test("only a membership that expects more voters has the format that earlier releases cannot read", () => {
+    const forming = { ...EMPTY_MEMBERSHIP, clusterVersion: 5, votersExpected: 3 };
+
+    expect(Buffer.from(encodeMembership(forming)).toString("hex")).toBe("0201050000000000000003000000");
+    expect(decodeMembership(encodeMembership(forming))).toEqual(forming);
+    expect(Buffer.from(encodeMembership(EMPTY_MEMBERSHIP)).toString("hex")).toBe("01010100000000000000");
   });
 
   test("decodeMembership() refuses what breaks an invariant", () => {

@@ -9,19 +9,24 @@ const ROLES = ["voters", "outgoing", "learners", "learnersNext"] as const;
 
 const roleBits = where(u8, "The roles of a member must be known", (bits) => bits < 1 << ROLES.length);
 
-const membershipFormat = record({
+const membershipFields = {
   autoLeave: flag,
   clusterVersion: u32,
   /** Sorted by key, so that equal memberships have equal bytes. */
   members: list(pair(roleBits, memberFormat), 10_000, u32),
-});
-const wholeMembership = versioned(1, "a membership", whole(membershipFormat));
+};
+const formed = versioned(1, "a membership", whole(record(membershipFields)));
+/** Only a new cluster writes it, which begins at cluster version 5 or later. */
+const FORMING_VERSION = 2;
+const forming = versioned(FORMING_VERSION, "a membership", whole(record({ ...membershipFields, votersExpected: u32 })));
 
 /** Encodes a membership. Equal memberships give equal bytes. */
 export function encodeMembership(membership: Membership): Uint8Array {
   const sorted = [...membership.members].toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)));
   const members = sorted.map(([key, member]) => [bitsOf(membership, key), member] as const);
-  return encode(wholeMembership, { ...membership, members });
+  const { votersExpected } = membership;
+  if (votersExpected === undefined) return encode(formed, { ...membership, members });
+  return encode(forming, { ...membership, members, votersExpected });
 }
 
 function bitsOf(membership: Membership, key: MemberKey): number {
@@ -30,7 +35,7 @@ function bitsOf(membership: Membership, key: MemberKey): number {
 
 /** Reads the bytes of {@link encodeMembership}, and checks the invariants. @throws MalformedBytes */
 export function decodeMembership(bytes: Uint8Array): Membership {
-  const { autoLeave, clusterVersion, members: read } = decode(wholeMembership, bytes);
+  const { members: read, ...fields } = bytes[0] === FORMING_VERSION ? decode(forming, bytes) : decode(formed, bytes);
   const keyed = read.map(([bits, member]) => ({ bits, member, key: memberKey(member.id, member.incarnation) }));
   if (keyed.some(({ key }, at) => key <= (keyed[at - 1]?.key ?? ""))) {
     throw new MalformedBytes("Cannot read a membership whose members are not sorted by key");
@@ -42,9 +47,8 @@ export function decodeMembership(bytes: Uint8Array): Membership {
     outgoing: keysOf("outgoing"),
     learners: keysOf("learners"),
     learnersNext: keysOf("learnersNext"),
-    autoLeave,
     members: new Map(keyed.map(({ key, member }) => [key, member])),
-    clusterVersion,
+    ...fields,
   };
   const problem = membershipProblem(membership);
   if (problem !== undefined) throw new MalformedBytes(`Cannot read a membership as ${problem}`);

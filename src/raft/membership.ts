@@ -49,6 +49,8 @@ export interface Membership {
   readonly members: ReadonlyMap<MemberKey, Member>;
   /** Commands and formats in force; raised only by an explicit change. */
   readonly clusterVersion: number;
+  /** Set until a membership that is not joint has this many voters. No write is accepted before that one is committed. */
+  readonly votersExpected?: number;
 }
 
 export const EMPTY_MEMBERSHIP: Membership = {

@@ -1,6 +1,7 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import type { RaftEvent } from "./event.ts";
 import { becomeFollower } from "./follower.ts";
+import { dropReadsOfFormerProcess } from "./read-index.ts";
 import { judgeProcess } from "./rollback.ts";
 import { send } from "./send.ts";
 import type { Peer, State } from "./state.ts";
@@ -37,16 +38,19 @@ export function onHello(s: State, hello: Extract<RaftEvent, { kind: "hello" }>):
   peer.startSeq = hello.seq;
   peer.version = hello.version;
   peer.commandVersion = hello.commandVersion;
-  judgeProcess(s, { key: hello.key, boot: hello.boot, isNew: isOtherProcess });
+  judgeProcess(s, hello.key, hello.boot);
   // A learner that was removed while it was down sends no request whose answer would tell it.
   tellIfRemoved(s, hello.key);
   const { leading } = s;
-  const progress = leading?.progress.get(hello.key);
-  if (leading === undefined || progress === undefined) return;
+  if (leading === undefined) return;
+  // planted: reads-of-former-process
+  if (isOtherProcess) dropReadsOfFormerProcess(leading, hello);
+  const progress = leading.progress.get(hello.key);
+  if (progress === undefined) return;
   if (progress.isSendingSnapshot) s.out.cancelSnapshot(progress.key, progress.session);
   leading.lastSession += 1;
+  progress.restart(leading.lastSession, s.seqs.get(hello.key)?.seq ?? 0);
   if (isOtherProcess) progress.forget({ target: s.log.lastIndex, startedAt: s.now });
-  progress.restart(leading.lastSession);
   // Send to it at once, even without entries, because earlier messages may be lost.
   leading.wantsRound = true;
 }

@@ -23,6 +23,9 @@ export class Progress {
   state: ProgressState = "probe";
   /** Names (leadership, connection): answers of another session are ignored. Never used twice in a leadership. */
   session: number;
+  /** The highest index and number of transactions that any of its processes had acknowledged before this session. */
+  matchFloor: LogIndex = 0;
+  seqFloor = 0;
   /** The highest round it answered. */
   ackedRound = 0;
   /** Monotonic ms at which that round was sent. */
@@ -89,8 +92,10 @@ export class Progress {
   }
 
   /** Called for a new connection. Messages on the old one may be lost. */
-  restart(session: number): void {
+  restart(session: number, seqFloor: number): void {
     this.session = session;
+    this.matchFloor = Math.max(this.matchFloor, this.match);
+    this.seqFloor = seqFloor;
     this.isLoading = false;
     this.becomeProbe(this.next);
   }

@@ -1,6 +1,7 @@
 import { assert, type LogIndex } from "../base/index.ts";
 import type { Refusal } from "./effects.ts";
 import type { RaftEvent } from "./event.ts";
+import { isForming } from "./forming.ts";
 import { appendOwn } from "./leader.ts";
 import type { Leading, State } from "./state.ts";
 
@@ -40,6 +41,8 @@ export function onApplied(s: State, index: LogIndex): void {
 
 function refusalOf(s: State, leading: Leading): Refusal | undefined {
   if (s.isStopping) return { kind: "stopping" };
+  // planted: forming-takes-writes
+  if (isForming(s)) return { kind: "forming" };
   if (s.isDiskFull) return { kind: "disk-full" };
   if (leading.transfer !== undefined) return { kind: "transfer-in-progress" };
   if (leading.unappliedBytes > s.options.limits.unappliedBytesMax) return { kind: "overloaded" };

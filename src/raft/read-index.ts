@@ -53,6 +53,15 @@ export function onReadIndexReply(s: State, from: MemberKey, reply: ReadIndexRepl
   else s.out.done(reply.request, { kind: "retry" });
 }
 
+/** A reply names only the number of its request, which the member's new process could take for one of its own. */
+export function dropReadsOfFormerProcess(leading: Leading, { key, boot }: NonNullable<PendingRead["from"]>): void {
+  leading.reads = leading.reads.filter(({ from, request }) => {
+    if (from?.key !== key || from.boot === boot) return true;
+    leading.remoteReads.delete(nameOf(from, request));
+    return false;
+  });
+}
+
 /** Repeats the question to the leader for reads without an answer, as messages may be lost. */
 export function resendReads(s: State): void {
   if (s.forwardedReads.size === 0 || s.leader === undefined) return;

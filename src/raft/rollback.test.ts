@@ -3,7 +3,18 @@ import type { MemberKey } from "../base/index.ts";
 import { decodeCheck, encodeCheck } from "./pair-seq.ts";
 import { Cluster, lonelyNode, type TestNode } from "./testing/cluster.ts";
 import { bootOf, CLUSTER_ID, entryAfter, EPOCH, keyOf, membershipOf, type Disk } from "./testing/fixtures.ts";
-import { append, appendReply, diskWith, lastOfKind, leaderOf, metaAt, ofKind, vote } from "./testing/messages.ts";
+import {
+  append,
+  appendReply,
+  campaign,
+  diskWith,
+  entriesAfter,
+  lastOfKind,
+  leaderOf,
+  metaAt,
+  ofKind,
+  vote,
+} from "./testing/messages.ts";
 
 const THREE = membershipOf(["a", "b", "c"]);
 const B = keyOf("b");
@@ -39,19 +50,39 @@ describe("a data folder that was put back to an older copy", () => {
     expect(node.status.role).toBe("pre-candidate");
   });
 
-  test("is found as soon as there are enough others to go on, when it was spared before", () => {
-    const disk = diskThatKnows();
-    const ofC = { key: keyOf("c"), boot: "later", seq: 40 };
-    disk.entries.push(entryAfter(disk.entries.at(-1), { term: 1, kind: "check", data: encodeCheck([ofC]) }));
-    const { node, sent } = lonelyNode("a", disk);
-    // The known process of c is not the one with the higher promise: that one came later.
-    hello(node, ofC.key, "earlier", 5);
+  test("is not confused with a disconnected process whose successor has written more", () => {
+    const { node } = lonelyNode("a", diskWith(THREE, []));
+    hello(node, B, "former", 39);
+    node.step({ kind: "peer-down", key: B, boot: "former" });
+
+    const entries = [entryAfter(node.disk.entries.at(-1), { term: 1, kind: "check", data: encodeCheck([PROMISED]) })];
+    node.hear("c", 1, append(node, { entries }));
+
+    expect(node.status.distrusted).toEqual([]);
+  });
+
+  test("is sent nothing that could make it write, and is told again on each connection", () => {
+    const { node, sent } = lonelyNode("a", diskThatKnows());
     hello(node, B, "again", 39);
-    expect(ofKind(sent, "replaced").map(({ to }) => to)).toEqual([ofC.key]);
+    hello(node, B, "again", 39);
 
-    hello(node, ofC.key, ofC.boot, 30);
+    campaign(node);
 
-    expect(lastOfKind(sent, "replaced")).toMatchObject({ to: B, reason: "rolled-back", boot: "again" });
+    expect(ofKind(sent, "vote").map(({ to }) => to)).toEqual([keyOf("c")]);
+    expect(sent.filter(({ to }) => to === B).map(({ kind }) => kind)).toEqual(["replaced", "replaced"]);
+  });
+
+  test("cannot replace an intact log as the leader, by entries or by a snapshot", () => {
+    const { node, sent } = lonelyNode("a", diskThatKnows());
+    hello(node, B, "again", 39);
+    const from = { clusterId: CLUSTER_ID, epoch: EPOCH, from: B, fromBoot: "again", to: node.key, term: 5 };
+
+    node.receive({ ...from, ...append(node, { prevIndex: 1, entries: entriesAfter(node.disk, 1, [5]) }) });
+    node.step({ kind: "snapshot-received", from: B, term: 5, session: 1, meta: metaAt(9, 5, THREE) });
+
+    expect(node.pending).toEqual([]);
+    expect(node.status).toMatchObject({ term: 1, leader: undefined, lastIndex: 2 });
+    expect(sent.map(({ kind }) => kind)).toEqual(["replaced", "replaced", "replaced"]);
   });
 
   test("gets no vote and no entries, and is told again when it asks", () => {
@@ -121,42 +152,71 @@ describe("a data folder that was put back to an older copy", () => {
 
     hello(node, B, "whole", 41);
     const from = { clusterId: CLUSTER_ID, epoch: EPOCH, from: B, fromBoot: "whole", to: node.key, term };
-    node.receive({ ...from, ...appendReply({ match: 2, session: 4 }) });
+    node.receive({ ...from, ...appendReply({ match: 2, session: 4, seq: 41 }) });
 
     expect(node.status.commit).toBe(2);
   });
 
-  test("accuses nobody by what a message hints, and nobody whose loss would stop the cluster", () => {
-    const { node, sent, term } = leaderOf(["a", "b"]);
+  test("is not inferred from replies that overtake each other within a session", () => {
+    const { node, sent, term } = leaderOf();
     node.hear("b", term, appendReply({ match: 2, seq: 40 }));
-    node.hear("b", term, appendReply({ ok: false, match: 2, seq: 12 }));
-    hello(node, B, "again", 39);
+    node.step({ kind: "peer-down", key: B, boot: bootOf("b") });
+    sent.length = 0;
 
-    expect(ofKind(sent, "replaced")).toEqual([]);
-    expect(node.marks("rolled-back-not-accused")).toBe(1);
+    node.hear("b", term, appendReply({ ok: false, match: 2, seq: 12 }));
+
+    expect(sent).toEqual([]);
   });
 
-  test.each(["accused by nobody as nobody could stand in for it", "recognised by nobody"])(
-    "is filled up again when %s",
-    (how) => {
-      const isRecognised = how.startsWith("accused");
-      const cluster = new Cluster(isRecognised ? ["a", "b"] : ["a", "b", "c"]);
-      const leader = cluster.electNode("a");
-      const old = copyOf(cluster.node("b").disk);
-      leader.propose(1, 1, 2, 3);
-      cluster.settle();
-      if (isRecognised) cluster.run(1000);
-      cluster.crash("b");
+  test("does not count even if that leaves no quorum", () => {
+    const cluster = new Cluster(["a", "b"]);
+    const leader = cluster.electNode("a");
+    const old = copyOf(cluster.node("b").disk);
+    leader.propose(1, 1);
+    cluster.run(1000);
+    cluster.crash("b");
 
-      const b = cluster.start("b", old);
-      leader.propose(2, 4);
-      cluster.run(1000);
+    const b = cluster.start("b", old);
+    cluster.run(10_000);
 
-      expect(leader.marks("rolled-back-not-accused")).toBe(Number(isRecognised));
-      expect(b.disk.entries).toEqual(leader.disk.entries);
-      expect(b.applied.filter(({ kind }) => kind === "command")).toHaveLength(4);
-    },
-  );
+    expect(cluster.leader).toBeUndefined();
+    expect(leader.status.distrusted).toEqual([B]);
+    expect(b.observed).toContainEqual(expect.objectContaining({ kind: "distrusted", reason: "rolled-back" }));
+  });
+
+  test("is found by the leader if it lacks only the last transaction, whose number no reply has told", () => {
+    const cluster = new Cluster(["a", "b", "c"]);
+    const leader = cluster.electNode("a");
+    cluster.run(1000);
+    const old = copyOf(cluster.node("b").disk);
+    leader.propose(1, 1);
+    leader.flush();
+    for (const message of cluster.queue.splice(0)) if (message.to === B) cluster.node("b").receive(message);
+    cluster.node("b").flush();
+    for (const message of cluster.queue.splice(0)) leader.receive(message);
+    cluster.crash("b");
+
+    cluster.start("b", old);
+    expect(leader.status.distrusted).toEqual([]);
+    cluster.run(200);
+
+    expect(leader.status.distrusted).toEqual([B]);
+  });
+
+  test.each([
+    ["a lower number of transactions", { seq: 39, match: 0 }],
+    ["a refusal of an acknowledged entry", { seq: 40, ok: false, match: 2, hintIndex: 1, hintTerm: 1 }],
+  ])("is found by %s when its process resumes from a snapshot of its memory", (_, reply) => {
+    const { node, sent, term } = leaderOf();
+    hello(node, B, bootOf("b"), 1);
+    node.hear("b", term, appendReply({ match: 2, seq: 40, session: 3 }));
+    hello(node, B, bootOf("b"), 1);
+    sent.length = 0;
+
+    node.hear("b", term, appendReply({ ...reply, session: 4 }));
+
+    expect(sent).toMatchObject([{ kind: "replaced", to: B, reason: "rolled-back", boot: bootOf("b") }]);
+  });
 
   test("stops the process that is meant, and no other", () => {
     const { node } = lonelyNode("b", diskWith(THREE, []));

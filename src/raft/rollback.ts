@@ -1,24 +1,23 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import { hasCommittedOwnTerm } from "./commit.ts";
 import { appendOwn, checkIntervalMs } from "./leader.ts";
+import type { AppendReply } from "./message.ts";
 import { encodeCheck, type PairSeq } from "./pair-seq.ts";
-import { hasQuorum } from "./quorum.ts";
+import type { Progress } from "./progress.ts";
 import { send } from "./send.ts";
 import type { Leading, State } from "./state.ts";
 
-/** Stands for every process of a pair, in place of a boot id. */
-const EVERY_PROCESS = "";
 /** Above this number, former members are forgotten. Present members never are. */
 const PAIRS_MAX = 1000;
 
 /**
- * Finds data folders that were replaced by an older copy. The files of such a folder agree with each other, so only
- * other members can notice. Every acknowledgement contains the number of transactions on the sender's disk. The leader
- * writes the highest number of each member into the log from time to time, and snapshots keep them. A process that
- * started with a lower number no longer counts.
+ * Finds data directories that were replaced by an older copy. The files of such a directory agree with each other, so
+ * only other members can notice. Every acknowledgement contains the number of transactions on the sender's disk. The
+ * leader writes the highest number of each member into the log from time to time, and snapshots keep them. A process
+ * that started with a lower number no longer counts.
  */
 export function learnSeq(s: State, told: PairSeq): void {
-  judgeFolder(s, told);
+  judgeDirectory(s, told);
   const known = s.seqs.get(told.key);
   if (known !== undefined && known.seq >= told.seq) return;
   if (s.seqs.size >= PAIRS_MAX) forgetFormerMembers(s);
@@ -42,70 +41,67 @@ export function logSeqs(s: State, leading: Leading): void {
   leading.checkedTo = s.log.lastIndex;
 }
 
-interface Judged {
-  readonly key: MemberKey;
-  readonly boot: BootId;
-  /** It is not the process that spoke for the pair before. */
-  readonly isNew: boolean;
+/** Judges the process that has just connected. A verdict on an earlier process of the member no longer counts. */
+export function judgeProcess(s: State, key: MemberKey, boot: BootId): void {
+  // planted: confession-outlives-process
+  if (s.distrusted.get(key) !== boot) s.distrusted.delete(key);
+  // The notice may have been lost with the last connection.
+  if (tellIfDistrusted(s, key)) return;
+  const known = s.seqs.get(key);
+  if (known !== undefined) judgeDirectory(s, known);
 }
 
 /**
- * Judges the process that speaks for a pair now. Findings about the process before it no longer count. A confession does,
- * as long as there is a quorum of others: a new process has found its folder whole, but it is safer to give it all data
- * anew.
+ * Compares the number with which the connected process started with the number that another process of the member has
+ * acknowledged. Neither number ever changes, so it does not matter which one arrives first. A disconnected process is
+ * not judged: the higher number may be that of its successor.
  */
-export function judgeProcess(s: State, { key, boot, isNew }: Judged): void {
-  const judged = s.distrusted.get(key);
-  const isOver = judged === EVERY_PROCESS ? isNew && !hasOtherQuorum(s, key) : judged !== boot;
-  if (isOver) s.distrusted.delete(key);
-  const own = s.seqs.get(key);
-  if (own !== undefined) judgeFolder(s, own);
-  // Judge the others again: while this pair was distrusted, one of them may have been spared to keep a quorum.
-  for (const known of s.seqs.values()) if (known.key !== key) judgeFolder(s, known);
-}
-
-/**
- * Compares the number with which the pair's present process started with the number that an earlier process has
- * acknowledged. Neither number ever changes, so it does not matter which one arrives first.
- */
-function judgeFolder(s: State, { key, boot, seq }: PairSeq): void {
+function judgeDirectory(s: State, { key, boot, seq }: PairSeq): void {
   const peer = s.peers.get(key);
-  if (peer?.startSeq === undefined || peer.boot === undefined) return;
-  if (key === s.self || s.distrusted.has(key)) return;
+  if (peer?.startSeq === undefined || peer.boot === undefined || !peer.isConnected) return;
   // planted: old-folder-unnoticed
   if (boot === peer.boot || peer.startSeq >= seq) return;
-  if (!hasOtherQuorum(s, key)) {
-    s.out.mark("rolled-back-not-accused");
-    return;
-  }
-  s.distrusted.set(key, peer.boot);
-  s.out.mark("rolled-back-accused");
-  tellRolledBack(s, key);
-}
-
-/** Without a quorum of other trusted voters, distrusting this one would stop the cluster. So it is trusted then. */
-function hasOtherQuorum(s: State, key: MemberKey): boolean {
-  return hasQuorum(s.members.effective.membership, (voter) => voter !== key && !s.distrusted.has(voter));
+  accuse(s, key, peer.boot);
 }
 
 /**
- * A member says that its own disk has lost data. Then no quorum of others is needed, as the member stops serving
- * anyway.
+ * Whether the reply shows that the follower has lost what it acknowledged before this session. This finds a process
+ * that was resumed from a VM snapshot with memory, and losses that no `check` entry covers. Earlier replies of the same
+ * session prove nothing, as replies may overtake each other.
  */
-export function onConfession(s: State, key: MemberKey): void {
-  if (key === s.self) return;
-  s.distrusted.set(key, EVERY_PROCESS);
+export function provesLoss({ matchFloor, seqFloor }: Progress, { ok, match, hintIndex, seq }: AppendReply): boolean {
+  return seq < seqFloor || (!ok && (match <= matchFloor || hintIndex < matchFloor));
+}
+
+/** This process has lost acknowledged data. It no longer counts, even if that leaves no quorum. */
+export function accuse(s: State, key: MemberKey, boot: BootId): void {
+  // planted: copy-spared-for-quorum
+  if (key === s.self || s.distrusted.has(key)) return;
+  s.distrusted.set(key, boot);
+  s.out.mark("rolled-back-accused");
+  tellIfDistrusted(s, key);
+}
+
+/**
+ * A process reports that its own disk has lost data. Its successor verifies the directory, and is judged like any
+ * other.
+ */
+export function onConfession(s: State, key: MemberKey, boot: BootId): void {
+  if (key === s.self || (s.peers.get(key)?.boot ?? boot) !== boot) return;
+  s.distrusted.set(key, boot);
   s.out.mark("confession-heard");
   if (s.leading !== undefined) s.leading.isCommitDirty = true;
 }
 
 /**
- * Tells a member that its folder is out of date. The message names the process, because another process of the pair may
- * have a good folder.
+ * True: the member is distrusted, and was told so. The message names the process, because another process of the member
+ * may have an intact directory.
  */
-export function tellRolledBack(s: State, key: MemberKey): void {
-  const boot = s.distrusted.get(key) ?? EVERY_PROCESS;
+export function tellIfDistrusted(s: State, key: MemberKey): boolean {
+  const boot = s.distrusted.get(key);
+  if (boot === undefined) return false;
   send(s, { to: key }, { kind: "replaced", reason: "rolled-back", at: s.commit, boot });
+  return true;
 }
 
 /** Whether the pair is in the newest or in the committed membership, as the newest one may still be undone. */

@@ -11,8 +11,12 @@ interface Sending {
   readonly durableTo?: LogIndex;
 }
 
-/** Queues a message. It never leaves before the current (term, vote) is durable. */
+/**
+ * Queues a message. It never leaves before the current (term, vote) is durable. A distrusted member is told only that it
+ * no longer counts: any other message could make it write, and so cover up the transactions that it has lost.
+ */
 export function send(s: State, sending: Sending, body: MessageBody): void {
+  if (s.distrusted.size > 0 && body.kind !== "replaced" && s.distrusted.has(sending.to)) return;
   const { clusterId, epoch, boot } = s.options;
   const after = sending.durableTo === undefined ? 0 : s.durability.ticketOf(sending.durableTo);
   const term = sending.term ?? s.hard.term;

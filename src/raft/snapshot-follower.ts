@@ -1,9 +1,9 @@
 import { assert, isSameEpoch } from "../base/index.ts";
 import { commitTo } from "./commit.ts";
 import type { RaftEvent } from "./event.ts";
-import { becomeFollower, heardLeader, retryForwardedReads } from "./follower.ts";
+import { becomeFollower, diverged, heardLeader, retryForwardedReads } from "./follower.ts";
 import { publishMembership } from "./role.ts";
-import { learnSeq } from "./rollback.ts";
+import { learnSeq, tellIfDistrusted } from "./rollback.ts";
 import { send } from "./send.ts";
 import type { SnapshotMeta } from "./snapshot-meta.ts";
 import type { State } from "./state.ts";
@@ -17,6 +17,7 @@ export function onSnapshotReceived(s: State, { from, term, session, meta }: Rece
     s.out.observe({ kind: "dropped", reason: "a snapshot of another cluster", from });
     return;
   }
+  if (tellIfDistrusted(s, from)) return;
   if (meta.membership.clusterVersion > s.options.commandVersion) {
     s.out.observe({ kind: "version-unknown", version: meta.membership.clusterVersion });
     return;
@@ -26,9 +27,10 @@ export function onSnapshotReceived(s: State, { from, term, session, meta }: Rece
     return;
   }
   if (term > s.hard.term) becomeFollower(s, term, `${from} leads`);
-  heardLeader(s, from, s.leaderBoot ?? s.peers.get(from)?.boot ?? "");
+  if (!heardLeader(s, from, s.leaderBoot ?? s.peers.get(from)?.boot ?? "")) return;
+  if (contradicts(s, meta)) return diverged(s, from, meta.index);
   for (const told of meta.seqs) learnSeq(s, told);
-  if (meta.index > s.commit && !take(s, meta, from)) return;
+  if (meta.index > s.commit && !take(s, meta)) return;
   const index = Math.min(s.commit, Math.max(meta.index, s.durability.index));
   send(s, { to: from, durableTo: index }, { kind: "snapshot-reply", session, index, ok: true });
 }
@@ -40,16 +42,21 @@ export function onSnapshotInstalled(s: State, index: number): void {
   s.applied = Math.max(s.applied, index);
 }
 
+/** Whether the snapshot ends with another entry than this log has there, in the same term or committed. */
+function contradicts(s: State, { index, term, chain }: SnapshotMeta): boolean {
+  const known = s.log.pointAt(index);
+  if (known === undefined) return false;
+  return known.term === term ? known.chain !== chain : index <= s.commit;
+}
+
 /** False: there is no answer yet. */
-function take(s: State, meta: SnapshotMeta, from: string): boolean {
+function take(s: State, meta: SnapshotMeta): boolean {
   const known = s.log.pointAt(meta.index);
   // planted: drops-what-follows
   if (known?.term === meta.term) {
-    if (known.chain === meta.chain) {
-      // The log contains the snapshot's last entry, so it leads to the same state. Keep it, and continue to apply.
-      commitTo(s, meta.index);
-      s.out.mark("snapshot-suffix-kept");
-    } else s.out.observe({ kind: "diverged", index: meta.index, term: meta.term, peer: from });
+    // The log contains the snapshot's last entry, so it leads to the same state. Keep it, and continue to apply.
+    commitTo(s, meta.index);
+    s.out.mark("snapshot-suffix-kept");
     return true;
   }
   // The state machine restores one snapshot at a time. The leader offers this one again, without sending its bytes a

@@ -145,7 +145,7 @@ export interface State {
    * The highest transaction counter of each pair: acknowledged here, or found in the log or a snapshot. Never undone.
    */
   readonly seqs: Map<MemberKey, PairSeq>;
-  /** Pairs with a process whose folder is an old copy. Its votes and acknowledgements do not count. */
+  /** The process of each member that is known to have lost data. Its messages are ignored. */
   readonly distrusted: Map<MemberKey, BootId>;
   /** Pairs that two live processes claim. */
   readonly duplicates: Set<MemberKey>;

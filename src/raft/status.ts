@@ -1,5 +1,6 @@
 import type { MemberKey } from "../base/index.ts";
 import type { CoreStatus, PeerStatus } from "./core-types.ts";
+import { isForming } from "./forming.ts";
 import { shownRole } from "./role.ts";
 import type { State } from "./state.ts";
 
@@ -28,9 +29,16 @@ export function statusOf(s: State): CoreStatus {
     leaderContact: leading === undefined ? s.leaderContact : s.now,
     isTransferring: leading?.transfer !== undefined,
     duplicates: s.duplicates.size === 0 ? NOBODY : [...s.duplicates],
+    distrusted: distrustedOf(s),
+    isForming: isForming(s),
     peers: peersOf(s),
     unconnected: s.leading === undefined ? unconnectedOf(s) : NOBODY,
   };
+}
+
+function distrustedOf({ distrusted, members }: State): readonly MemberKey[] {
+  if (distrusted.size === 0) return NOBODY;
+  return [...distrusted.keys()].filter((key) => members.effective.membership.members.has(key));
 }
 
 function unconnectedOf(s: State): readonly MemberKey[] {

@@ -29,6 +29,8 @@ interface Given {
 function given(options: {
   readonly isBootstrap: boolean;
   readonly joinAddresses: readonly string[];
+  readonly expect?: number;
+  readonly isNonVoter?: boolean;
   readonly answers?: Readonly<Record<string, Reply>>;
 }): Given {
   const clock = createManualClock();
@@ -41,6 +43,7 @@ function given(options: {
       clock.at(clock.now() + 10, () => {
         const reply = answers.get(address) ?? "silent";
         if (reply === "silent") return done({ kind: "not-sent", reason: "no answer" }, undefined);
+        if (method === "form") return done({ kind: "answer", body: Uint8Array.of(1) }, undefined);
         const standing: JoinState = {
           standing: "pristine",
           clusterId: "",
@@ -50,6 +53,7 @@ function given(options: {
           formation: "",
           isProposer: false,
           leaderAddress: "",
+          isNonVoter: false,
         };
         const body =
           "kind" in reply
@@ -63,9 +67,9 @@ function given(options: {
     clock,
     random: () => 0.5,
     calls,
-    self,
+    self: { ...self, nonVoter: options.isNonVoter === true },
     note: (message) => void notes.push(message),
-    expect: 0,
+    expect: options.expect ?? 0,
     formerCluster: "",
     formations: { read: () => undefined, write: () => undefined },
     found: new DiscoveredNodes(),
@@ -157,5 +161,37 @@ describe("form()", () => {
     clock.advance(10_000);
     expect(formed).toEqual([]);
     expect(notes[0]).toContain("n1 is alive");
+  });
+});
+
+describe("bootstrap_expect 3", () => {
+  const other = (id, more = {}) => ({ key: `${id}~0000000000000001`, expect: 3, ...more });
+  const replica = (id) => other(id, { isNonVoter: true });
+
+  function formedWith(replies, more = {}) {
+    const answers = Object.fromEntries(replies.map((reply, at) => [`h${at + 2}:1`, reply]));
+    const { clock, formed } = given({
+      isBootstrap: false,
+      expect: 3,
+      joinAddresses: Object.keys(answers),
+      answers,
+      ...more,
+    });
+    clock.advance(10_000);
+    return formed;
+  }
+
+  test.each([
+    ["three servers", [other("n2"), other("n3")], 3],
+    ["five servers", [other("n2"), other("n3"), other("n4"), other("n5")], 3],
+    ["two servers and a non-voter, whose key is the smallest", [replica("n0"), other("n3")], 2],
+    ["three servers and two non-voters", [replica("n2"), replica("n3"), other("n4"), other("n5")], 3],
+    ["one server, two non-voters and two that are unreachable", [replica("n2"), replica("n3"), "silent", "silent"], 3],
+  ])("with %s creates a cluster that waits for its voters", (_, replies, votersExpected) => {
+    expect(formedWith(replies)).toEqual([{ kind: "create", votersExpected }]);
+  });
+
+  test("is never proposed by a non-voter, which could not be the first voter", () => {
+    expect(formedWith([other("n2"), other("n3")], { isNonVoter: true })).toEqual([]);
   });
 });

@@ -79,6 +79,8 @@ export class FollowedNode implements RaftNode {
         leaderContact: heardAt(),
         isTransferring: false,
         duplicates: [],
+        distrusted: [],
+        isForming: this.#membership.votersExpected !== undefined,
         peers: [],
         unconnected: [],
       },

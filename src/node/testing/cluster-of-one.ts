@@ -37,7 +37,7 @@ export const SELF: Member = {
 };
 
 /** The log of a newly founded cluster: its membership, with one voter and these learners. */
-export function foundedLog(learners: readonly Member[] = [], clusterVersion = 1): StoredState {
+export function foundedLog(learners: readonly Member[] = [], clusterVersion = 1, votersExpected?: number): StoredState {
   const first: Omit<Entry, "chain"> = {
     index: 1,
     term: 1,
@@ -46,6 +46,7 @@ export function foundedLog(learners: readonly Member[] = [], clusterVersion = 1)
     data: encodeMembership({
       ...EMPTY_MEMBERSHIP,
       clusterVersion,
+      ...(votersExpected === undefined ? {} : { votersExpected }),
       voters: [keyOf(SELF)],
       learners: learners.map(keyOf),
       members: new Map([...learners, SELF].map((one) => [keyOf(one), one])),
@@ -91,7 +92,7 @@ export interface ClusterOfOneOptions extends Pick<
   "stored" | "clock" | "log" | "snapshots" | "transport" | "machine" | "random"
 > {
   readonly cacheBytesMax: number;
-  readonly settings?: Partial<Pick<RaftNodeOptions, "timing" | "commandVersion">> | undefined;
+  readonly settings?: Partial<Pick<RaftNodeOptions, "timing" | "commandVersion" | "boot">> | undefined;
   /** By default neither snapshots nor trims happen. */
   readonly snapshotPolicy: Partial<SnapshotPolicy>;
 }

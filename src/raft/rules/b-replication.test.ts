@@ -138,9 +138,10 @@ describe("B. log replication and commit", () => {
     const { node } = lonelyNode("a", disk);
     node.hear("b", 2, append(node, { commit: 4 }));
 
-    const hear = () => node.hear("c", 3, append(node, { prevIndex: 2, entries: entriesAfter(disk, 2, [3]) }));
+    node.hear("c", 3, append(node, { prevIndex: 2, entries: entriesAfter(disk, 2, [3]) }));
 
-    expect(hear).toThrow("committed entry 3");
+    expect(node.observed.at(-1)).toEqual({ kind: "diverged", index: 3, term: 2, peer: keyOf("c") });
+    expect(node.status).toMatchObject({ lastIndex: 4, lastTerm: 2 });
   });
 
   test("rule 27: an append from before the base is no conflict", () => {

@@ -483,20 +483,17 @@ describe("C. membership: who may be lost", () => {
     expect(node.status.commit).toBe(2);
   });
 
-  test("where most pairs have confessed, as many new processes of them count as a quorum needs", () => {
+  test("a confession ends with the process that made it, unless the next one has lost transactions", () => {
     const { node, term } = leaderOf();
-    const both = ["b", "c"] as const;
-    for (const id of both) node.step({ kind: "confession", key: keyOf(id), boot: bootOf(id) });
-    for (const id of both) hello(node, keyOf(id), bootOf(id), 9);
+    node.hear("c", term, appendReply({ session: 2, seq: 10 }));
+    for (const id of ["b", "c"]) node.step({ kind: "confession", key: keyOf(id), boot: bootOf(id) });
+    for (const id of ["b", "c"]) hello(node, keyOf(id), bootOf(id), 9);
+    expect(node.status.distrusted).toEqual([keyOf("b"), keyOf("c")]);
 
-    const from = (id: string): Pick<Message, "from" | "fromBoot"> => ({ from: keyOf(id), fromBoot: "restarted" });
-    const header = { clusterId: CLUSTER_ID, epoch: EPOCH, to: node.key, term: term + 1 };
-    const asks = { kind: "vote", lastIndex: 9, lastTerm: 9, transfer: true } as const;
-    for (const id of both) hello(node, keyOf(id), "restarted", 9);
-    node.receive({ ...header, ...from("c"), ...asks });
-    expect(node.status.term).toBe(term);
-    node.receive({ ...header, ...from("b"), ...asks });
-    expect(node.status.term).toBe(term + 1);
+    for (const id of ["b", "c"]) hello(node, keyOf(id), "restarted", 9);
+    node.step({ kind: "confession", key: keyOf("b"), boot: bootOf("b") });
+
+    expect(node.status.distrusted).toEqual([keyOf("c")]);
   });
 
   test("what a pair acknowledged before it was found untrusted counts no longer", () => {

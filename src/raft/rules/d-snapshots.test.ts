@@ -45,7 +45,7 @@ describe("D. snapshots, compaction", () => {
     const { node, sent } = lonelyNode("a", diskWith(THREE, [2, 2, 2]));
     node.hear("b", 2, append(node, { commit: 4 }));
 
-    receiveSnapshot(node, metaAt(3, 2, THREE), 2);
+    receiveSnapshot(node, metaAt(3, 2, THREE, { chain: node.core.entryId(3)?.chain }), 2);
 
     expect(node.status).toMatchObject({ lastIndex: 4, commit: 4, firstIndex: 1 });
     expect(node.pending).toEqual([]);

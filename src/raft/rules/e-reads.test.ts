@@ -166,4 +166,15 @@ describe("E. reads", () => {
 
     expect(follower?.reads[0]?.index).toBe(follower?.status.applied);
   });
+
+  test("a read of a follower's former process is not answered to its new one, which may use the same number", () => {
+    const { node, sent, term } = settledLeader();
+    node.hear("b", term, { kind: "read-index", request: 1 });
+    node.hear("c", term, { kind: "read-index", request: 1 });
+
+    node.step({ kind: "hello", key: keyOf("b"), boot: bootOf("b", 2), seq: 1, version: "1", commandVersion: 1 });
+    node.hear("c", term, appendReply({ match: 2, session: 2, round: node.lastRound }));
+
+    expect(ofKind(sent, "read-index-reply").map(({ to }) => to)).toEqual([keyOf("c")]);
+  });
 });

@@ -89,6 +89,7 @@ function obstacleOf(refusal: WriteRefusal): string {
     case "not-leader":
     case "no-leader":
     case "leader-unreachable":
+    case "forming":
     case "overloaded":
     case "shutting-down":
     case "denied":
