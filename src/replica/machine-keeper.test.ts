@@ -135,6 +135,36 @@ describe("the leader", () => {
     expect([critical(), states()("m3")]).toMatchObject([[], { state: "here", server: "s2" }]);
   });
 
+  test("gives a machine its full TTL after an election, whatever silence its former server reports", async () => {
+    const { names, servers, pass, connect, speak, critical, elect } = world(1);
+    connect("s1", names);
+    await pass(20_000);
+    // Only the former leader learns that the machine has moved on.
+    connect("s2", names);
+    servers.delete("s2");
+    elect();
+    await pass(400);
+    speak("s1", names, { silentMs: 9000, awayMs: 0 });
+    await pass(12_400);
+    expect(critical()).toEqual([]);
+    await pass(1000);
+    expect(critical()).toEqual(names);
+  });
+
+  test("counts a machine's TTL from its last heartbeat at any server", async () => {
+    const { names, pass, connect, speak, critical } = world(1);
+    connect("s1", names);
+    await pass(20_000);
+    connect("s2", names);
+    speak("s2", names);
+    await pass(1000);
+    speak("s1", names, { silentMs: 9000, awayMs: 0 });
+    await pass(11_600);
+    expect(critical()).toEqual([]);
+    await pass(1000);
+    expect(critical()).toEqual(names);
+  });
+
   test("marks no machine critical because a server died, or a new leader has no reports yet", async () => {
     const { names, servers, pass, connect, critical, elect } = world(30);
     connect("s1", names.slice(0, 15));

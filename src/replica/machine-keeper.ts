@@ -101,6 +101,9 @@ export class MachineKeeper {
   readonly #unreconciled = new Set<string>();
   /** Machines that were forced to leave before they were known to have failed, and when they will have refuted that. */
   readonly #leaving = new Map<string, number>();
+  /** The last sign of life of each machine that a server has lost lately. Several servers may report the same one. */
+  readonly #heardAt = new Map<string, number>();
+  #beganAt = 0;
   #heldSince: number | undefined;
   #reapedAt = 0;
 
@@ -140,14 +143,12 @@ export class MachineKeeper {
       this.#restarts.delete(name);
     }
     for (const { name } of gone) machines.delete(name);
-    const { ttlMs } = this.#options.terms();
     for (const { name, silentMs, awayMs } of gone) {
       if (awayMs > 0) this.#restarts.set(name, this.#awake.now() + awayMs);
       if (awayMs > 0) this.#orphans.delete(name);
-      this.#startTtl(name, "absent", ttlMs - silentMs);
+      this.#onLost(name, silentMs);
     }
-    if (isWhole)
-      for (const name of known?.machines.keys() ?? []) if (!machines.has(name)) this.#startTtl(name, "absent", ttlMs);
+    if (isWhole) for (const name of known?.machines.keys() ?? []) if (!machines.has(name)) this.#onLost(name, 0);
     void this.#report(
       here.map(([name]) => name).filter((name) => this.#statusOf(name) === "critical"),
       "passing",
@@ -234,6 +235,8 @@ export class MachineKeeper {
     this.#orphans.clear();
     this.#restarts.clear();
     this.#leaving.clear();
+    this.#heardAt.clear();
+    this.#beganAt = this.#awake.now();
     this.#disconnected.begin();
     this.#heldSince = undefined;
     this.#reconcileAll();
@@ -246,13 +249,12 @@ export class MachineKeeper {
 
   async #poll(): Promise<void> {
     const now = this.#awake.now();
-    const { ttlMs } = this.#options.terms();
     for (const [server, { machines, heardAt }] of this.#servers) {
       if (now - heardAt < REPORT_MS_MAX) continue;
       this.#servers.delete(server);
       // They are reconnecting to other servers.
       for (const [name, process] of machines) {
-        this.#startTtl(name, "absent", ttlMs);
+        this.#onLost(name, 0);
         // A process that announced its restart has ended.
         if (!this.#restarts.has(name)) this.#orphans.set(name, process);
       }
@@ -314,6 +316,7 @@ export class MachineKeeper {
     const { fsm, terms, write } = this.#options;
     this.#reapedAt = this.#awake.now();
     for (const [name, end] of this.#restarts) if (end < this.#reapedAt) this.#restarts.delete(name);
+    for (const [name, at] of this.#heardAt) if (at + terms().ttlMs < this.#reapedAt) this.#heardAt.delete(name);
     const since = this.#time.now() - terms().forgetAfterMs;
     const over = this.#dead()
       .filter(({ statusAt, node }) => statusAt <= since || this.isLeaving(node))
@@ -324,6 +327,14 @@ export class MachineKeeper {
         return write({ kind: "registry-deregister", node });
       }),
     );
+  }
+
+  /** A server knows only its own connection. The machine may have been at another one since, or before this term. */
+  #onLost(name: string, silentMs: number): void {
+    const now = this.#awake.now();
+    const heardAt = Math.max(now - silentMs, this.#heardAt.get(name) ?? this.#beganAt);
+    this.#heardAt.set(name, heardAt);
+    this.#startTtl(name, "absent", heardAt + this.#options.terms().ttlMs - now);
   }
 
   #startTtl(name: string, why: "absent" | "away", ttlMs: number): void {
