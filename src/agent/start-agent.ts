@@ -7,6 +7,7 @@ import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
+import { ROLLED_BACK } from "./server/directory-marks.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
 import type { NodeAgent } from "./server/start-application.ts";
 import { startNode } from "./server/start-node.ts";
@@ -79,7 +80,7 @@ class RestartingAgent implements Agent {
       server: this.#server,
       files: this.#files,
       distrust,
-      mayBeWhole: distrust !== undefined,
+      mayBeWhole: distrust !== undefined && distrust !== ROLLED_BACK,
       foreign,
       onForeign: (reason) => this.#onForeign(reason),
       onWaiting: (now) => {

@@ -29,5 +29,6 @@ export { findMovedMembers } from "./moved-members.ts";
 export { watchOwnRemoval } from "./own-removal.ts";
 export { askJoinState, type PeerCalls, type PeerIdentity } from "./peer-calls.ts";
 export { ServerClocks } from "./server-clocks.ts";
+export { checkSoleVoter, SOLE_VOTER_WAIT_MS } from "./sole-voter.ts";
 export { detectSplitBrain, type ForeignCluster, type SplitBrainOptions } from "./split-brain.ts";
 export { decodeTraces, encodeTraces } from "./trace-wire.ts";

@@ -1,6 +1,6 @@
 import { format, isSameEpoch, memberKeyFormat, pause, type Clock } from "../base/index.ts";
 import type { Identity, NodeStatus, RaftNode } from "../node/index.ts";
-import { ask, tryDecode, type PeerCalls } from "./peer-calls.ts";
+import { ask, tryDecode, type CallResult, type PeerCalls } from "./peer-calls.ts";
 
 const { decode, encode, record, u53, versioned } = format;
 const POLL_MS = 1_000;
@@ -28,11 +28,9 @@ export interface OwnRemovalOptions {
 export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }: OwnRemovalOptions): () => void {
   const watch = { isOver: false };
   const poll = async (address: string, { core, self }: NodeStatus): Promise<void> => {
-    const body = encode(questionFormat, { key: self, index: core.committedMembershipIndex });
-    const { outcome, peer } = await ask(calls, address, { method: "membership", body });
+    const { peer, index } = await askMembership(calls, address, { key: self, index: core.committedMembershipIndex });
     const isOwn = peer?.clusterId === identity.clusterId && isSameEpoch(peer.epoch, identity.epoch);
-    const at = outcome.kind === "answer" && isOwn ? tryDecode(answerFormat, outcome.body) : undefined;
-    if (at !== undefined && at > 0 && !watch.isOver) node.onRemoved(at);
+    if (isOwn && index !== undefined && index > 0 && !watch.isOver) node.onRemoved(index);
   };
   const pollAgain = async (): Promise<void> => {
     while (!watch.isOver) {
@@ -51,6 +49,17 @@ export function watchOwnRemoval({ clock, calls, identity, node, joinAddresses }:
   return () => {
     watch.isOver = true;
   };
+}
+
+/** `index` is as in `answerFormat`, and undefined without a response that this release understands. */
+export async function askMembership(
+  calls: Pick<PeerCalls, "ask">,
+  address: string,
+  question: format.ValueOf<typeof questionFormat>,
+): Promise<CallResult & { readonly index: number | undefined }> {
+  const answered = await ask(calls, address, { method: "membership", body: encode(questionFormat, question) });
+  const { outcome } = answered;
+  return { ...answered, index: outcome.kind === "answer" ? tryDecode(answerFormat, outcome.body) : undefined };
 }
 
 /** A member key is never readmitted, so a later membership without it proves the removal. @throws MalformedBytes */

@@ -1,6 +1,7 @@
 export { lockFolder } from "./dir-lock.ts";
 export { collectDiskThreads } from "./disk-client.ts";
 export { replaceFile, storePaths, syncDirectory, type DataFolders, type StorePaths } from "./files.ts";
+export { markFolder, readFolderMark, type FolderMark } from "./folder-mark.ts";
 export { openLogStore } from "./log-store.ts";
 export { readMembershipRecord, writeMembershipRecord, type MembershipRecord } from "./member-record.ts";
 export { createMemoryLogStore } from "./memory-log-store.ts";

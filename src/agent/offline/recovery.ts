@@ -4,7 +4,7 @@ import { err, memberKey, messageOf, ok, parseMemberKey, type LogIndex, type Resu
 import { createKonsulFsm, type KonsulFsm } from "../../fsm/index.ts";
 import { recover, type Identity, type SnapshotStore } from "../../node/index.ts";
 import { decodeMembership, lastRecovered, recoveredTerm, type Membership } from "../../raft/index.ts";
-import { openStores, syncDirectory } from "../../storage/index.ts";
+import { openStores, readFolderMark, syncDirectory, type FolderMark } from "../../storage/index.ts";
 import { mintPeerKey } from "../../transport/index.ts";
 import { mintBootId, mintIncarnation } from "../identity.ts";
 import { randomHex } from "../random-hex.ts";
@@ -29,6 +29,8 @@ export interface DirectorySummary {
   readonly voters: readonly string[];
   readonly keys: number;
   readonly stateHash: string;
+  /** Why a server does not use this directory, although it is intact; undefined: it does. */
+  readonly mark: FolderMark["kind"] | undefined;
 }
 
 export interface Recovery extends DirectorySummary {
@@ -161,6 +163,7 @@ async function replay(
     voters: membership.voters.map((key) => parseMemberKey(key).id),
     keys: machine.keyCount(),
     stateHash: machine.stateHash(),
+    mark: readFolderMark({ dataDir: folder })?.kind,
   };
   return ok({ findings, machine, membership });
 }

@@ -2,6 +2,7 @@ import { parseMemberKey } from "../../base/index.ts";
 import { decodeCommand } from "../../fsm/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
+import { DIVERGED_ADVICE, ROLLED_BACK } from "./directory-marks.ts";
 
 export interface ConditionListeners {
   readonly halted: (reason: string) => void;
@@ -30,13 +31,12 @@ export function logNode(node: RaftNode, logger: Logger, listeners: ConditionList
         logger.error("This node has stopped serving, because its disk lost or corrupted synced data", { reason });
         listeners.untrusted(reason);
       }
-      if (condition.kind === "halted") listeners.halted(condition.reason);
+      if (condition.kind === "halted")
+        listeners.halted(condition.isDiverged === true ? `${condition.reason}. ${DIVERGED_ADVICE}` : condition.reason);
     },
     onObservation: (observation) => {
       if (observation.kind === "distrusted" && observation.reason === "rolled-back") {
-        node.distrust(
-          "the other members have seen a later state of this data directory: it was rolled back to an older one",
-        );
+        node.distrust(ROLLED_BACK);
       } else if (observation.kind === "distrusted" && listeners.comesBack()) {
         node.distrust("its disk had failed, and the other members have replaced it with a new incarnation");
       } else if (observation.kind === "distrusted") sayRemoved(observation.reason);

@@ -1,16 +1,11 @@
-import { closeSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
+import { closeSync, cpSync, existsSync, fsyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { err, messageOf, ok, pause, type Clock, type Result } from "../../base/index.ts";
 import type { Config } from "../../config/index.ts";
-import {
-  lastQuarantine,
-  quarantine,
-  readMembershipRecord,
-  storePaths,
-  UNTRUSTED_ADVICE,
-  type DataFolders,
-} from "../../storage/index.ts";
+import { lastQuarantine, quarantine, readMembershipRecord, storePaths, type DataFolders } from "../../storage/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
+import type { StartOptions } from "../start-options.ts";
+import { DIVERGED_RUNBOOK, ROLLED_BACK } from "./directory-marks.ts";
 import { readKnownPeers } from "./known-peers.ts";
 import type { Stores, StoresFailure } from "./stores.ts";
 
@@ -31,11 +26,6 @@ export interface LostMembership {
 
 function foldersOf({ dataDir, raft }: Config): DataFolders {
   return { dataDir, raftDir: raft.dataDir };
-}
-
-/** For a raft directory that is in use, or that this process found corrupt. Opening it again would not show that. */
-export function untrustedDataFailure(dataDir: string, reason: string): StoresFailure {
-  return { message: `Cannot trust the data in ${dataDir}: ${reason}. ${UNTRUSTED_ADVICE}`, distrust: reason };
 }
 
 /**
@@ -106,7 +96,7 @@ export async function untilResyncIsDue(config: Config, clock: Clock, logger: Log
   if (wait <= 0) return;
   logger.error("This disk has lost synced data before: the node waits before it resyncs", {
     wait_seconds: Math.ceil(wait / 1000),
-    advice: "replace the disk, or remove the raft.untrusted directories to resync at once",
+    advice: "replace the disk, or move the raft.untrusted directories elsewhere to resync at once",
   });
   await pause(clock, Math.min(wait, raft.resyncIntervalMs));
 }
@@ -151,8 +141,32 @@ function tryDisk(folder: string): string | undefined {
  * Renames the old raft directory. Call this once the members have admitted a new incarnation, because until then they
  * count on the old one.
  */
-export function quarantineData(config: Config, clock: Clock, logger: Logger): void {
+export function quarantineData(
+  { config, clock, logger }: Pick<StartOptions, "config" | "clock" | "logger">,
+  { reason }: LostMembership,
+): void {
+  if (reason === ROLLED_BACK) moveHistory(config, logger);
   const aside = quarantine(foldersOf(config), clock.wall());
   if (aside === undefined) return;
-  logger.warn("The untrusted data was moved aside; remove it once this node is a voter again", { aside });
+  if (reason !== ROLLED_BACK)
+    return logger.warn("The untrusted data was moved aside; remove it once this node is a voter again", { aside });
+  // An earlier process may have served from the copy, and nothing in the directory says when it was put back.
+  logger.warn("The older copy was moved aside; it may hold acknowledged writes that the cluster lacks", {
+    aside,
+    advice: `if this node has served since the copy was put back, compare both before you remove it: ${DIVERGED_RUNBOOK}`,
+  });
+}
+
+/** A copy that has served has recorded its own changes under the cluster's indexes. The others send theirs again. */
+function moveHistory({ dataDir, raft }: Config, logger: Logger): void {
+  try {
+    const names = ["history.db-wal", "history.db"].filter((name) => existsSync(join(dataDir, name)));
+    // The raft directory may be on another disk.
+    for (const name of names) cpSync(join(dataDir, name), join(raft.dataDir, name));
+    for (const name of names) rmSync(join(dataDir, name));
+  } catch (cause) {
+    logger.warn("Cannot move the history of the older copy aside: stop this node and delete history.db*", {
+      reason: messageOf(cause),
+    });
+  }
 }

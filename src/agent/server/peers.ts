@@ -139,7 +139,7 @@ export class Peers implements OwnCluster {
     this.#node = node;
     const { clock, logger } = this.#options;
     const note = (message: string, fields: Readonly<Record<string, string>>): void => logger.warn(message, fields);
-    const records = new MemberRecordUpdater({ node, clock, calls: this.#calls(), note });
+    const records = new MemberRecordUpdater({ node, clock, calls: this.calls(), note });
     this.serve("record", ({ from, body }, answer) => {
       const { member } = format.decode(joinRequestFormat, body);
       if (memberKey(member.id, member.incarnation) === from) records.take(member);
@@ -170,7 +170,7 @@ export class Peers implements OwnCluster {
     const { clock, config, self, logger } = this.#options;
     this.#onForeign = onForeign;
     const { joinAddresses } = config.raft;
-    const watched = { clock, node, identity, joinAddresses, calls: this.#calls() };
+    const watched = { clock, node, identity, joinAddresses, calls: this.calls() };
     const endWatch = detectSplitBrain({ ...watched, self, onForeign, isEmpty });
     const endSearch = findMovedMembers({
       ...watched,
@@ -203,7 +203,7 @@ export class Peers implements OwnCluster {
 
   /** Whether a node at one of these addresses knows a leader. */
   async knowsLeader(addresses: readonly string[]): Promise<boolean> {
-    const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.#calls(), address)));
+    const asked = await Promise.all(addresses.map(async (address) => askJoinState(this.calls(), address)));
     return asked.some(({ standing }) => standing !== undefined && standing.leaderAddress !== "");
   }
 
@@ -216,7 +216,7 @@ export class Peers implements OwnCluster {
       datacenter: config.datacenter.value,
       ownAddress: self.address,
       askAt: async (address) => {
-        const { outcome, standing } = await askJoinState(this.#calls(), address);
+        const { outcome, standing } = await askJoinState(this.calls(), address);
         if (standing === undefined)
           return outcome.kind === "not-sent" ? outcome.reason : "it is not a node of a cluster";
         this.#named.add(address);
@@ -242,7 +242,7 @@ export class Peers implements OwnCluster {
     return bootstrapOrJoin({
       clock,
       random: Math.random,
-      calls: this.#calls(),
+      calls: this.calls(),
       self,
       isBootstrap,
       formerCluster,
@@ -264,11 +264,11 @@ export class Peers implements OwnCluster {
     const [node, identity] = [this.#node, this.#identity];
     if (node === undefined || identity === undefined) return { kind: "not-leading" };
     const { clock, self } = this.#options;
-    const options = { node, identity, clock, calls: this.#calls(), ownAddress: self.address };
+    const options = { node, identity, clock, calls: this.calls(), ownAddress: self.address };
     return invite(options, { address, id });
   }
 
-  #calls(): PeerCalls {
+  calls(): PeerCalls {
     return {
       call: this.transport.call.bind(this.transport),
       ask: (address, request, done) =>

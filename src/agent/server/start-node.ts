@@ -7,6 +7,7 @@ import type { History } from "../../history/index.ts";
 import {
   openRaftNode,
   type Identity,
+  type Member,
   type NodeRefusal,
   type RaftNode,
   type RaftNodeOptions,
@@ -16,6 +17,7 @@ import { createNoTransport } from "../../transport/index.ts";
 import { identify, lineageOf, mintBootId, peerKeyFor } from "../identity.ts";
 import { ownMember, raftSettings } from "../node-settings.ts";
 import type { NodeStart } from "../start-options.ts";
+import { markOnFailure, ROLLED_BACK, ROLLED_BACK_ADVICE } from "./directory-marks.ts";
 import { createFormationMemory, openFormationFile } from "./formation-file.ts";
 import { diskChecks, ENOUGH_SPACE, watchDiskSpace, watchFullDisks, type DiskSpace } from "./full-disk.ts";
 import {
@@ -23,15 +25,15 @@ import {
   quarantineData,
   untilDiskWorks,
   untilResyncIsDue,
-  untrustedDataFailure,
   type LostMembership,
 } from "./lost-membership.ts";
+import { isOlderCopy } from "./older-copy.ts";
 import { openHistory, snapshotsAfterHistory } from "./open-history.ts";
 import { Peers } from "./peers.ts";
 import { RejoinMarker } from "./rejoin-marker.ts";
 import { startApplication, type NodeAgent } from "./start-application.ts";
 import { startTracing } from "./start-tracing.ts";
-import { openStores, type Stores } from "./stores.ts";
+import { openStores, untrustedDataFailure, type Stores } from "./stores.ts";
 
 /** With a quorum, a new leader is elected much sooner. */
 const [POLLS_MAX, POLL_MS] = [6, 5_000];
@@ -103,13 +105,34 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const node = opened.value;
   const memberCount = node.status().core.membership.members.size;
   if (peers.value === undefined && memberCount > 1) return err(peersNotEnabled(config, memberCount));
+  if (known !== undefined && (await isOlderCopy(options, { node, identity, peers: peers.value }))) {
+    await close(stores.value, peers.value, history);
+    return startAnew(options, ROLLED_BACK);
+  }
   distrust = (reason) => node.distrust(reason);
-  peers.value?.attach(node);
-  const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers.value?.transport });
-  const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers: peers.value });
+  return ok(await serve(options, { node, identity, self, peers: peers.value, fsm, history, space }));
+}
+
+interface OpenedNode {
+  readonly node: RaftNode;
+  readonly identity: Identity;
+  readonly self: Member;
+  readonly peers: Peers | undefined;
+  readonly fsm: KonsulFsm;
+  readonly history: History | undefined;
+  readonly space: () => DiskSpace;
+}
+
+async function serve(options: NodeStart, opened: OpenedNode): Promise<NodeAgent> {
+  const { config, clock, logger } = options;
+  const { node, identity, self, peers, fsm, history, space } = opened;
+  markOnFailure(options, node);
+  peers?.attach(node);
+  const forgetRecord = keepOwnRecord({ node, clock, self, calls: peers?.transport });
+  const traced = await startTracing({ config, clock, logger, node, nodeId: identity.nodeId, peers });
   const terms = { node, fsm, clock, limits: config.limits, ...traced };
-  const own = { ...traced, ...createReplica(terms, { identity, peers: peers.value, space }), history };
-  return ok(startApplication({ options, node, identity, peers: peers.value, forgetRecord, ...own }));
+  const own = { ...traced, ...createReplica(terms, { identity, peers, space }), history };
+  return startApplication({ options, node, identity, peers, forgetRecord, ...own });
 }
 
 async function openState(
@@ -142,12 +165,14 @@ function createReplica(
 /** Waits without a timeout until the other members admit this node as an empty learner. */
 async function rejoin(options: NodeStart, lost: LostMembership, peers: Peers | undefined): Promise<BootstrapOutcome> {
   const { config, clock, logger, onWaiting } = options;
+  const advice = lost.reason === ROLLED_BACK ? ROLLED_BACK_ADVICE : undefined;
   const reason = `this node's data cannot be used (${lost.reason}): it waits for the other members to send theirs`;
-  onWaiting({ code: "untrusted_node", reason });
+  onWaiting({ code: "untrusted_node", reason: advice === undefined ? reason : `${reason} (${advice})` });
   logger.error("The data of this node cannot be used: it resyncs from the other members", {
     reason: lost.reason,
     cluster_id: lost.clusterId,
     asks: lost.addresses.join(", "),
+    advice,
   });
   if (lost.hasFolder) await untilResyncIsDue(config, clock, logger);
   await untilDiskWorks(config, clock, logger);
@@ -155,7 +180,7 @@ async function rejoin(options: NodeStart, lost: LostMembership, peers: Peers | u
   const formed = await (peers !== undefined && options.mayBeWhole
     ? Promise.race([form(peers, lost.addresses), untilNoLeader(peers, clock, lost.addresses)])
     : form(peers, lost.addresses));
-  if (formed.kind === "joined" && lost.hasFolder) quarantineData(config, clock, logger);
+  if (formed.kind === "joined" && lost.hasFolder) quarantineData(options, lost);
   return formed;
 }
 

@@ -6,10 +6,14 @@ import {
   createMemoryLogStore,
   createMemorySnapshotStore,
   openStores as openSqliteStores,
+  readFolderMark,
+  UNTRUSTED_ADVICE,
+  type FolderMark,
   type MembershipRecord,
   type OpenFailure,
 } from "../../storage/index.ts";
 import { isBlankCluster, moveLogAside } from "./blank-cluster.ts";
+import { DIVERGED_ADVICE, ROLLED_BACK } from "./directory-marks.ts";
 
 export interface Stores {
   readonly log: LogStore;
@@ -55,6 +59,8 @@ export async function openStores(options: StoresOptions): Promise<Result<Stores,
     });
   const { dataDir, raft } = config;
   const folders = { dataDir, raftDir: raft.dataDir };
+  const mark = readFolderMark(folders);
+  if (mark !== undefined) return err(markedFailure(dataDir, mark));
   const opened = await openSqliteStores({
     ...folders,
     boot,
@@ -64,6 +70,19 @@ export async function openStores(options: StoresOptions): Promise<Result<Stores,
   if (opened.kind === "opened") return withinCluster(options, { ...opened, freeInLog: () => opened.log.freeInFile });
   const distrust = opened.kind === "untrusted" ? opened.message : undefined;
   return err({ message: explain(dataDir, opened), distrust });
+}
+
+/** For a raft directory that is in use, or that this process found corrupt. Opening it again would not show that. */
+export function untrustedDataFailure(dataDir: string, reason: string): StoresFailure {
+  return { message: `Cannot trust the data in ${dataDir}: ${reason}. ${UNTRUSTED_ADVICE}`, distrust: reason };
+}
+
+/** A diverged node does not resync: its side of the history may be the one to keep. */
+function markedFailure(dataDir: string, { kind, reason }: FolderMark): StoresFailure {
+  if (kind === "rolled-back") return untrustedDataFailure(dataDir, ROLLED_BACK);
+  const why = reason === "" ? "" : `${reason}. `;
+  const message = `Cannot start with the data in ${dataDir}, which is marked as diverged. ${why}${DIVERGED_ADVICE}`;
+  return { message, distrust: undefined };
 }
 
 /** A cluster of one that never had data is abandoned for the configured one. A node with data is never reset. */

@@ -24,7 +24,17 @@ function fieldsOf(found: DirectorySummary): Readonly<Record<string, unknown>> {
     voters,
     keys,
     state_hash: stateHash,
+    mark: found.mark ?? "none",
   };
+}
+
+/** The most recent log need not have all acknowledged writes then. */
+function markWarnings({ folder, mark }: DirectorySummary): readonly string[] {
+  if (mark === undefined) return [];
+  const found = mark === "diverged" ? "has diverged from another server's" : "is an older copy";
+  return [
+    `The log in ${folder} ${found}. Each side may hold acknowledged writes that the other lacks: see "Diverged histories" in docs/recovery.md`,
+  ];
 }
 
 function trustOf(args: ParsedArgs): { readonly acceptLoss: boolean } {
@@ -60,6 +70,7 @@ export async function inspect(args: ParsedArgs): Promise<number> {
   if (!args.has("json")) {
     if (best !== undefined && args.positionals.length > 1)
       say.info(`The log in ${best.folder} is the most recent: recover from that directory`);
+    for (const warning of good.flatMap(markWarnings)) say.warn(warning);
     for (const problem of bad) say.error(problem);
   }
   if (new Set(good.map(({ identity }) => identity.clusterId)).size > 1) {
@@ -86,6 +97,7 @@ export async function recover(args: ParsedArgs): Promise<number> {
     `Created a single-server cluster: node ${identity.nodeId}, in epoch ${epoch.counter}, with ${plural(keys, "key")}.`,
     `Entries up to ${commitHint} were known to be committed. Entries up to ${lastIndex} count as committed now.`,
     "Writes that only the lost nodes had are lost.",
+    ...markWarnings(done.value),
     ...(historyProblem === undefined ? [] : [`The history was not recovered: ${historyProblem}`]),
     `Start this node with its previous configuration and --data-dir ${to}. The other servers must join with EMPTY data directories.`,
     ...peers.map((peer) => `May join: ${peer}`),
