@@ -5,7 +5,9 @@ import { createPrng } from "../../src/base/index.ts";
 import { until } from "../until.ts";
 import { cleanUp, startAgent, temporaryFolder, type AgentProcess } from "./agent-process.ts";
 
-const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 25;
+const KILLS = process.env["KONSUL_LONG"] === "1" ? 300 : 50;
+/** Each kill is followed by a start and a check of all keys. */
+const TEST_MS_MAX = KILLS * 12_000;
 const CLIENTS = 16;
 const FILES_MAX = 3000;
 const root = join(import.meta.dir, "..", "..");
@@ -63,56 +65,60 @@ async function check(agent: AgentProcess, book: Book): Promise<number> {
 
 afterAll(cleanUp);
 
-test(`every acknowledged key is found with its exact bytes after ${KILLS} kills while writing`, async () => {
-  const seed = Number(process.env["KONSUL_SEED"] ?? Date.now() % 1_000_000);
-  console.log(`note: KONSUL_SEED=${seed}`);
-  const prng = createPrng(seed);
-  const files = realFiles();
-  expect(files.length).toBeGreaterThan(1000);
-  const folder = temporaryFolder();
-  const flags = [
-    "--data-dir",
-    folder,
-    "--snapshot-interval",
-    "30ms",
-    "--snapshot-threshold",
-    "60",
-    "--trailing-logs",
-    "30",
-  ];
-  const book: Book = { acknowledged: new Map(), unknown: new Map() };
-  let acknowledged = 0;
-  let checked = 0;
-  for (let kill = 0; kill < KILLS; kill += 1) {
-    const agent = await startAgent(flags);
-    checked += await check(agent, book);
-    const used = new Set<string>();
-    let isKilled = false;
-    const writer = async (): Promise<void> => {
-      while (!isKilled) {
-        const { key, value } = prng.pick(files);
-        if (used.has(key)) continue;
-        used.add(key);
-        // Every second value has a suffix, which tells older and newer values apart.
-        const written = prng.chance(0.5) ? value : new Uint8Array([...value.subarray(0, 1000), kill & 255]);
-        if (await put(agent, book, key, written)) acknowledged += 1;
-        used.delete(key);
-      }
-    };
-    const before = acknowledged;
-    const writers = Array.from({ length: CLIENTS }, writer);
-    // On a busy machine, a fixed time may pass without any write.
-    const writing = until("writes are acknowledged", () => acknowledged - before, { is: (count) => count > 10 });
-    await Promise.all([writing, Bun.sleep(prng.between(20, 250))]);
-    await agent.end("SIGKILL");
-    isKilled = true;
-    await Promise.all(writers);
-  }
-  const last = await startAgent(flags);
-  checked += await check(last, book);
-  await last.end("SIGTERM");
-  console.log(
-    `figure: ${KILLS} kills, ${acknowledged} acknowledged writes, ${checked} keys checked, ${book.acknowledged.size} keys in the end`,
-  );
-  expect(acknowledged).toBeGreaterThan(KILLS * 10);
-}, 600_000);
+test(
+  `every acknowledged key is found with its exact bytes after ${KILLS} kills while writing`,
+  async () => {
+    const seed = Number(process.env["KONSUL_SEED"] ?? Date.now() % 1_000_000);
+    console.log(`note: KONSUL_SEED=${seed}`);
+    const prng = createPrng(seed);
+    const files = realFiles();
+    expect(files.length).toBeGreaterThan(1000);
+    const folder = temporaryFolder();
+    const flags = [
+      "--data-dir",
+      folder,
+      "--snapshot-interval",
+      "30ms",
+      "--snapshot-threshold",
+      "60",
+      "--trailing-logs",
+      "30",
+    ];
+    const book: Book = { acknowledged: new Map(), unknown: new Map() };
+    let acknowledged = 0;
+    let checked = 0;
+    for (let kill = 0; kill < KILLS; kill += 1) {
+      const agent = await startAgent(flags);
+      checked += await check(agent, book);
+      const used = new Set<string>();
+      let isKilled = false;
+      const writer = async (): Promise<void> => {
+        while (!isKilled) {
+          const { key, value } = prng.pick(files);
+          if (used.has(key)) continue;
+          used.add(key);
+          // Every second value has a suffix, which tells older and newer values apart.
+          const written = prng.chance(0.5) ? value : new Uint8Array([...value.subarray(0, 1000), kill & 255]);
+          if (await put(agent, book, key, written)) acknowledged += 1;
+          used.delete(key);
+        }
+      };
+      const before = acknowledged;
+      const writers = Array.from({ length: CLIENTS }, writer);
+      // On a busy machine, a fixed time may pass without any write.
+      const writing = until("writes are acknowledged", () => acknowledged - before, { is: (count) => count > 10 });
+      await Promise.all([writing, Bun.sleep(prng.between(20, 250))]);
+      await agent.end("SIGKILL");
+      isKilled = true;
+      await Promise.all(writers);
+    }
+    const last = await startAgent(flags);
+    checked += await check(last, book);
+    await last.end("SIGTERM");
+    console.log(
+      `figure: ${KILLS} kills, ${acknowledged} acknowledged writes, ${checked} keys checked, ${book.acknowledged.size} keys in the end`,
+    );
+    expect(acknowledged).toBeGreaterThan(KILLS * 10);
+  },
+  TEST_MS_MAX,
+);

@@ -10,8 +10,10 @@ import { bootstrapModel, differenceToHead, nextStep, type LogModel } from "./log
 
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const SEQ_MAX = 150;
-const TIMED_ROUNDS = IS_LONG ? 500 : 35;
+const TIMED_ROUNDS = IS_LONG ? 500 : 70;
 const SYSCALL_POINTS = IS_LONG ? 400 : 35;
+/** Each round starts a process, and checks a log that may have grown. */
+const ROUND_MS_MAX = 10_000;
 
 const folders: string[] = [];
 afterAll(() => {
@@ -88,35 +90,39 @@ function check(dataDir: string, models: Models, acked: number): number {
 
 const CHILD = join(import.meta.dir, "crash-child.ts");
 
-test("a killed process finds its last acknowledged transaction or the one in flight, at random moments", async () => {
-  const seeds = [1, 2];
-  let inFlight = 0;
-  await Promise.all(
-    seeds.map(async (seed) => {
-      const prng = createPrng(seed);
-      const models = new Models(seed);
-      const dataDir = makeFolder();
-      let acked = 0;
-      for (let round = 0; round < TIMED_ROUNDS; round++) {
-        const acksWanted = prng.between(1, 60);
-        const spins = prng.between(0, 200_000);
-        let acks = 0;
-        const command = [process.execPath, CHILD, dataDir, String(seed)];
-        const last = await runUntilKilled(command, acked, (line, kill) => {
-          acks += Number(line.startsWith("ack"));
-          if (acks < acksWanted) return;
-          for (let spin = spins; spin > 0; spin--) Math.sqrt(spin);
-          kill();
-        });
-        acked = check(dataDir, models, last);
-        inFlight += Number(acked > last);
-      }
-    }),
-  );
-  process.stdout.write(
-    `crashes: ${seeds.length * TIMED_ROUNDS} at random moments, ${inFlight} kept the one in flight\n`,
-  );
-}, 900_000);
+test(
+  "a killed process finds its last acknowledged transaction or the one in flight, at random moments",
+  async () => {
+    const seeds = [1, 2];
+    let inFlight = 0;
+    await Promise.all(
+      seeds.map(async (seed) => {
+        const prng = createPrng(seed);
+        const models = new Models(seed);
+        const dataDir = makeFolder();
+        let acked = 0;
+        for (let round = 0; round < TIMED_ROUNDS; round++) {
+          const acksWanted = prng.between(1, 60);
+          const spins = prng.between(0, 200_000);
+          let acks = 0;
+          const command = [process.execPath, CHILD, dataDir, String(seed)];
+          const last = await runUntilKilled(command, acked, (line, kill) => {
+            acks += Number(line.startsWith("ack"));
+            if (acks < acksWanted) return;
+            for (let spin = spins; spin > 0; spin--) Math.sqrt(spin);
+            kill();
+          });
+          acked = check(dataDir, models, last);
+          inFlight += Number(acked > last);
+        }
+      }),
+    );
+    process.stdout.write(
+      `crashes: ${seeds.length * TIMED_ROUNDS} at random moments, ${inFlight} kept the one in flight\n`,
+    );
+  },
+  TIMED_ROUNDS * ROUND_MS_MAX,
+);
 
 test.if(requires("strace"))(
   "a process killed at its n-th write, sync or rename finds the same, from the first step of creation on",
@@ -148,5 +154,5 @@ test.if(requires("strace"))(
     process.stdout.write(`crashes: ${points} at a chosen system call, ${reached} of them reached\n`);
     expect(reached).toBeGreaterThan(points / 2);
   },
-  900_000,
+  SYSCALL_POINTS * ROUND_MS_MAX,
 );
