@@ -19,7 +19,7 @@ const RESULT: RunResult = {
   asks: [],
   simulatedMs: 60_000,
   cpuMs: 1000,
-  faults: 3,
+  faults: { drawn: 3, executed: 3, skipped: {} },
   marks: [],
 };
 

@@ -1,4 +1,4 @@
-import { memberKey, type Incarnation, type MemberKey, type Prng } from "../../src/base/index.ts";
+import { CLUSTER_VERSION_MAX, memberKey, type Incarnation, type MemberKey, type Prng } from "../../src/base/index.ts";
 import type { Identity } from "../../src/node/index.ts";
 import { chainStart, type Entry, type Member, type Role } from "../../src/raft/index.ts";
 import { LogDisk } from "./disk/log-disk.ts";
@@ -22,6 +22,11 @@ export type Wish = "voter" | "learner" | "absent";
 function roleOf(role: Role | undefined): "leader" | "candidate" | "follower" | "none" {
   if (role === "candidate" || role === "pre-candidate") return "candidate";
   return role === "leader" || role === "follower" ? role : "none";
+}
+
+function firstVersionOf({ life, hasMachines }: Stage["options"]): number {
+  if (life !== undefined) return CLUSTER_VERSION_MAX;
+  return hasMachines === true ? MACHINES_VERSION : OLD_VERSION;
 }
 
 /** A data folder at one moment. */
@@ -57,6 +62,10 @@ export class Host implements Machine {
    */
   isRolledBack = false;
   isWrittenAnew = false;
+  /** No start succeeds while this is set. */
+  isHeldDown = false;
+  /** The cluster whose data it found untrusted, until it has joined again; empty: none. */
+  formerCluster = "";
   removedKey: MemberKey | undefined;
   /** The log is behind its witness. The next start finds that. */
   #isBehindWitness = false;
@@ -65,13 +74,15 @@ export class Host implements Machine {
   readonly #world: Stage;
   readonly #random: Prng;
   #restartAt: number | undefined;
+  /** The next start resumes this process from a memory snapshot. */
+  #resumed: Process | undefined;
 
   constructor(world: Stage, number: number, setup: { readonly random: Prng; readonly wish: Wish }) {
     this.#world = world;
     this.number = number;
     this.id = `n${number}`;
     this.wish = setup.wish;
-    this.commandVersion = world.options.hasMachines === true ? MACHINES_VERSION : OLD_VERSION;
+    this.commandVersion = firstVersionOf(world.options);
     this.#random = setup.random;
     const { driftMax } = world.options;
     this.clock = new MachineClock(world.scheduler, {
@@ -99,6 +110,19 @@ export class Host implements Machine {
     return this.process !== undefined;
   }
 
+  /** A server runs. It has no node before it has joined. */
+  get isRunning(): boolean {
+    return this.isUp || this.#world.agents?.isRunning(this.number) === true;
+  }
+
+  get hasIdentity(): boolean {
+    return this.log.image.identity !== undefined;
+  }
+
+  get isPristine(): boolean {
+    return !this.hasIdentity && this.formerCluster === "";
+  }
+
   member(admitted = 0): Member {
     return {
       id: this.id,
@@ -123,15 +147,26 @@ export class Host implements Machine {
   /** Prepares the folder of a new node: an identity, and the first entry if the node founds the cluster. */
   prepare(first: readonly Entry[]): void {
     this.log.bootstrap(this.identity, { hard: { term: first.length > 0 ? 1 : 0, vote: undefined }, entries: first });
+    this.formerCluster = "";
   }
 
   start(): void {
     // The mark "untrusted" outlives the process: a node never starts on a broken disk again, only on a wiped one.
-    if (this.process !== undefined || this.log.isBroken) return;
+    if (this.isRunning || this.isHeldDown || this.log.isBroken) return;
     if (this.#isBehindWitness || !this.#hasWholeLog()) return this.#wipeLater(0);
     this.#restartAt = undefined;
     this.isOn = true;
-    const process = new Process(this.#world, this, { boot: this.#world.mint(), random: this.#random.fork() });
+    // An incarnation is stored only with the identity.
+    if (!this.hasIdentity) this.#reincarnate();
+    this.#world.agents?.start(this.number);
+    if (this.hasIdentity) this.openNode();
+  }
+
+  openNode(): void {
+    const resumed = this.#resumed;
+    this.#resumed = undefined;
+    const boot = resumed?.boot ?? this.#world.mint();
+    const process = new Process(this.#world, this, { boot, resumed, random: this.#random.fork() });
     this.process = process;
     process.open(this.identity);
   }
@@ -139,7 +174,13 @@ export class Host implements Machine {
   /** kill -9 or a power cut. After a power cut peers get no notice, and the machine is silent until it is back. */
   kill(downMs: number, isPowerCut: boolean): void {
     const { process } = this;
-    if (process === undefined) return;
+    const hasAgent = this.#world.agents?.stop(this.number) === true;
+    if (process === undefined && !hasAgent) return;
+    this.isOn = !isPowerCut;
+    if (process === undefined) {
+      this.#world.marks.hit("crash before joining");
+      return this.#startLater(downMs);
+    }
     this.process = undefined;
     const { marks, trace, scheduler } = this.#world;
     trace.line(scheduler.now, () => `${this.key} dies for ${downMs.toFixed(1)} ms${isPowerCut ? ", power cut" : ""}`);
@@ -151,7 +192,6 @@ export class Host implements Machine {
     if (fate === "kept") marks.hit("crash with unsynced transaction kept");
     if (fate === "lost") marks.hit("crash with unsynced transaction lost");
     this.snapshots.crash();
-    this.isOn = !isPowerCut;
     if (downMs < 5) marks.hit("restart within a tick");
     this.#world.onDied(process);
     this.#startLater(downMs);
@@ -184,17 +224,25 @@ export class Host implements Machine {
   wipe(downMs: number): void {
     const { role } = this;
     this.kill(downMs, false);
-    this.former = this.isLost ? undefined : { ...this.copyFolder(this.log.image), role };
+    this.former = this.isLost || !this.hasIdentity ? undefined : { ...this.copyFolder(this.log.image), role };
     this.isLost = false;
     this.isRolledBack = false;
     this.#isBehindWitness = false;
+    this.#resumed = undefined;
+    this.formerCluster = "";
     this.#world.marks.hit("wiped disk returned");
     this.incarnation = this.#world.mint();
     this.key = memberKey(this.id, this.incarnation);
     this.log = this.#newLog();
     this.snapshots = this.#newSnapshots();
-    this.prepare([]);
+    if (this.#world.agents === undefined) this.prepare([]);
     this.#startLater(downMs);
+  }
+
+  #reincarnate(): void {
+    this.incarnation = this.#world.mint();
+    this.key = memberKey(this.id, this.incarnation);
+    this.#world.oracle.onDisk(this.key, this.log.image);
   }
 
   /** The next start finds the folder of a failed disk whole. The others may send it all data anew nevertheless. */
@@ -240,9 +288,10 @@ export class Host implements Machine {
     return { key: this.key, identity: this.identity, log: image, snapshots: this.snapshots.copy() };
   }
 
-  /** Puts the folder back to an older copy, as restoring a virtual machine's snapshot does. */
-  putBack(copy: FolderCopy, downMs: number): void {
+  /** Puts the folder back to an older copy, as restoring a virtual machine's snapshot does; with `resumed`, its memory too. */
+  putBack(copy: FolderCopy, downMs: number, resumed?: Process): void {
     this.kill(downMs, true);
+    this.#resumed = resumed;
     this.isLost = true;
     this.isRolledBack = true;
     this.#world.oracle.onForgotten(this.key);
@@ -270,7 +319,9 @@ export class Host implements Machine {
   #wipeLater(afterMs: number): void {
     const { key } = this;
     this.#world.scheduler.after(afterMs, () => {
-      if (this.key === key) this.wipe(0);
+      if (this.key !== key) return;
+      this.wipe(0);
+      if (this.#world.agents !== undefined) this.formerCluster = this.#world.clusterId;
     });
   }
 

@@ -14,6 +14,8 @@ const ENTRY_BYTES = 64;
 const SETTLE_MS = 60_000;
 /** Enough for a session made at the very end: its TTL, and nearly as much again. */
 const SETTLE_AGAIN_MS = 25_000;
+/** A server that joins by itself waits up to 30 s between attempts, and then for autopilot. */
+const JOIN_MS = 90_000;
 const LOOK_EVERY_MS = 20;
 /**
  * So many changes of leader in a row are no accident. Fewer may come from a slow write, a late message or a stopping
@@ -23,6 +25,17 @@ const DISTURBANCES_MAX = 4;
 
 /** Ends all faults. Every machine comes back; machines with lost disks come back empty. */
 export function healAll(world: World): void {
+  endFaults(world);
+  for (const host of world.hosts) {
+    // The other members must find a folder that was put back; the operator does not.
+    // A disk with unnoticed rot is wiped, too: it would be noticed at any later moment.
+    if ((host.isLost || host.isMarred) && !host.isRolledBack) host.wipe(0);
+    if (!world.isFormed && host.number < world.options.voterCount) host.wish = "voter";
+  }
+}
+
+/** No new fault begins. Links and processes are healed, lost disks are not. */
+export function endFaults(world: World): void {
   const { trace, scheduler, network } = world;
   trace.line(scheduler.now, () => "faults end");
   network.isCalm = true;
@@ -36,9 +49,6 @@ export function healAll(world: World): void {
   for (const host of world.hosts) {
     host.traps.clear();
     host.log.heal();
-    // The other members must find a folder that was put back; the operator does not.
-    // A disk with unnoticed rot is wiped, too: the operator removes no voters while one is damaged.
-    if ((host.isLost || host.isMarred) && !host.isRolledBack) host.wipe(0);
     host.process?.resume();
     scheduler.after(world.random.float() * 100, () => host.start());
   }
@@ -46,20 +56,21 @@ export function healAll(world: World): void {
 
 /** From here on the cluster must serve within a bounded time, and then agree on everything. */
 export function checkLiveness(world: World): void {
-  const { options } = world;
-  const { heartbeatTimeoutMs, electionTimeoutMs } = options.timing;
   const ackedBefore = world.ackedCount;
-  const electionsMs = ELECTIONS_TO_SERVE * (heartbeatTimeoutMs + electionTimeoutMs) + 2 * options.lateTickMsMax;
-  const bound = electionsMs + backlogMs(world) + 5000;
-  probe(world);
+  const joinMs = world.options.life === undefined ? 0 : JOIN_MS;
+  const bound = servingMsMax(world) + (world.isFormed ? 0 : joinMs);
+  probe(world, () => world.clients.some((client) => !client.isStopped));
   const servesIn = waitUntil(world, bound, () => world.ackedCount > ackedBefore);
   if (servesIn === undefined) {
     world.fail("serves again", `no write is acknowledged within ${bound} ms after the last fault: ${standing(world)}`);
   }
   for (const client of world.clients) client.stop();
-  const settled = waitUntil(world, SETTLE_MS, () => disagreement(world) === undefined);
+  const settled = waitUntil(world, SETTLE_MS + joinMs, () => disagreement(world) === undefined);
   if (settled === undefined) {
-    world.fail("agrees in the end", `${disagreement(world) ?? "agrees"} ${SETTLE_MS} ms later: ${standing(world)}`);
+    world.fail(
+      "agrees in the end",
+      `${disagreement(world) ?? "agrees"} ${SETTLE_MS + joinMs} ms later: ${standing(world)}`,
+    );
   }
   checkUndisturbed(world);
   if (waitUntil(world, SETTLE_AGAIN_MS, () => disagreement(world) === undefined) === undefined) {
@@ -68,13 +79,20 @@ export function checkLiveness(world: World): void {
   }
 }
 
+/** A connected quorum acknowledges a write within this time. */
+export function servingMsMax(world: World): number {
+  const { timing, lateTickMsMax } = world.options;
+  const electionsMs = ELECTIONS_TO_SERVE * (timing.heartbeatTimeoutMs + timing.electionTimeoutMs);
+  return electionsMs + 2 * lateTickMsMax + backlogMs(world) + 5000;
+}
+
 /** Time to commit the leaders' backlog: one message after the other, each with its sync. */
 function backlogMs({ hosts, options, oracle }: World): number {
   const { syncMsMin, syncMsMax, slowSyncChance, slowSyncMs, readMs } = options.disk;
   const lastIndex = Math.max(...hosts.map(({ log }) => log.image.lastIndex));
   const entriesPerMessage = Math.max(1, Math.floor(options.raftLimits.messageBytesMax / ENTRY_BYTES));
   const messageMs = (syncMsMin + syncMsMax) / 2 + slowSyncChance * slowSyncMs + readMs + options.network.latencyMsMax;
-  return ((lastIndex - oracle.committed.lastIndex) / entriesPerMessage) * messageMs;
+  return (Math.max(0, lastIndex - oracle.committed.lastIndex) / entriesPerMessage) * messageMs;
 }
 
 /** Without faults a leader keeps its lead. Leftovers of earlier faults may cost one election. */
@@ -94,7 +112,7 @@ function checkUndisturbed(world: World): void {
 }
 
 /** Simulated ms until `isSo` holds; undefined: it did not in time. */
-function waitUntil(world: World, withinMs: number, isSo: () => boolean): number | undefined {
+export function waitUntil(world: World, withinMs: number, isSo: () => boolean): number | undefined {
   const { scheduler } = world;
   const from = scheduler.now;
   while (scheduler.now < from + withinMs) {
@@ -105,7 +123,7 @@ function waitUntil(world: World, withinMs: number, isSo: () => boolean): number 
 }
 
 /** Sends writes of its own: a run whose clients all wait needs entries to acknowledge, too. */
-function probe(world: World): void {
+export function probe(world: World, isWanted: () => boolean, onApplied?: () => void): void {
   const { scheduler } = world;
   const leader = world.leader();
   if (leader !== undefined) {
@@ -117,11 +135,12 @@ function probe(world: World): void {
         if (outcome.kind === "refused") world.onRefused(value);
         if (outcome.kind !== "applied") return;
         world.onAcknowledged({ index: outcome.index, term: outcome.term, command, by: leader.key });
+        onApplied?.();
       });
     });
   }
   scheduler.after(100, () => {
-    if (world.clients.some((client) => !client.isStopped)) probe(world);
+    if (isWanted()) probe(world, isWanted, onApplied);
   });
 }
 
@@ -161,7 +180,7 @@ function lag(process: Process | undefined, leader: Process, commit: number): str
   return undefined;
 }
 
-function standing(world: World): string {
+export function standing(world: World): string {
   return world.hosts
     .map(({ key, wish, process }) => {
       const status = process?.status();

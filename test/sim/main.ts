@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import { NEMESES, type NemesisName } from "./nemesis/nemesis.ts";
-import { describeFailure, describeMarks, describePlan, describeTally } from "./report.ts";
+import { describeFailure, describeFates, describeMarks, describePlan, describeTally } from "./report.ts";
 import { runPlanted } from "./planted/run-planted.ts";
 import { parsePlan, planText } from "./plan-codec.ts";
 import { cpuMs, planSeed, runPlan, type Overrides } from "./run-seed.ts";
@@ -88,6 +88,7 @@ function playOne(plan: Overrides, replay: string): number {
   say(
     `seed ${seed}: trace ${result.traceHash}, ${result.events} events, ${result.acked} acknowledged writes, ${Math.round(wallMs)} ms`,
   );
+  say(describeFates(result.faults));
   if (values.marks) for (const [mark, count] of result.marks) say(`  ${count} ${mark}`);
   if (result.violation === undefined) {
     say("1 passed, 0 failed");

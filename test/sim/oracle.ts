@@ -85,6 +85,17 @@ export class Oracle {
     this.#acked = acked;
   }
 
+  /** A recovered cluster begins with this snapshot. */
+  beginAt(meta: SnapshotMeta): void {
+    this.committed.beginAt(meta);
+    this.memberships.record(meta.membershipIndex, meta.membership);
+  }
+
+  /** The disks of all pairs, also of those that are gone. */
+  get images(): readonly LogImage[] {
+    return [...this.#images.values()];
+  }
+
   onDisk(key: MemberKey, image: LogImage): void {
     this.#images.set(key, image);
   }

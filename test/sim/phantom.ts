@@ -7,7 +7,7 @@ import type { SnapshotDisk } from "./disk/snapshot-disk.ts";
 import type { MachineClock } from "./machine-clock.ts";
 import { Connection } from "./network/connection.ts";
 import { Process } from "./process.ts";
-import type { Machine } from "./stage.ts";
+import type { Machine, Stage } from "./stage.ts";
 import type { World } from "./world.ts";
 
 /** An extra process beside the regular one of its machine, on its own folder. Peers cannot dial it. */
@@ -26,11 +26,14 @@ export class Phantom implements Machine {
   readonly isRolledBack = false;
   readonly commandVersion: number;
   readonly #world: World;
+  readonly #stage: Stage;
   readonly #identity: FolderCopy["identity"];
   readonly #random: Prng;
   process: Process | undefined;
 
-  constructor(world: World, host: Host, { key, identity, log, snapshots }: FolderCopy) {
+  /** `stage`: where it is judged, if it belongs to another cluster than the world's. */
+  constructor(world: World, host: Host, { key, identity, log, snapshots }: FolderCopy, stage: Stage = world) {
+    this.#stage = stage;
     this.#world = world;
     this.number = host.number;
     this.id = host.id;
@@ -54,9 +57,9 @@ export class Phantom implements Machine {
   }
 
   start(setup: { readonly isDialing: boolean; readonly onStarted?: () => void }): void {
-    const process = new Process(this.#world, this, { boot: this.#world.mint(), random: this.#random.fork(), ...setup });
+    const process = new Process(this.#stage, this, { boot: this.#world.mint(), random: this.#random.fork(), ...setup });
     this.process = process;
-    this.#world.phantoms.add(this);
+    if (this.#stage === this.#world) this.#world.phantoms.add(this);
     process.open(this.#identity);
   }
 

@@ -17,6 +17,7 @@ import {
 } from "../../src/node/index.ts";
 import type { CoreStatus, Entry, Message, SnapshotMeta } from "../../src/raft/index.ts";
 import { watchOwnRemoval } from "../../src/cluster/index.ts";
+import { startAutopilot } from "./life/autopilot.ts";
 import { SimulatedTransport } from "./network/simulated-transport.ts";
 import { createFullNode, type FullNode } from "./registry/full-node.ts";
 import { askMembers, createMemberCalls } from "./registry/member-calls.ts";
@@ -37,6 +38,8 @@ const ANSWERS_EVERY = 4;
 interface ProcessSetup {
   readonly boot: BootId;
   readonly random: Prng;
+  /** The process that resumes from a memory snapshot. Otherwise it is a new one. */
+  readonly resumed?: Process | undefined;
   readonly isDialing?: boolean;
   readonly onStarted?: () => void;
 }
@@ -103,7 +106,7 @@ export class Process implements Running {
       boot: setup.boot,
       commandVersion: this.commandVersion,
       isDialing: setup.isDialing ?? true,
-      startSeq: this.durable.seq,
+      startSeq: setup.resumed?.transport.introduce().seq ?? this.durable.seq,
       durable: this.durable,
       onSend: (message) => this.#onSend(message),
       onReceive: ({ kind }) => {
@@ -127,6 +130,10 @@ export class Process implements Running {
 
   get node(): RaftNode | undefined {
     return this.#isAlive ? this.#node : undefined;
+  }
+
+  get fsm(): KonsulMachine["fsm"] | undefined {
+    return this.#konsul?.fsm;
   }
 
   get applied(): number {
@@ -301,6 +308,8 @@ export class Process implements Running {
     if (this.#world.options.machine === "full" && this.#konsul !== undefined)
       this.#openFull(node, identity, this.#konsul.fsm);
     node.start();
+    const settings = this.#world.options.life?.autopilot;
+    if (settings !== undefined) startAutopilot(this.#world, { process: this, node, clock: this.#clock(), settings });
     this.#world.onStarted(this);
     this.#onStarted?.();
   }
@@ -412,6 +421,7 @@ export class Process implements Running {
           at: this.#world.scheduler.now,
         });
         if (this.full !== undefined) this.#world.ledger.onApplied(entry, result);
+        this.#world.onApplied(entry, result);
         return result;
       },
       get appliedIndex() {

@@ -1,3 +1,4 @@
+import { SKIP_REASONS, skippedCount, type FaultCounts } from "./faults/fate.ts";
 import { describeFault } from "./faults/fault.ts";
 import type { Marks } from "./marks.ts";
 import type { Overrides, RunResult } from "./run-seed.ts";
@@ -11,7 +12,7 @@ export interface Tally {
   /** Processor time of all runs. */
   readonly cpuMs: number;
   readonly acked: number;
-  readonly faults: number;
+  readonly faults: FaultCounts;
 }
 
 export function describeFailure(result: RunResult): string {
@@ -28,9 +29,16 @@ export function describeTally(tally: Tally, wallMs: number): string {
   const seedsPerMinute = Math.round(((tally.passed + tally.failed.length) * 60_000) / wallMs);
   const days = (simulatedMs / 86_400_000).toFixed(2);
   return (
-    `${events} events, ${days} simulated days, ${faults} faults, ${acked} acknowledged writes\n` +
+    `${events} events, ${days} simulated days, ${acked} acknowledged writes\n${describeFates(faults)}\n` +
     `${seedsPerMinute} seeds a minute; ${eventsPerSecond} events/s and ${speed} simulated seconds a second of one core`
   );
+}
+
+export function describeFates(faults: FaultCounts): string {
+  const { drawn, executed, skipped } = faults;
+  const reasons = SKIP_REASONS.flatMap((reason) => (reason in skipped ? [`${reason}: ${skipped[reason]}`] : []));
+  const why = reasons.length === 0 ? "" : ` (${reasons.join("; ")})`;
+  return `${drawn} faults drawn, ${executed} executed, ${skippedCount(faults)} skipped${why}`;
 }
 
 export function describeMarks(marks: Marks): string {

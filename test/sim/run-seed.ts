@@ -1,9 +1,15 @@
 import { drainMicrotasks } from "bun:jsc";
 import { createPrng } from "../../src/base/index.ts";
 import { drawFaults } from "./faults/draw-faults.ts";
+import type { FaultCounts } from "./faults/fate.ts";
 import type { Fault } from "./faults/fault.ts";
-import { scheduleFaults } from "./faults/inject.ts";
+import { FaultSchedule } from "./faults/fault-schedule.ts";
+import { ClusterAgents } from "./life/agents.ts";
+import { withLife } from "./life/draw-life.ts";
+import { ClusterEnded, watchQuorum } from "./life/quorum-loss.ts";
+import { nextWorld, stopAll } from "./life/recovery.ts";
 import { checkLiveness, healAll } from "./liveness.ts";
+import { checkQuorumServes } from "./minority-down.ts";
 import { withNemeses, withUpgrade } from "./nemesis/draw-nemeses.ts";
 import { Trace } from "./trace.ts";
 import { drawSwarm, withMachines, type SwarmLimits, type SwarmOptions } from "./swarm.ts";
@@ -16,6 +22,9 @@ import { Client } from "./workload/client.ts";
 import { Operator } from "./workload/operator.ts";
 import { startTenants } from "./registry/tenants.ts";
 import { World } from "./world.ts";
+
+/** A loss during the faults, and one that is found only after them. More are no consequence of the faults. */
+const CALM_RECOVERIES_MAX = 2;
 
 /** Changes to a seed's own plan, used to shrink a failure. */
 export interface Overrides {
@@ -39,13 +48,13 @@ export interface RunResult {
   readonly simulatedMs: number;
   /** Processor time of this run. */
   readonly cpuMs: number;
-  readonly faults: number;
+  readonly faults: FaultCounts;
   readonly marks: readonly (readonly [string, number])[];
 }
 
 /** The plan that a seed yields without changes. */
 export function planSeed(seed: number, limits: SwarmLimits = {}): Overrides {
-  const options = withMachines(drawSwarm(seed, limits));
+  const options = withLife(withMachines(drawSwarm(seed, limits)));
   return withUpgrade(withNemeses({ options, faults: drawFaults(options, createPrng(seed * 31 + 7)) }));
 }
 
@@ -54,22 +63,16 @@ export function runPlan(plan: Overrides, write?: (line: string) => void): RunRes
   const { options, faults } = plan;
   const startedAt = cpuMs();
   const trace = new Trace(write);
-  const world = new World(options, trace);
-  world.asks = new Asks(plan.asks);
+  const schedule = new FaultSchedule(faults);
+  const asks = new Asks(plan.asks);
+  let world = new World(options, trace);
   let violation: Violation | undefined;
   try {
-    if (options.machine === "full") {
-      world.scheduler.afterEach = () => {
-        drainMicrotasks();
-        // A promise of the code under test may have swallowed a check's exception. The run ends here then.
-        if (world.violation !== undefined) throw new ViolationFound(world.violation);
-      };
-    }
     world.start();
-    populate(world);
-    scheduleFaults(world, faults);
-    world.scheduler.run(options.horizonMs, () => false);
-    if (plan.isCutShort !== true) judge(world);
+    for (let calmCount = 0; !playCluster(world, { plan, schedule, asks }); world = nextWorld(world)) {
+      calmCount += Number(world.network.isCalm);
+      if (calmCount > CALM_RECOVERIES_MAX) world.fail("serves again", "the cluster loses its quorum without faults");
+    }
   } catch (cause) {
     if (cause instanceof ViolationFound) violation = cause.violation;
     // The code under test broke the contract of a simulated port.
@@ -85,10 +88,10 @@ export function runPlan(plan: Overrides, write?: (line: string) => void): RunRes
     events: world.scheduler.count,
     messages: world.messageCount,
     acked: world.ackedCount,
-    asks: world.asks.taken,
+    asks: asks.taken,
     simulatedMs: world.scheduler.now,
     cpuMs: cpuMs() - startedAt,
-    faults: faults.length,
+    faults: schedule.counts(),
     marks: world.marks.entries(),
   };
 }
@@ -99,8 +102,39 @@ export function cpuMs(): number {
   return (user + system) / 1000;
 }
 
+/** Plays the run from the world's present time on. False: its cluster has ended first, and is stopped. */
+function playCluster(
+  world: World,
+  { plan, schedule, asks }: { readonly plan: Overrides; readonly schedule: FaultSchedule; readonly asks: Asks },
+): boolean {
+  const { options, scheduler } = world;
+  world.asks = asks;
+  if (options.life !== undefined) world.agents = new ClusterAgents(world, world.random.fork());
+  if (options.machine === "full" || options.life !== undefined) {
+    scheduler.afterEach = () => {
+      drainMicrotasks();
+      // A promise of the code under test may have swallowed a check's exception. The run ends here then.
+      if (world.violation !== undefined) throw new ViolationFound(world.violation);
+    };
+  }
+  populate(world);
+  schedule.start(world);
+  watchQuorum(world);
+  try {
+    scheduler.run(options.horizonMs, () => false);
+    if (plan.isCutShort !== true) judge(world);
+    return true;
+  } catch (cause) {
+    if (!(cause instanceof ClusterEnded)) throw cause;
+    stopAll(world);
+    checkHistory(world);
+    return false;
+  }
+}
+
 /** Ends the faults; the cluster must then recover fully. */
 function judge(world: World): void {
+  checkQuorumServes(world);
   healAll(world);
   checkLiveness(world);
   checkHistory(world);
@@ -128,7 +162,7 @@ function checkHistory(world: World): void {
 /** The outcome of every write in the log. */
 function outcomesOf(world: World): ReadonlyMap<string, Outcome> {
   const found = new Map<string, Outcome>();
-  for (let index = 1; index <= world.oracle.committed.lastIndex; index += 1) {
+  for (let index = world.oracle.committed.firstIndex; index <= world.oracle.committed.lastIndex; index += 1) {
     const { entry, result, at } = world.oracle.committed.at(index) ?? {};
     if (entry?.kind !== "command" || at === undefined) continue;
     const { value } = decodeWrite(entry.data);

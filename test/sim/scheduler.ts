@@ -45,6 +45,13 @@ export class Scheduler {
     return this.#count;
   }
 
+  /** Takes over the time and the count of another one, and none of its events. */
+  continueFrom(former: Scheduler): void {
+    this.#now = former.#now;
+    this.#count = former.#count;
+    this.#countAtMove = former.#count;
+  }
+
   at(at: number, task: () => void): Timer {
     const happening = new Happening(Math.max(at, this.#now), this.#order++, task);
     this.#push(happening);

@@ -1,4 +1,3 @@
-import { FAULT_CLASSES, LATER_FAULT_CLASSES } from "./faults/fault.ts";
 import { runPlan, type Overrides } from "./run-seed.ts";
 
 export interface Shrunk {
@@ -26,7 +25,7 @@ export function countEvents({ faults, asks = [] }: Overrides): number {
 export function shrink(failing: Overrides, rule: string, elapsedMs: () => number): Shrunk {
   const search = new Search(failing, rule, elapsedMs);
   search.try((plan) => ({ ...plan, faults: [] }));
-  for (const name of [...FAULT_CLASSES, ...LATER_FAULT_CLASSES]) {
+  for (const name of new Set(failing.faults.map(({ body }) => body.kind))) {
     if (!search.plan.faults.some(({ body }) => body.kind === name)) continue;
     search.try((plan) => ({ ...plan, faults: plan.faults.filter(({ body }) => body.kind !== name) }));
   }

@@ -1,5 +1,5 @@
 import type { ClusterId, Epoch, MemberKey } from "../../src/base/index.ts";
-import type { Message, Observation } from "../../src/raft/index.ts";
+import type { Entry, Message, Observation } from "../../src/raft/index.ts";
 import type { RaftNode } from "../../src/node/index.ts";
 import type { LogDisk } from "./disk/log-disk.ts";
 import type { SnapshotDisk } from "./disk/snapshot-disk.ts";
@@ -61,6 +61,14 @@ export interface Beside {
   kill(): void;
 }
 
+/** The servers around the nodes, by the number of their machine. One without an identity bootstraps or joins. */
+export interface Agents {
+  start(number: number): void;
+  /** False: it did not run. */
+  stop(number: number): boolean;
+  isRunning(number: number): boolean;
+}
+
 /** The world, as machines and processes use it. */
 export interface Stage {
   readonly options: SwarmOptions;
@@ -73,12 +81,15 @@ export interface Stage {
   readonly network: Network;
   readonly clusterId: ClusterId;
   readonly epoch: Epoch;
+  /** Undefined: the operator hands out identities, and adds the members. */
+  readonly agents: Agents | undefined;
   /** A unique id of 16 hex digits. */
   mint(): string;
   /** Called after every step of a process. */
   onStep(process: Running): void;
   onSend(process: Running, message: Message): void;
   onObservation(process: Running, observation: Observation): void;
+  onApplied(entry: Entry, result: unknown): void;
   onStarted(process: Running): void;
   onDied(process: Running): void;
   onUntrusted(host: Machine, reason: string): void;

@@ -1,4 +1,5 @@
 import { createPrng, type Prng } from "../../src/base/index.ts";
+import type { AutopilotSettings } from "../../src/cluster/index.ts";
 import type { RaftLimits, RaftTiming } from "../../src/raft/index.ts";
 import type { SnapshotPolicy } from "../../src/node/index.ts";
 import { FAULT_CLASSES, LATER_FAULT_CLASSES, type FaultClass } from "./faults/fault.ts";
@@ -71,6 +72,12 @@ export interface SwarmOptions {
   readonly machine: "tiny" | "konsul" | "full";
   /** The cluster begins with a release that knows machines which are no servers, and has some. Only with `full`. */
   readonly hasMachines?: boolean;
+  /** Servers start empty, bootstrap and join by themselves, and run autopilot. Undefined: the cluster is there. */
+  readonly life?: { readonly autopilot: AutopilotSettings } | undefined;
+  /** How often faults may destroy the disks of a quorum. The operator recovers the cluster each time. */
+  readonly quorumLossesMax: number;
+  /** The state of the servers outside one quorum when the other faults end. That quorum must serve without them. */
+  readonly minorityAtEnd: "healed" | "down" | "cut off";
   /** Runs expensive checks after every event instead of some. */
   readonly isDear: boolean;
 }
@@ -138,6 +145,8 @@ export function drawSwarm(seed: number, limits: SwarmLimits = {}): SwarmOptions 
     jointChance: random.pick([0, 0.3, 0.8]),
     faultRates: new Map([...drawFaults(random.fork()), ...drawLaterFaults(createPrng(seed * 104_729 + 3))]),
     machine: drawMachine(seed, random.chance(0.1), limits),
+    quorumLossesMax: 0,
+    minorityAtEnd: "healed",
     isDear: random.chance(0.01),
   };
 }

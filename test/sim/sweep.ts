@@ -1,3 +1,4 @@
+import { NO_FAULTS, sumOf } from "./faults/fate.ts";
 import { Marks } from "./marks.ts";
 import type { Tally } from "./report.ts";
 import type { RunResult } from "./run-seed.ts";
@@ -39,7 +40,7 @@ class Collector {
   #simulatedMs = 0;
   #cpuMs = 0;
   #acked = 0;
-  #faults = 0;
+  #faults = NO_FAULTS;
 
   constructor(onFailure: (result: RunResult) => void) {
     this.#onFailure = onFailure;
@@ -50,7 +51,7 @@ class Collector {
     this.#simulatedMs += result.simulatedMs;
     this.#cpuMs += result.cpuMs;
     this.#acked += result.acked;
-    this.#faults += result.faults;
+    this.#faults = sumOf(this.#faults, result.faults);
     for (const [mark, count] of result.marks) this.marks.add(mark, count);
     if (result.violation === undefined) {
       this.#passed += 1;

@@ -8,19 +8,14 @@ import {
   type Prng,
   type Term,
 } from "../../src/base/index.ts";
-import {
-  chainAfter,
-  chainStart,
-  encodeMembership,
-  type Entry,
-  type Membership,
-  type Message,
-  type Observation,
-} from "../../src/raft/index.ts";
-import { Host, MACHINES_VERSION } from "./host.ts";
+import type { Entry, Message, Observation } from "../../src/raft/index.ts";
+import { Host } from "./host.ts";
+import { checkOnExpected } from "./invariants/expected-voters.ts";
 import { checkUnderstood } from "./invariants/known-versions.ts";
 import { createReporter, type Fail } from "./invariants/reporter.ts";
 import { TransferEnds } from "./invariants/transfer-ends.ts";
+import { Backups } from "./life/backups.ts";
+import { firstEntry } from "./life/first-entry.ts";
 import { Marks } from "./marks.ts";
 import { Network } from "./network/network.ts";
 import { Watchpoints } from "./nemesis/watchpoints.ts";
@@ -29,7 +24,7 @@ import { Oracle } from "./oracle.ts";
 import { Ledger } from "./registry/ledger.ts";
 import type { Process } from "./process.ts";
 import { Scheduler } from "./scheduler.ts";
-import type { Beside, Caller, Machine, Running, Stage } from "./stage.ts";
+import type { Agents, Beside, Caller, Machine, Running, Stage } from "./stage.ts";
 import type { SwarmOptions } from "./swarm.ts";
 import type { Trace } from "./trace.ts";
 import type { Violation } from "./violation.ts";
@@ -41,12 +36,13 @@ const STATUS_EVERY_STEPS = 64;
 /** More events than this at one simulated moment are a busy loop, not a burst. */
 const STANDSTILL_MAX = 20_000;
 
-/** The whole simulation: machines, network, clients and the oracle. */
+/** One cluster in one epoch: machines, network, clients and the oracle. */
 export class World implements Stage {
   readonly options: SwarmOptions;
   readonly scheduler = new Scheduler();
-  readonly marks = new Marks();
+  readonly marks: Marks;
   readonly history = new History();
+  readonly backups = new Backups();
   readonly trace: Trace;
   readonly fail: Fail;
   readonly oracle: Oracle;
@@ -60,15 +56,14 @@ export class World implements Stage {
   /** Processes beside those of the machines. */
   readonly phantoms = new Set<Beside>();
   readonly clusterId: ClusterId = "5".repeat(32);
-  readonly epoch: Epoch = { counter: 0, random: "00000000" };
+  readonly epoch: Epoch;
+  agents: Agents | undefined;
   readonly random: Prng;
   /** The highest index that was acknowledged to any client. */
   ackedIndex: LogIndex = 0;
   ackedCount = 0;
   /** The first promise that was broken. */
   violation: Violation | undefined;
-  /** Time of the last requested change of voters. Until it has settled, no disk may be lost. */
-  changedAt = -Infinity;
   /** Callbacks that wait for a certain state of the machines. They run whenever a machine changes. */
   readonly lookouts = new Set<() => void>();
   /**
@@ -82,10 +77,14 @@ export class World implements Stage {
   #steps = 0;
   #messages = 0;
 
-  constructor(options: SwarmOptions, trace: Trace) {
+  /** `former`: the world of the same run whose cluster has ended. Time and counters go on from there. */
+  constructor(options: SwarmOptions, trace: Trace, former?: World) {
     this.options = options;
     this.trace = trace;
-    this.random = createPrng(options.seed * 7919 + 1);
+    this.random = former?.random.fork() ?? createPrng(options.seed * 7919 + 1);
+    this.marks = former?.marks ?? new Marks();
+    this.epoch = { counter: former === undefined ? 0 : former.epoch.counter + 1, random: "00000000" };
+    if (former !== undefined) this.#continueFrom(former);
     const report = createReporter(this.scheduler);
     this.fail = (rule, detail) => {
       // The code under test may catch a check's exception and go on. The first violation counts.
@@ -105,6 +104,27 @@ export class World implements Stage {
       const wish = number < options.voterCount ? "voter" : this.random.pick(["voter", "learner", "absent"] as const);
       return new Host(this, number, { random: this.random.fork(), wish });
     });
+    for (const host of this.hosts)
+      host.commandVersion = former?.hosts[host.number]?.commandVersion ?? host.commandVersion;
+  }
+
+  #continueFrom(former: World): void {
+    this.scheduler.continueFrom(former.scheduler);
+    this.isUpgraded = former.isUpgraded;
+    this.ackedCount = former.ackedCount;
+    this.#minted = former.#minted;
+    this.#values = former.#values;
+    this.#messages = former.#messages;
+  }
+
+  /** The cluster has had as many voters as it expects, or needs no bootstrap. */
+  get isFormed(): boolean {
+    const { options, oracle } = this;
+    return (
+      options.life === undefined ||
+      oracle.committed.firstIndex > 1 ||
+      oracle.memberships.votersMax >= options.voterCount
+    );
   }
 
   get refused(): ReadonlySet<number> {
@@ -115,12 +135,16 @@ export class World implements Stage {
     return this.#messages;
   }
 
-  /** Founds the cluster and starts all machines. */
+  /** Founds the cluster, unless its servers do that themselves, and starts all machines. */
   start(): void {
-    const founders = this.hosts.slice(0, this.options.voterCount);
-    const first = this.#firstEntry(founders);
+    const founders = this.options.life === undefined ? this.hosts.slice(0, this.options.voterCount) : [];
+    for (const host of founders) host.prepare([firstEntry(this, founders)]);
+    this.startHosts();
+  }
+
+  startHosts(): void {
     for (const host of this.hosts) {
-      host.prepare(founders.includes(host) ? [first] : []);
+      if (this.options.life === undefined && !host.hasIdentity) host.prepare([]);
       this.scheduler.after(this.random.float() * 20, () => host.start());
     }
   }
@@ -144,13 +168,6 @@ export class World implements Stage {
       if (found?.ledTerm === undefined || process.ledTerm > found.ledTerm) found = process;
     }
     return found;
-  }
-
-  /** A member's disk is lost. An operator who removes voters now would end the cluster. */
-  get isMissingPair(): boolean {
-    const keys = new Set(this.hosts.filter((host) => !host.isLost && !host.isMarred).map(({ key }) => key));
-    const members = this.oracle.memberships.current?.members ?? new Map<MemberKey, unknown>();
-    return [...members.keys()].some((key) => !keys.has(key));
   }
 
   onStep(process: Running): void {
@@ -207,6 +224,11 @@ export class World implements Stage {
     }
   }
 
+  onApplied(entry: Entry, result: unknown): void {
+    const { history, scheduler } = this;
+    if (this.backups.onApplied(entry, result, { history, now: scheduler.now })) this.marks.hit("backup restored");
+  }
+
   onStarted(process: Running): void {
     this.trace.line(this.scheduler.now, () => `${process.key} runs as ${process.boot}`);
   }
@@ -237,6 +259,9 @@ export class World implements Stage {
         "acknowledged is committed",
         `${ack.by} acknowledges (${ack.index}, term ${ack.term}), which is not in the log`,
       );
+    }
+    if (!this.isFormed) {
+      checkOnExpected(committed, { images: this.oracle.images, votersExpected: this.options.voterCount }, this.fail);
     }
     this.ackedIndex = Math.max(this.ackedIndex, ack.index);
     this.ackedCount += 1;
@@ -308,20 +333,6 @@ export class World implements Stage {
     if (process === undefined) return "refused";
     if (process.isPaused) return "silent";
     return process.transport.receiver === undefined ? "refused" : process.transport;
-  }
-
-  #firstEntry(founders: readonly Host[]): Entry {
-    const membership: Membership = {
-      voters: founders.map(({ key }) => key),
-      outgoing: [],
-      learners: [],
-      learnersNext: [],
-      autoLeave: true,
-      members: new Map(founders.map((host) => [host.key, host.member(1)] as const)),
-      clusterVersion: this.options.hasMachines === true ? MACHINES_VERSION : 1,
-    };
-    const entry = { index: 1, term: 1, kind: "membership" as const, time: 0, data: encodeMembership(membership) };
-    return { ...entry, chain: chainAfter(chainStart(this.clusterId, this.epoch), entry) };
   }
 }
 

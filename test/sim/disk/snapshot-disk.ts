@@ -97,17 +97,17 @@ export class SnapshotDisk {
     }
   }
 
-  /** Makes the newest snapshot unreadable, but only if the one before can take its place on top of this log. */
-  damageNewest(logBase: LogIndex): void {
-    const newest = this.#complete.at(-1);
-    const before = this.#complete.at(-2);
-    if (newest === undefined || before === undefined || before.meta.index < logBase) return;
-    if (!this.#complete.some(({ isDamaged }) => isDamaged)) newest.isDamaged = true;
+  /** Makes a snapshot unreadable. */
+  damage(id: string): void {
+    for (const snapshot of this.#complete) snapshot.isDamaged ||= snapshot.meta.id === id;
   }
 
-  /** Makes all snapshots unreadable. */
-  damageAll(): void {
-    for (const snapshot of this.#complete) snapshot.isDamaged = true;
+  /** Stores a snapshot at once. */
+  put(draft: SnapshotDraft, parts: readonly Uint8Array[]): SnapshotMeta {
+    const bytes = join(parts);
+    const meta: SnapshotMeta = { ...draft, sizeBytes: bytes.length, sha256: checksum(bytes) };
+    this.#add({ meta, parts, bytes, isDamaged: false, pins: 0 });
+    return meta;
   }
 
   get hasDamaged(): boolean {
@@ -129,8 +129,8 @@ export class SnapshotDisk {
     this.#listed = undefined;
   }
 
-  copy(): SnapshotDisk {
-    const copy = new SnapshotDisk(this.#scheduler, this.#random, this.#writeMs);
+  copy(scheduler = this.#scheduler): SnapshotDisk {
+    const copy = new SnapshotDisk(scheduler, this.#random, this.#writeMs);
     copy.#complete = this.#complete.map((snapshot) => ({ ...snapshot, pins: 0 }));
     return copy;
   }
@@ -184,9 +184,7 @@ export class SnapshotDisk {
       complete: (draft: SnapshotDraft, done) => {
         this.#later(gate, () => {
           if (isAborted || hooks.beforeComplete()) return;
-          const bytes = join(parts);
-          const meta: SnapshotMeta = { ...draft, sizeBytes: bytes.length, sha256: checksum(bytes) };
-          this.#add({ meta, parts, bytes, isDamaged: false, pins: 0 });
+          const meta = this.put(draft, parts);
           hooks.onComplete(meta);
           done(ok(meta));
         });

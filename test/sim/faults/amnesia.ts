@@ -1,12 +1,15 @@
 import { createPrng, unreachable, type MemberKey, type Prng } from "../../../src/base/index.ts";
-import { decodeCheck, decodeMembership, type Membership, type Observation } from "../../../src/raft/index.ts";
+import type { Membership, Observation } from "../../../src/raft/index.ts";
 import type { FolderCopy, Host } from "../host.ts";
 import { startClone, startFormer } from "../phantom.ts";
 import type { World } from "../world.ts";
-import { canLose, possibleMemberships } from "./budget.ts";
+import { isQuorumAlone, whyKept } from "./budget.ts";
 import { cellOf } from "./amnesia-matrix.ts";
+import { wipe } from "./damage.ts";
+import { later, type Fate, type SkipReason } from "./fate.ts";
 import type { FaultBody } from "./fault.ts";
 import { partition } from "./partition.ts";
+import { whyNotPutBack } from "./rollback.ts";
 
 export type AmnesiaFault = Extract<FaultBody, { kind: "amnesia" }>;
 
@@ -17,13 +20,13 @@ const SCENE_EVERY_MS = 3000;
 const WAIT_MS = 7000;
 
 /** Copies the folders now and sets the scene after `afterMs`. The first machine that fits then forgets. */
-export function forget(world: World, fault: AmnesiaFault): void {
+export function forget(world: World, fault: AmnesiaFault): Fate {
   const random = createPrng(fault.salt);
   const copies = new Map(world.hosts.map((host) => [host.number, host.copyFolder()] as const));
-  world.scheduler.after(fault.afterMs, () => {
-    // One at a time: several of these faults would disturb each other's scene.
-    if (!world.network.isCalm && world.lookouts.size === 0) new Lookout(world, { fault, random, copies }).start();
-  });
+  // Several of these faults would disturb each other's scene.
+  return later(fault.afterMs, () =>
+    world.lookouts.size > 0 ? "one of its kind is under way" : new Lookout(world, { fault, random, copies }).start(),
+  );
 }
 
 interface Waiting {
@@ -39,6 +42,8 @@ class Lookout {
   readonly #look = (): void => this.#lookOnce();
   readonly #until: number;
   #isOver = false;
+  /** What became of it so far: the last reason against a machine that fitted, if there was one. */
+  #fate: "executed" | SkipReason = "its moment never came";
   #sceneAt = -Infinity;
 
   constructor(world: World, waiting: Waiting) {
@@ -47,17 +52,17 @@ class Lookout {
     this.#until = world.scheduler.now + WAIT_MS;
   }
 
-  start(): void {
+  start(): Fate {
     const { what } = this.#waiting.fault;
     const isHistoryKept = what === "last transaction" || what === "vote";
     for (const host of this.#world.hosts) host.log.isHistoryKept ||= isHistoryKept;
     this.#world.lookouts.add(this.#look);
-    this.#lookAgain();
+    return this.#lookAgain();
   }
 
-  #lookAgain(): void {
+  #lookAgain(): Fate {
     this.#lookOnce();
-    if (!this.#isOver) this.#world.scheduler.after(LOOK_EVERY_MS, () => this.#lookAgain());
+    return this.#isOver ? this.#fate : later(LOOK_EVERY_MS, () => this.#lookAgain());
   }
 
   #lookOnce(): void {
@@ -72,7 +77,8 @@ class Lookout {
     if (fault.what === "old incarnation") this.#loseDisks();
     if (!isSceneSet(this.#world, fault)) return;
     for (const host of inAnyOrder(hosts, random)) {
-      if (!act(this.#world, host, this.#waiting)) continue;
+      this.#fate = act(this.#world, host, this.#waiting) ?? this.#fate;
+      if (this.#fate !== "executed") continue;
       marks.add(cellOf(fault), 1);
       return this.#end();
     }
@@ -83,7 +89,9 @@ class Lookout {
     const { fault, random } = this.#waiting;
     const { hosts } = this.#world;
     if (isDiskLost(this.#world, fault)) return;
-    const host = inAnyOrder(hosts, random).find((one) => hasRole(one, fault.role) && canLose(this.#world, one));
+    const host = inAnyOrder(hosts, random).find(
+      (one) => hasRole(one, fault.role) && whyKept(this.#world, one) === undefined,
+    );
     host?.wipe(fault.downMs);
   }
 
@@ -126,7 +134,7 @@ function setScene(world: World, fault: AmnesiaFault, random: Prng): void {
 
 /**
  * Kills the leader as soon as another machine has the joint membership, so that it is in force during the election.
- * Disks that are to return are lost earlier, as no disk may be lost while voters change.
+ * Disks that are to return must have been lost by a candidate before.
  */
 function setJointCandidacy(world: World, fault: AmnesiaFault, random: Prng): void {
   const leader = world.leader();
@@ -152,14 +160,13 @@ function isJoint(observation: Observation): boolean {
 function askForJoint(world: World, random: Prng): void {
   const leader = world.leader();
   const membership = leader?.status()?.membership;
-  if (leader === undefined || membership === undefined || world.isMissingPair) return;
+  if (leader === undefined || membership === undefined) return;
   const others = membership.voters.filter((key) => key !== leader.key);
   const [learner] = membership.learners;
   const demoted = inAnyOrderOf(others, random).slice(0, learner === undefined ? 2 : 1);
   const changes = demoted.map((key) => ({ kind: "demote" as const, key }));
   const promoted = learner === undefined ? [] : [{ kind: "promote" as const, key: learner }];
   if (membership.voters.length - demoted.length + promoted.length < 2) return;
-  world.changedAt = world.scheduler.now;
   leader.enter(() => {
     const deadline = leader.host.clock.now() + 1000;
     leader.node?.change({ changes: [...changes, ...promoted] }, deadline, () => undefined);
@@ -171,7 +178,7 @@ function wishForLearner(world: World, random: Prng): void {
   const { hosts, scheduler, network } = world;
   const voters = hosts.filter(({ wish }) => wish === "voter");
   const host = hosts.find(({ wish }) => wish === "absent") ?? (voters.length > 3 ? random.pick(voters) : undefined);
-  if (host === undefined || world.isMissingPair) return;
+  if (host === undefined) return;
   const before = host.wish;
   host.wish = "learner";
   scheduler.after(SCENE_EVERY_MS * 0.8, () => {
@@ -205,92 +212,31 @@ function isSceneSet(world: World, { scene }: AmnesiaFault): boolean {
   }
 }
 
-/** False: the other machines could not bear this fault, or the machine has nothing to forget. */
-function act(world: World, host: Host, { fault, copies }: Waiting): boolean {
+/** Undefined: the machine does not fit. */
+function act(world: World, host: Host, { fault, copies }: Waiting): "executed" | SkipReason | undefined {
   const { what, role, downMs, forMs } = fault;
-  if (what === "old incarnation") return host.former?.role === role && startFormer(world, host, forMs);
-  if (!hasRole(host, role)) return false;
-  // A joint change of this scene is in the logs already, so there is no time to wait for.
-  if (!canLose(world, host, fault.scene === "joint" ? 0 : undefined)) return false;
+  const outcomeOf = (isDone: boolean): "executed" | SkipReason => (isDone ? "executed" : "nothing to act on");
+  if (what === "old incarnation")
+    return host.former?.role === role ? outcomeOf(startFormer(world, host, forMs)) : undefined;
+  if (!hasRole(host, role)) return undefined;
   switch (what) {
     case "wipe":
-      host.wipe(downMs);
-      return true;
+      return wipe(world, host, downMs);
     case "rollback": {
       const copy = copies.get(host.number);
-      if (copy === undefined || copy.key !== host.key || !isRecognised(world, host, copy)) return false;
-      host.putBack(copy, downMs);
-      return true;
+      const problem = copy === undefined ? "nothing to act on" : whyNotPutBack(world, host, copy);
+      if (copy !== undefined && problem === undefined) host.putBack(copy, downMs);
+      return problem ?? "executed";
     }
     case "last transaction":
-      return host.loseTransactions(host.log.beforeLast, downMs);
+      return whyKept(world, host) ?? outcomeOf(host.loseTransactions(host.log.beforeLast, downMs));
     case "vote":
-      return host.loseTransactions(host.log.beforeVote, downMs);
+      return whyKept(world, host) ?? outcomeOf(host.loseTransactions(host.log.beforeVote, downMs));
     case "clone":
-      return startClone(world, host, forMs);
+      // The clone of a sole voter needs no peer to commit.
+      if (isQuorumAlone(world, host)) return "cannot be noticed";
+      return outcomeOf(!host.isLost && startClone(world, host, forMs));
     default:
       return unreachable(what);
   }
-}
-
-/**
- * Whether the other members can unmask an old copy before it does harm. The copy's pair counts in the size of every
- * quorum, so members that do not know of its loss must never form a quorum with it. That must hold in every membership
- * that the copy or a lagging member may take for the one in force.
- */
-export function isRecognised(world: World, host: Host, copy: FolderCopy): boolean {
-  const others = world.hosts.filter((other) => other !== host);
-  const knowing = new Set(others.filter((other) => knows(world, other, host.key, copy.log.seq)).map(({ key }) => key));
-  const held = [
-    newestIn(copy.log, copy.snapshots),
-    ...others.map(({ log, snapshots }) => newestIn(log.image, snapshots)),
-  ];
-  return [...possibleMemberships(world), ...held.filter((membership) => membership !== undefined)].every(
-    ({ voters, outgoing }) =>
-      [voters, outgoing].every((half) => half.filter((key) => !knowing.has(key)).length * 2 <= half.length),
-  );
-}
-
-/** The membership in force for a process over these disks. */
-function newestIn(log: FolderCopy["log"], snapshots: FolderCopy["snapshots"]): Membership | undefined {
-  const entry = log.entries.findLast(({ kind }) => kind === "membership");
-  return entry === undefined ? snapshots.list().at(-1)?.membership : decodeMembership(entry.data);
-}
-
-/** Whether this host's disk proves that the pair had acknowledged more than `seq`. The proof must be committed. */
-function knows(world: World, { log: { image }, snapshots, isLost }: Host, key: MemberKey, seq: number): boolean {
-  if (isLost) return false;
-  const isMore = (told: { readonly key: MemberKey; readonly seq: number }): boolean =>
-    told.key === key && told.seq > seq;
-  if (snapshots.list().some((meta) => meta.seqs.some(isMore))) return true;
-  return image.entries.some(({ kind, index, chain, data }) => {
-    if (kind !== "check" || world.oracle.committed.at(index)?.entry.chain !== chain) return false;
-    return decodeCheck(data).some(isMore);
-  });
-}
-
-/**
- * Attack 1.8: only the leader and one follower have the acknowledged writes. Then the leader dies, and that follower's
- * folder is put back.
- */
-export function rollBackBehindLeader(world: World, host: Host, body: Extract<FaultBody, { kind: "rollback" }>): void {
-  const copy = host.copyFolder();
-  const { scheduler } = world;
-  scheduler.after(body.afterMs, () => {
-    const leader = world.leader();
-    const isFit = copy.key === host.key && leader !== undefined && leader.host !== host && !world.network.isCalm;
-    if (!isFit || !canLose(world, host) || !isRecognised(world, host, copy)) return;
-    const lagging = world.hosts.find((other) => other !== host && other !== leader.host && other.isUp);
-    if (lagging !== undefined) {
-      const shape = { kind: "partition", shape: "isolate", target: body.target, salt: 1, isHeld: false } as const;
-      partition(world, lagging.number, { ...shape, forMs: body.forMs });
-    }
-    scheduler.after(body.forMs, () => {
-      if (copy.key !== host.key || world.network.isCalm) return;
-      if (!canLose(world, host) || !isRecognised(world, host, copy)) return;
-      world.marks.hit("leader lost with a folder that is put back");
-      world.leader()?.host.kill(body.downMs * 5 + 1000, false);
-      host.putBack(copy, body.downMs);
-    });
-  });
 }

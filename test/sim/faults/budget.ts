@@ -1,26 +1,34 @@
 import type { MemberKey } from "../../../src/base/index.ts";
 import { decodeMembership, type Membership } from "../../../src/raft/index.ts";
 import type { Host } from "../host.ts";
+import { isBacked } from "../invariants/quorum-backed.ts";
 import type { World } from "../world.ts";
+import type { SkipReason } from "./fate.ts";
 
-/** A requested change may still be appended within this time. */
-const CHANGE_SETTLES_MS = 3000;
+/**
+ * Why this disk is not lost now; undefined: it may be. A minority may be lost at any time. A lost quorum ends the
+ * cluster, so a run has only a few of those: it would otherwise consist of waiting for the operator.
+ */
+export function whyKept(world: World, host: Host): SkipReason | undefined {
+  if (host.isLost || !host.hasIdentity) return "nothing to act on";
+  if (world.epoch.counter < world.options.quorumLossesMax) return undefined;
+  const others = intactHosts(world).filter((other) => other !== host);
+  return isQuorum(world, others) ? undefined : "leaves no quorum";
+}
 
-/** A disk may be lost only if the others can go on without it under every membership that may come into force. */
-export function canLose(world: World, host: Host, settlesMs = CHANGE_SETTLES_MS): boolean {
-  if (host.isLost || world.scheduler.now - world.changedAt < settlesMs) return false;
-  const intact = new Set(
-    world.hosts.filter((other) => other !== host && !other.isLost && !other.isMarred).map(({ key }) => key),
-  );
-  const isEnough = (half: readonly MemberKey[]): boolean =>
-    half.length === 0 || half.filter((key) => intact.has(key)).length * 2 > half.length;
-  const marred = new Set(world.hosts.filter((other) => other === host || other.isMarred).map(({ key }) => key));
-  return possibleMemberships(world).every(({ voters, outgoing, learners }) => {
-    // A learner may be promoted before its damaged disk is noticed.
-    const promoted = learners.filter((key) => marred.has(key));
-    if (promoted.length > 0 && voters.length <= 2) return false;
-    return isEnough([...voters, ...promoted]) && isEnough(outgoing);
-  });
+/** The machines whose disks hold all that they have promised. */
+export function intactHosts({ hosts }: World): readonly Host[] {
+  return hosts.filter((host) => host.hasIdentity && !host.isLost && !host.isMarred);
+}
+
+/** Whether these machines are a quorum of every membership that is in force anywhere, or may come into force. */
+export function isQuorum(world: World, hosts: readonly Host[]): boolean {
+  const keys = new Set<MemberKey>(hosts.map(({ key }) => key));
+  return possibleMemberships(world).every((membership) => isBacked(membership, (key) => keys.has(key)));
+}
+
+export function isQuorumAlone(world: World, { key }: Host): boolean {
+  return possibleMemberships(world).some((membership) => isBacked(membership, (voter) => voter === key));
 }
 
 export function possibleMemberships(world: World): readonly Membership[] {
@@ -32,8 +40,8 @@ export function possibleMemberships(world: World): readonly Membership[] {
       if (entry.kind === "membership" && entry.index > memberships.currentIndex)
         found.push(decodeMembership(entry.data));
     }
-    const effective = process?.status()?.membership;
-    if (effective !== undefined && effective.voters.length > 0 && process?.ledTerm !== undefined) found.push(effective);
+    const status = process?.status();
+    if (status !== undefined && status.membershipIndex > memberships.currentIndex) found.push(status.membership);
   }
   return found;
 }

@@ -60,6 +60,10 @@ export type FaultBody =
       readonly forMs: number;
       readonly downMs: number;
     }
+  /** A follower is saved with its memory, and resumes from there after `afterMs`. */
+  | { readonly kind: "memory-snapshot"; readonly target: Target; readonly afterMs: number; readonly downMs: number }
+  /** A backup is taken, and restored after `afterMs`. */
+  | { readonly kind: "restore"; readonly afterMs: number }
   /** A machine in this role forgets, in this scene. */
   | {
       readonly kind: "amnesia";

@@ -1,30 +1,36 @@
 import { createPrng, unreachable } from "../../../src/base/index.ts";
+import type { RaftNode } from "../../../src/node/index.ts";
 import type { MembershipChange } from "../../../src/raft/index.ts";
 import type { Host } from "../host.ts";
 import type { Process } from "../process.ts";
-import { when } from "../nemesis/actions.ts";
+import { restoreBackup } from "../life/restore.ts";
 import { strike } from "../nemesis/strike.ts";
 import type { World } from "../world.ts";
-import { forget, rollBackBehindLeader } from "./amnesia.ts";
-import { mendableTo } from "../disk/marred.ts";
-import { canLose } from "./budget.ts";
-import type { Fault, FaultBody, Target } from "./fault.ts";
+import { forget } from "./amnesia.ts";
+import { damageSnapshot, failSync, rot, wipe } from "./damage.ts";
+import { later, type Fate } from "./fate.ts";
+import type { FaultBody, Target } from "./fault.ts";
+import { resumeMemorySnapshot } from "./memory-snapshot.ts";
 import { partition } from "./partition.ts";
+import { rollBackBehindLeader } from "./rollback.ts";
+import type { Trap } from "./traps.ts";
 
 type Body<Kind extends FaultBody["kind"]> = Extract<FaultBody, { kind: Kind }>;
 
 const RENEWAL_JUMP_MS = 400;
 const RENEWAL_WAIT_MS = 3000;
+const TRAP_LOOK_MS = 200;
 
-/** Schedules each fault of a list at its time. */
-export function scheduleFaults(world: World, faults: readonly Fault[]): void {
-  for (const { at, body } of faults) {
-    world.scheduler.at(at, () => {
-      world.trace.mixText(body.kind);
-      world.trace.line(world.scheduler.now, () => `fault ${JSON.stringify(body)}`);
-      inject(world, body);
-    });
-  }
+/** Begins one fault. */
+export function inject(world: World, body: FaultBody): Fate {
+  if (body.kind === "crash-all") return crashAll(world, body);
+  if (body.kind === "cut-transfers") return cutTransfers(world);
+  if (body.kind === "raw-change") return rawChange(world, body.salt);
+  if (body.kind === "amnesia") return forget(world, body);
+  if (body.kind === "nemesis") return strike(world, body.name, body.salt);
+  if (body.kind === "restore") return restoreBackup(world, body.afterMs);
+  const host = hostOf(world, body.target);
+  return host === undefined ? "no target" : injectAt(world, host, body);
 }
 
 function hostOf(world: World, target: Target): Host | undefined {
@@ -32,171 +38,153 @@ function hostOf(world: World, target: Target): Host | undefined {
   return number === undefined ? undefined : world.hosts[number];
 }
 
-function inject(world: World, body: FaultBody): void {
-  if (body.kind === "crash-all") return crashAll(world, body);
-  if (body.kind === "cut-transfers") return world.network.cutTransfers();
-  if (body.kind === "raw-change") return rawChange(world, body.salt);
-  if (body.kind === "amnesia") return forget(world, body);
-  if (body.kind === "nemesis") return strike(world, body.name, body.salt);
-  const host = hostOf(world, body.target);
-  if (host !== undefined) injectAt(world, host, body);
-}
-
-function injectAt(
-  world: World,
-  host: Host,
-  body: Exclude<FaultBody, { kind: "crash-all" | "cut-transfers" | "raw-change" | "amnesia" | "nemesis" }>,
-): void {
+function injectAt(world: World, host: Host, body: Extract<FaultBody, { target: Target }>): Fate {
   switch (body.kind) {
     case "crash":
-      return host.kill(body.downMs, body.isPowerCut);
+      return host.isRunning ? execute(() => host.kill(body.downMs, body.isPowerCut)) : "no target";
     case "crash-at-send":
-      return host.traps.setSend(body);
     case "crash-at-sync":
-      return host.traps.setSync(body);
     case "crash-at-snapshot":
-      return host.traps.setSnapshot(body);
+      host.traps.set(body);
+      return untilSnapped(host, body);
     case "stop":
-      return stop(host, body);
+      return inNode(host, (process, node) =>
+        node.stop(host.clock.now() + 2000, () => host.onStopped(process, body.downMs)),
+      );
     case "pause":
-      if (body.forMs > world.options.timing.electionTimeoutMs) world.marks.hit("pause longer than an election");
-      if (host.process !== undefined && isReadingFrom(world, host.process)) world.marks.hit("read pending at a pause");
-      return host.process?.pause(body.forMs);
+      return pause(world, host, body.forMs);
     case "clock-jump":
       return jumpClock(world, host, body.byMs);
     case "partition":
-      return partition(world, host.number, body);
+      return execute(() => partition(world, host.number, body));
     case "reset":
-      for (const other of body.isAll ? world.hosts : [host]) other.process?.transport.reset();
-      return undefined;
+      return reset(body.isAll ? world.hosts : [host]);
     case "slow-link":
-      return world.network.links.slowDown(host.number, body.extraMs, body.forMs);
+      return execute(() => world.network.links.slowDown(host.number, body.extraMs, body.forMs));
     case "slow-disk":
-      return host.log.slowDown(body.extraMs, body.forMs);
+      return execute(() => host.log.slowDown(body.extraMs, body.forMs));
     case "disk-full":
       if (world.leader()?.host === host) world.marks.hit("disk full on leader");
-      return host.log.fillUp(body.forMs);
+      return execute(() => host.log.fillUp(body.forMs));
     case "sync-failure":
-      return failSync(world, host, body);
+      return failSync(world, host, body.downMs);
     case "wipe":
-      if (canLose(world, host)) host.wipe(body.downMs);
-      return undefined;
+      return wipe(world, host, body.downMs);
     case "damage-snapshot":
-      // A snapshot that its node has not restored yet may be the only one outside the leader.
-      if (
-        host.log.image.rotten.size === 0 &&
-        (host.snapshots.list().at(-1)?.index ?? 0) <= (host.process?.applied ?? -1)
-      ) {
-        host.snapshots.damageNewest(host.log.image.base.index);
-      }
-      return undefined;
+      return damageSnapshot(world, host);
     case "bit-rot":
       return rot(world, host, body);
     case "outrun":
-      return outrun(world, host, body);
+      return execute(() => outrun(world, host, body));
     case "rollback":
       return rollBackBehindLeader(world, host, body);
+    case "memory-snapshot":
+      return resumeMemorySnapshot(world, host, body);
     case "transfer":
       return transfer(world, host, body.isCut);
     case "strand":
-      return strand(world, host, body);
+      return execute(() => strand(world, host, body));
     case "snapshot":
-      return host.process?.enter(() => host.process?.node?.takeSnapshot(() => undefined));
+      return inNode(host, (_, node) => node.takeSnapshot(() => undefined));
     case "remove":
     case "demote":
       return changeWish(world, host, body);
     case "burst":
-      return burst(host, world, body.count);
+      return inNode(host, () => burst(host, world, body.count));
     default:
       return unreachable(body);
   }
 }
 
-/** A jump that is longer than a tick waits until a renewal is on its way, if the run has sessions. */
-function jumpClock(world: World, host: Host, byMs: number): void {
-  const jump = (): void => {
-    world.marks.hit("clock jumped");
-    if (world.ledger.isRenewing) world.marks.hit("clock jump while a renewal is on its way");
-    world.ledger.onClockJump();
-    host.clock.jump(byMs);
-  };
-  if (world.options.machine !== "full" || byMs < RENEWAL_JUMP_MS) return jump();
-  when(world, RENEWAL_WAIT_MS, () => world.ledger.isRenewing, jump);
+/** For an action that always takes effect. */
+function execute(action: () => void): Fate {
+  action();
+  return "executed";
+}
+
+function inNode({ process }: Host, action: (process: Process, node: RaftNode) => void): Fate {
+  const node = process?.node;
+  if (process === undefined || node === undefined) return "no target";
+  return execute(() => process.enter(() => action(process, node)));
+}
+
+function untilSnapped(host: Host, trap: Trap): Fate {
+  const state = host.traps.stateOf(trap);
+  if (state === "set") return later(TRAP_LOOK_MS, () => untilSnapped(host, trap));
+  return state === "snapped" ? "executed" : "its moment never came";
+}
+
+function pause(world: World, { process }: Host, forMs: number): Fate {
+  if (process === undefined) return "no target";
+  if (forMs > world.options.timing.electionTimeoutMs) world.marks.hit("pause longer than an election");
+  if (isReadingFrom(world, process)) world.marks.hit("read pending at a pause");
+  return execute(() => process.pause(forMs));
+}
+
+function reset(hosts: readonly Host[]): Fate {
+  for (const { process } of hosts) process?.transport.reset();
+  return hosts.some(({ isUp }) => isUp) ? "executed" : "no target";
+}
+
+function cutTransfers({ network }: World): Fate {
+  return network.transfers.size === 0 ? "nothing to act on" : execute(() => network.cutTransfers());
+}
+
+/** A jump that is longer than a tick waits a while for a renewal that is on its way, if the run has sessions. */
+function jumpClock(world: World, host: Host, byMs: number, until = world.scheduler.now + RENEWAL_WAIT_MS): Fate {
+  const { options, ledger, marks, scheduler } = world;
+  const isAimed = options.machine === "full" && byMs >= RENEWAL_JUMP_MS;
+  if (isAimed && !ledger.isRenewing && scheduler.now < until)
+    return later(1, () => jumpClock(world, host, byMs, until));
+  marks.hit("clock jumped");
+  if (ledger.isRenewing) marks.hit("clock jump while a renewal is on its way");
+  ledger.onClockJump();
+  return execute(() => host.clock.jump(byMs));
 }
 
 function isReadingFrom(world: World, process: Process): boolean {
   return world.clients.some((client) => client.isReadingFrom(process));
 }
 
-function crashAll(world: World, body: Body<"crash-all">): void {
+function crashAll(world: World, body: Body<"crash-all">): Fate {
+  if (!world.hosts.some(({ isRunning }) => isRunning)) return "no target";
   if (body.isPowerCut) world.marks.hit("all nodes lose power");
   for (const host of world.hosts) host.kill(body.downMs[host.number] ?? 0, body.isPowerCut);
+  return "executed";
 }
 
-function stop(host: Host, body: Body<"stop">): void {
-  const { process } = host;
-  process?.enter(() => {
-    process.node?.stop(host.clock.now() + 2000, () => host.onStopped(process, body.downMs));
-  });
-}
-
-/**
- * Each disk has one kind of damage at a time. Damage that no snapshot repairs is done only while the others can go on
- * without this disk.
- */
-function rot(world: World, host: Host, { place, at }: Body<"bit-rot">): void {
-  const { image } = host.log;
-  if (host.isLost || host.snapshots.hasDamaged || image.rotten.size > 0) return;
-  if (place === "snapshots") {
-    if (canLose(world, host)) host.snapshots.damageAll();
-    return;
-  }
-  const index = image.base.index + 1 + Math.floor(at * image.entries.length);
-  if (index > image.lastIndex || (index > mendableTo(image, host.snapshots) && !canLose(world, host))) return;
-  image.rot(index);
-}
-
-function failSync(world: World, host: Host, body: Body<"sync-failure">): void {
-  if (!canLose(world, host) || host.process === undefined) return;
-  host.isLost = true;
-  host.log.failNextSync();
-  const { key } = host;
-  world.scheduler.after(body.downMs + 200, () => {
-    if (host.key === key) host.wipe(body.downMs);
-  });
-}
-
-function transfer(world: World, to: Host, isCut: boolean): void {
-  if (isCut)
-    to.traps.setSend({ kind: "crash-at-send", target: { kind: "leader" }, message: "vote", isSent: false, downMs: 1 });
+function transfer(world: World, to: Host, isCut: boolean): Fate {
   const leader = world.leader();
-  leader?.enter(() => {
+  if (leader === undefined) return "no target";
+  if (isCut)
+    to.traps.set({ kind: "crash-at-send", target: { kind: "leader" }, message: "vote", isSent: false, downMs: 1 });
+  leader.enter(() => {
     const deadline = leader.host.clock.now() + world.options.timing.electionTimeoutMs * 4;
     leader.node?.transfer(leader.host === to ? undefined : to.key, deadline, (outcome) => {
       if (outcome.kind === "ok") world.marks.hit("transfer done");
     });
   });
+  return "executed";
 }
 
 /** Takes a machine out of the voters for a while. A removed machine returns empty, as a new incarnation. */
-function changeWish(world: World, host: Host, body: Body<"remove"> | Body<"demote">): void {
+function changeWish(world: World, host: Host, body: Body<"remove"> | Body<"demote">): Fate {
   const voters = world.hosts.filter(({ wish }) => wish === "voter");
-  if (host.wish !== "voter" || voters.length <= 1) return;
+  if (host.wish !== "voter" || voters.length <= 1) return "nothing to act on";
   host.wish = body.kind === "remove" ? "absent" : "learner";
   world.scheduler.after(body.forMs, () => {
     if (!world.network.isCalm) host.wish = "voter";
   });
+  return "executed";
 }
 
 /** A careless operator's request. */
-function rawChange(world: World, salt: number): void {
+function rawChange(world: World, salt: number): Fate {
   const random = createPrng(salt);
   const leader = world.leader();
   const membership = leader?.status()?.membership;
-  if (leader === undefined || membership === undefined) return;
+  if (leader === undefined || membership === undefined) return "no target";
   const keys = [...membership.members.keys()];
-  if (keys.length === 0 || world.isMissingPair) return;
-  world.changedAt = world.scheduler.now;
   const changes: MembershipChange[] = [];
   for (let count = random.between(1, 4); count > 0; count -= 1) {
     changes.push({ kind: random.pick(["promote", "demote"] as const), key: random.pick(keys) });
@@ -208,6 +196,7 @@ function rawChange(world: World, salt: number): void {
       leader.node?.change({ changes: request }, leader.host.clock.now() + 1000, () => undefined);
     }
   });
+  return "executed";
 }
 
 /** Leaves this host with a log that is longer and older than the others' when an election begins. */

@@ -1,8 +1,9 @@
 import type { FaultBody } from "./fault.ts";
 
-export type SendTrap = Extract<FaultBody, { kind: "crash-at-send" }>;
-export type SyncTrap = Extract<FaultBody, { kind: "crash-at-sync" }>;
-export type SnapshotTrap = Extract<FaultBody, { kind: "crash-at-snapshot" }>;
+type SendTrap = Extract<FaultBody, { kind: "crash-at-send" }>;
+type SyncTrap = Extract<FaultBody, { kind: "crash-at-sync" }>;
+type SnapshotTrap = Extract<FaultBody, { kind: "crash-at-snapshot" }>;
+export type Trap = SendTrap | SyncTrap | SnapshotTrap;
 
 /** Kills a process at a chosen moment: around a send, a sync, or a step of a snapshot. Each trap snaps once. */
 export class Traps {
@@ -12,6 +13,7 @@ export class Traps {
   #send: SendTrap | undefined;
   #sync: { readonly trap: SyncTrap; left: number } | undefined;
   #snapshot: SnapshotTrap | undefined;
+  readonly #snapped = new WeakSet<Trap>();
 
   constructor(
     kill: (downMs: number, isInside: boolean) => void,
@@ -21,16 +23,16 @@ export class Traps {
     this.#onSnap = onSnap;
   }
 
-  setSend(trap: SendTrap): void {
-    this.#send = trap;
+  /** It replaces a trap of its kind. */
+  set(trap: Trap): void {
+    if (trap.kind === "crash-at-send") this.#send = trap;
+    else if (trap.kind === "crash-at-sync") this.#sync = { trap, left: trap.countdown };
+    else this.#snapshot = trap;
   }
 
-  setSync(trap: SyncTrap): void {
-    this.#sync = { trap, left: trap.countdown };
-  }
-
-  setSnapshot(trap: SnapshotTrap): void {
-    this.#snapshot = trap;
+  stateOf(trap: Trap): "set" | "snapped" | "removed" {
+    if (this.#snapped.has(trap)) return "snapped";
+    return [this.#send, this.#sync?.trap, this.#snapshot].includes(trap) ? "set" : "removed";
   }
 
   clear(): void {
@@ -44,6 +46,7 @@ export class Traps {
     if (trap === undefined || trap.message !== kind || trap.isSent) return;
     this.#send = undefined;
     this.#onSnap("send");
+    this.#snapped.add(trap);
     this.#kill(trap.downMs, true);
   }
 
@@ -52,6 +55,7 @@ export class Traps {
     if (trap === undefined || trap.message !== kind || !trap.isSent) return;
     this.#send = undefined;
     this.#onSnap("send");
+    this.#snapped.add(trap);
     this.#kill(trap.downMs, true);
   }
 
@@ -68,6 +72,7 @@ export class Traps {
     if (trap === undefined || trap.moment !== moment) return false;
     this.#snapshot = undefined;
     this.#onSnap(moment === "write" ? "snapshot write" : "snapshot");
+    this.#snapped.add(trap);
     this.#kill(trap.downMs, false);
     return true;
   }
@@ -81,6 +86,7 @@ export class Traps {
     }
     this.#sync = undefined;
     this.#onSnap(moment === "before" ? "before sync" : "after sync");
+    this.#snapped.add(sync.trap);
     this.#kill(sync.trap.downMs, false);
     return true;
   }

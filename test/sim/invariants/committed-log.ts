@@ -1,5 +1,5 @@
 import type { LogIndex, MemberKey, Term } from "../../../src/base/index.ts";
-import type { Append, Entry } from "../../../src/raft/index.ts";
+import type { Append, Entry, SnapshotMeta } from "../../../src/raft/index.ts";
 import type { Fail } from "./reporter.ts";
 
 /** The first application of an entry at any node. */
@@ -28,25 +28,34 @@ interface AppliedBy extends Pick<Committed, "stateHash" | "answers" | "result" |
 export class CommittedLog {
   readonly #fail: Fail;
   readonly #entries: Committed[] = [];
+  /** Above 1 in a recovered cluster. */
+  firstIndex: LogIndex = 1;
 
   constructor(fail: Fail) {
     this.#fail = fail;
   }
 
   get lastIndex(): LogIndex {
-    return this.#entries.length;
+    return this.firstIndex + this.#entries.length - 1;
   }
 
   at(index: LogIndex): Committed | undefined {
-    return this.#entries[index - 1];
+    return index < this.firstIndex ? undefined : this.#entries[index - this.firstIndex];
+  }
+
+  /** The log of a recovered cluster begins with the last entry of this snapshot. */
+  beginAt({ index, term, chain, time, stateHash }: SnapshotMeta): void {
+    this.firstIndex = index;
+    const entry: Entry = { index, term, chain, time, kind: "noop", data: new Uint8Array(0) };
+    this.#entries.push({ entry, knownIn: term, stateHash, result: undefined, at: 0 });
   }
 
   /** State machine safety. */
   onApply(entry: Entry, by: AppliedBy): void {
-    const known = this.#entries[entry.index - 1];
+    const known = this.at(entry.index);
     if (known === undefined) {
-      if (entry.index !== this.#entries.length + 1) {
-        this.#fail("state machine safety", `${by.key} applies ${entry.index}, but ${this.#entries.length} is the last`);
+      if (entry.index !== this.lastIndex + 1) {
+        this.#fail("state machine safety", `${by.key} applies ${entry.index}, but ${this.lastIndex} is the last`);
       }
       const { stateHash, answers, result, at } = by;
       this.#entries.push({ entry, knownIn: by.term, stateHash, answers, result, at });
@@ -80,12 +89,12 @@ export class CommittedLog {
 
   /** A leader never sends an entry that contradicts one committed before its term. */
   onAppendSent(leader: MemberKey, term: Term, append: Append): void {
-    const previous = this.#entries[append.prevIndex - 1];
+    const previous = this.at(append.prevIndex);
     if (previous !== undefined && previous.knownIn < term && previous.entry.chain !== append.prevChain) {
       this.#fail("leader completeness", `${leader} of term ${term} has another log at ${append.prevIndex}`);
     }
     for (const entry of append.entries) {
-      const known = this.#entries[entry.index - 1];
+      const known = this.at(entry.index);
       if (known !== undefined && known.knownIn < term && known.entry.chain !== entry.chain) {
         this.#fail("leader completeness", `${leader} of term ${term} has another entry at ${entry.index}`);
       }
@@ -95,7 +104,7 @@ export class CommittedLog {
   #lastBefore(term: Term): LogIndex {
     for (let at = this.#entries.length - 1; at >= 0; at -= 1) {
       const committed = this.#entries[at];
-      if (committed !== undefined && committed.knownIn < term) return at + 1;
+      if (committed !== undefined && committed.knownIn < term) return this.firstIndex + at;
     }
     return 0;
   }

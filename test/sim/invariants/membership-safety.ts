@@ -27,6 +27,8 @@ export class MembershipSafety {
   readonly #fail: Fail;
   /** Every pair that ever was a member. */
   readonly seen = new Set<MemberKey>();
+  /** The most voters that were ever committed outside a joint membership. */
+  votersMax = 0;
   readonly #committed: { readonly index: LogIndex; readonly membership: Membership }[] = [];
 
   constructor(fail: Fail) {
@@ -59,8 +61,13 @@ export class MembershipSafety {
         `the membership at ${entry.index} (${voters.join(", ")}) need not meet a quorum of the one before (${before.voters.join(", ")})`,
       );
     }
-    for (const key of membership.members.keys()) this.seen.add(key);
-    this.#committed.push({ index: entry.index, membership });
+    this.record(entry.index, membership);
     return membership;
+  }
+
+  record(index: LogIndex, membership: Membership): void {
+    for (const key of membership.members.keys()) this.seen.add(key);
+    if (membership.outgoing.length === 0) this.votersMax = Math.max(this.votersMax, membership.voters.length);
+    this.#committed.push({ index, membership });
   }
 }

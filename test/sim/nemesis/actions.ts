@@ -91,8 +91,7 @@ export function snapshot(process: Running): void {
 
 /** Asks for a change of members, as an operator would. */
 export function change(world: World, process: Running, changes: readonly MembershipChange[]): void {
-  if (world.isMissingPair || world.network.isCalm) return;
-  world.changedAt = world.scheduler.now;
+  if (world.network.isCalm) return;
   process.enter(() => {
     process.node?.change({ changes }, process.host.clock.now() + 1000, () => undefined);
   });

@@ -1,14 +1,16 @@
 import type { Prng } from "../../../src/base/index.ts";
 import type { Message } from "../../../src/raft/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { write } from "./actions.ts";
 
 /** Flips a bit of an entry between the leader's disk and the follower, where no frame checksum covers it. */
-export function damagedEntry(world: World, random: Prng): void {
+export function damagedEntry(world: World, random: Prng): Fate {
   const leader = world.leader();
-  if (leader === undefined) return;
+  if (leader === undefined) return "no target";
   world.network.damage = { from: leader.host.number, change: (message) => damage(message, random) };
   write(world, leader, 5);
+  return "executed";
 }
 
 /** The message with one byte changed; undefined: it carries no entry to change. */

@@ -55,7 +55,8 @@ export function withNemeses({ options, faults }: Plan): Plan {
 /** Adds the rolling upgrade of a seed that has one: two releases run at the same time for a while. */
 export function withUpgrade({ options, faults }: Plan): Plan {
   const random = createPrng(options.seed * 9377 + 41);
-  if (!random.chance(UPGRADE_SHARE) || options.hasMachines === true) return { options, faults };
+  if (!random.chance(UPGRADE_SHARE) || options.hasMachines === true || options.life !== undefined)
+    return { options, faults };
   const strike = strikeAt(CALM_MS + random.float() * UPGRADE_MS_MAX, "rolling upgrade", random);
   return { options, faults: [...faults, strike].toSorted((a, b) => a.at - b.at) };
 }

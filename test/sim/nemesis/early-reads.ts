@@ -1,12 +1,13 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { electionMs, isolate, read, write } from "./actions.ts";
 
 /** The leader dies right after an acknowledgement. Every other node gets reads the moment it learns of a new leader. */
-export function earlyReads(world: World, random: Prng): void {
+export function earlyReads(world: World, random: Prng): Fate {
   const leader = world.leader();
   const host = leader === undefined ? undefined : world.hosts[leader.host.number];
-  if (leader === undefined || host === undefined) return;
+  if (leader === undefined || host === undefined) return "no target";
   const forMs = electionMs(world) * random.pick([1, 3]);
   const isCrash = random.chance(0.5);
   const disks = random.chance(0.5) ? world.hosts : [];
@@ -37,4 +38,5 @@ export function earlyReads(world: World, random: Prng): void {
   }
   // Doubled vote replies must count once.
   world.network.doubled = random.chance(0.5) ? "vote-reply" : undefined;
+  return "executed";
 }

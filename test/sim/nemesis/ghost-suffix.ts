@@ -1,4 +1,5 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { electionMs, isolate, otherVoters, when, write } from "./actions.ts";
 
@@ -6,11 +7,11 @@ import { electionMs, isolate, otherVoters, when, write } from "./actions.ts";
  * A follower writes entries that will never be committed. Their leader dies before its own disk has them, and the next
  * leader overwrites them while the follower's write is still in flight.
  */
-export function ghostSuffix(world: World, random: Prng): void {
+export function ghostSuffix(world: World, random: Prng): Fate {
   const leader = world.leader();
   const host = leader === undefined ? undefined : world.hosts[leader.host.number];
   const others = leader === undefined ? [] : otherVoters(world, leader);
-  if (leader === undefined || host === undefined || others.length < 2) return;
+  if (leader === undefined || host === undefined || others.length < 2) return "no target";
   const follower = random.pick(others);
   const slowMs = electionMs(world) * (2 + random.float() * 3);
   const { lastIndex } = follower.log.image;
@@ -30,4 +31,5 @@ export function ghostSuffix(world: World, random: Prng): void {
       heal();
     },
   );
+  return "executed";
 }

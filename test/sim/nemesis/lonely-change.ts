@@ -1,5 +1,6 @@
 import type { MemberKey, Prng } from "../../../src/base/index.ts";
 import type { MembershipChange } from "../../../src/raft/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { Running } from "../stage.ts";
 import type { World } from "../world.ts";
 import { change, electionMs, isolate, otherVoters, when } from "./actions.ts";
@@ -8,15 +9,15 @@ import { change, electionMs, isolate, otherVoters, when } from "./actions.ts";
  * Only the leader knows a new membership, as it was cut off just before the change. Either it dies once the change is
  * on its disk, or it goes on alone while the others elect a new leader, which gets further changes at once.
  */
-export function lonelyChange(world: World, random: Prng): void {
+export function lonelyChange(world: World, random: Prng): Fate {
   const leader = world.leader();
   const host = leader === undefined ? undefined : world.hosts[leader.host.number];
-  if (leader === undefined || host === undefined || otherVoters(world, leader).length === 0) return;
+  if (leader === undefined || host === undefined || otherVoters(world, leader).length === 0) return "no target";
   const known = leader.status()?.membershipIndex ?? 0;
   const forMs = electionMs(world) * (1 + random.float() * 3);
   const heal = isolate(world, host, forMs);
   const first = random.chance(0.3) ? mostVoters(leader, random) : pickChange(leader, random, leader.key);
-  if (first.length === 0) return;
+  if (first.length === 0) return "nothing to act on";
   change(world, leader, first);
   const isStored = (): boolean =>
     leader.durable.entries.some(({ index, kind }) => kind === "membership" && index > known);
@@ -25,9 +26,10 @@ export function lonelyChange(world: World, random: Prng): void {
       host.kill(random.pick([0, 5, 200]), false);
       heal();
     });
-    return;
+    return "executed";
   }
   hurry(world, random, { not: leader.key, forMs });
+  return "executed";
 }
 
 /** Sends changes in quick succession to the next leader, before it can have committed an entry. */

@@ -1,4 +1,5 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { Host } from "../host.ts";
 import type { Process } from "../process.ts";
 import type { World } from "../world.ts";
@@ -9,11 +10,11 @@ import { compact, electionMs, isolate, otherVoters, read, transfer, when, write 
  * until its lease ends, and must not answer reads. Or it is cut off with writes that no other node gets. When it
  * returns, the new leader's log may be shorter than its own, and compacted past the entries that it knows.
  */
-export function overtakenLeader(world: World, random: Prng): void {
+export function overtakenLeader(world: World, random: Prng): Fate {
   const leader = world.leader();
   const others = leader === undefined ? [] : otherVoters(world, leader);
   const old = leader === undefined ? undefined : world.hosts[leader.host.number];
-  if (leader === undefined || old === undefined || others.length < 2) return;
+  if (leader === undefined || old === undefined || others.length < 2) return "no target";
   const patience = electionMs(world) * 2;
   if (random.chance(0.5)) {
     const target = random.pick(others);
@@ -31,11 +32,12 @@ export function overtakenLeader(world: World, random: Prng): void {
     );
     onSuccessor(world, leader, [target], (next) => goOn(world, random, { leader, next, heal: () => heal() }));
     transfer(world, leader, target);
-    return;
+    return "executed";
   }
   const heal = isolate(world, old, patience * 2);
   write(world, leader, random.between(5, 40));
   onSuccessor(world, leader, others, (next) => goOn(world, random, { leader, next, heal }));
+  return "executed";
 }
 
 function onSuccessor(world: World, leader: Process, others: readonly Host[], then: (next: Process) => void): void {

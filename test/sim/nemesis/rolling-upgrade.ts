@@ -1,4 +1,5 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import { NEW_VERSION, OLD_VERSION, type Host } from "../host.ts";
 import { isVersionRefused, RAISE } from "../workload/operator.ts";
 import type { World } from "../world.ts";
@@ -12,7 +13,7 @@ const PATIENCE_MS = 5000;
  * Installs the new release on one machine after the other. Sometimes the operator raises the cluster version too early,
  * or one machine first returns to the old release. A machine that is no member comes last.
  */
-export function rollingUpgrade(world: World, random: Prng): void {
+export function rollingUpgrade(world: World, random: Prng): Fate {
   const late = world.hosts.find(({ wish }) => wish === "absent");
   const from = random.between(0, world.hosts.length);
   const inTurn = [...world.hosts.slice(from), ...world.hosts.slice(0, from)].filter((host) => host !== late);
@@ -23,6 +24,7 @@ export function rollingUpgrade(world: World, random: Prng): void {
       if (late !== undefined) when(world, PATIENCE_MS, isRaised, () => letIn(world, random, late));
     });
   });
+  return "executed";
 }
 
 /** A machine asks to join with the old release, which is no longer allowed, and gets the new one later. */

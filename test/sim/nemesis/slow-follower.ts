@@ -1,4 +1,5 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { Host } from "../host.ts";
 import type { Process } from "../process.ts";
 import type { World } from "../world.ts";
@@ -19,11 +20,11 @@ interface Scene {
  * its log and sends a snapshot. The snapshot ends within the follower's log, or beyond it, or arrives long after it is
  * needed.
  */
-export function slowFollower(world: World, random: Prng): void {
+export function slowFollower(world: World, random: Prng): Fate {
   const leader = world.leader();
   const host = leader === undefined ? undefined : world.hosts[leader.host.number];
   const others = leader === undefined ? [] : otherVoters(world, leader);
-  if (leader === undefined || host === undefined || others.length < 2) return;
+  if (leader === undefined || host === undefined || others.length < 2) return "no target";
   const follower = random.pick(others);
   const scene = { world, random, leader, host, follower, others, forMs: electionMs(world) * (1 + random.float()) };
   const { lastIndex } = follower.log.image;
@@ -48,6 +49,7 @@ export function slowFollower(world: World, random: Prng): void {
     if (isAlone) snapshotOnTheWay(scene, 2, forget);
     else compact(world, leader, { rounds: random.between(2, 4), writes: random.pick([1, 3, 10]) }, forget);
   });
+  return "executed";
 }
 
 /** Takes snapshots of the committed entries while further entries are being committed. */

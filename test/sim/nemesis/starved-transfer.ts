@@ -1,12 +1,13 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { compact, electionMs, isolate, otherVoters } from "./actions.ts";
 
 /** A follower needs a snapshot. Its transfers break again and again while its connection stays. */
-export function starvedTransfer(world: World, random: Prng): void {
+export function starvedTransfer(world: World, random: Prng): Fate {
   const leader = world.leader();
   const others = leader === undefined ? [] : otherVoters(world, leader);
-  if (leader === undefined || others.length < 2) return;
+  if (leader === undefined || others.length < 2) return "no target";
   const follower = random.pick(others);
   const heal = isolate(world, follower, electionMs(world) * 3);
   const forMs = electionMs(world) * (0.5 + random.float() * 2);
@@ -20,4 +21,5 @@ export function starvedTransfer(world: World, random: Prng): void {
     };
     starve();
   });
+  return "executed";
 }

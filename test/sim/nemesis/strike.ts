@@ -1,4 +1,5 @@
 import { createPrng, unreachable, type Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { damagedEntry } from "./damaged-entry.ts";
 import { earlyReads } from "./early-reads.ts";
@@ -14,11 +15,11 @@ import { starvedTransfer } from "./starved-transfer.ts";
 import { unheardRemoval } from "./unheard-removal.ts";
 import { vainTransfer } from "./vain-transfer.ts";
 
-export function strike(world: World, name: NemesisName, salt: number): void {
-  attackOf(name)(world, createPrng(salt));
+export function strike(world: World, name: NemesisName, salt: number): Fate {
+  return attackOf(name)(world, createPrng(salt));
 }
 
-function attackOf(name: NemesisName): (world: World, random: Prng) => void {
+function attackOf(name: NemesisName): (world: World, random: Prng) => Fate {
   switch (name) {
     case "overtaken leader":
       return overtakenLeader;

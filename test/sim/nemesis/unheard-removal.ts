@@ -1,17 +1,19 @@
 import type { Prng } from "../../../src/base/index.ts";
+import type { Fate } from "../faults/fate.ts";
 import type { World } from "../world.ts";
 import { electionMs, isolate, otherVoters, when } from "./actions.ts";
 
 /**
  * A voter is removed while it is cut off. It returns with an expired election timer and must not disturb the others.
  */
-export function unheardRemoval(world: World, random: Prng): void {
+export function unheardRemoval(world: World, random: Prng): Fate {
   const leader = world.leader();
   const others = leader === undefined ? [] : otherVoters(world, leader);
-  if (leader === undefined || others.length < 2 || world.isMissingPair) return;
+  if (leader === undefined || others.length < 2) return "no target";
   const removed = random.pick(others);
   // At least one machine must remain a voter, whatever other faults remove.
-  if (removed.wish !== "voter" || world.hosts.filter(({ wish }) => wish === "voter").length <= 2) return;
+  if (removed.wish !== "voter" || world.hosts.filter(({ wish }) => wish === "voter").length <= 2)
+    return "nothing to act on";
   const { key } = removed;
   const patience = electionMs(world) * 8;
   const heal = isolate(world, removed, patience);
@@ -21,4 +23,5 @@ export function unheardRemoval(world: World, random: Prng): void {
   world.scheduler.after(patience * 2, () => {
     if (!world.network.isCalm) removed.wish = "voter";
   });
+  return "executed";
 }

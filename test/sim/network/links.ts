@@ -61,6 +61,13 @@ export class Links {
     return () => this.#end(cut);
   }
 
+  /** A cut that healing leaves in place. Only the returned function ends it. */
+  confine(blocks: Cut["blocks"]): () => void {
+    const cut: Cut = { blocks, until: Infinity, held: undefined };
+    this.#cuts.push(cut);
+    return () => this.#end(cut);
+  }
+
   slowDown(host: number, extraMs: number, forMs: number): void {
     this.#slow = this.#slow.filter(({ until }) => until > this.#scheduler.now);
     this.#slow.push({ host, extraMs, until: this.#scheduler.now + forMs });
@@ -73,7 +80,7 @@ export class Links {
 
   heal(): void {
     this.#slow = [];
-    for (const cut of this.#cuts) this.#end(cut);
+    for (const cut of this.#cuts) if (cut.until < Infinity) this.#end(cut);
   }
 
   #cutBetween(from: number, to: number): Cut | undefined {

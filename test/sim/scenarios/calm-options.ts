@@ -81,6 +81,8 @@ export function calmOptions({ seed = 1, hosts, voters, electionMs = 1000, option
     jointChance: 0,
     faultRates: new Map(),
     machine: "tiny",
+    quorumLossesMax: 0,
+    minorityAtEnd: "healed",
     isDear: true,
     ...options,
   };

@@ -75,7 +75,7 @@ export const MEMBERSHIPS: readonly Scenario[] = [
         scene.host(0).traps.clear();
         scene.restart(0);
         const target = { kind: "host", number: 0 } as const;
-        scene.host(0).traps.setSync({ kind: "crash-at-sync", target, countdown: 0, moment: "before", downMs: 1 });
+        scene.host(0).traps.set({ kind: "crash-at-sync", target, countdown: 0, moment: "before", downMs: 1 });
         scene.run(200);
         scene.mustWrite(scene.elect());
       }

@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { isRecognised } from "../faults/amnesia.ts";
+import { isRecognised } from "../faults/rollback.ts";
 import { startClone } from "../phantom.ts";
 import { CALM_DISK, calmOptions } from "./calm-options.ts";
 import type { Scenario } from "./scenario.ts";
@@ -215,7 +215,7 @@ function cutOffInstall(scene: Scene): void {
   compact(scene, 0);
   const { traps } = scene.host(2);
   const target = { kind: "host", number: 2 } as const;
-  traps.setSnapshot({ kind: "crash-at-snapshot", target, moment: "receive", downMs: 10 });
+  traps.set({ kind: "crash-at-snapshot", target, moment: "receive", downMs: 10 });
   scene.heal();
   scene.until("the process died", () => !scene.host(2).isUp);
   scene.isolate(2);

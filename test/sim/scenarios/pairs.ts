@@ -1,5 +1,5 @@
 import { expect } from "bun:test";
-import { isRecognised } from "../faults/amnesia.ts";
+import { isRecognised } from "../faults/rollback.ts";
 import { CALM_NETWORK } from "./calm-options.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Scene } from "./scene.ts";

@@ -1,17 +1,16 @@
 import { drainMicrotasks } from "bun:jsc";
 import { utf8 } from "../../../src/base/index.ts";
 import {
-  BackupRows,
   createKonsulFsm,
   INDEX_MARGIN,
   instanceInput,
   nodeInput,
-  readState,
   registration,
   type Command,
 } from "../../../src/fsm/index.ts";
-import { applyNext, drain } from "../../../src/fsm/testing/log.ts";
+import { applyNext } from "../../../src/fsm/testing/log.ts";
 import { NEW_VERSION } from "../host.ts";
+import { backupOf, restoreCommands } from "../life/restore.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Scene } from "./scene.ts";
 
@@ -19,16 +18,7 @@ import type { Scene } from "./scene.ts";
 function restoreOfOneKey(stamp: number): readonly Command[] {
   const source = createKonsulFsm();
   applyNext(source, { kind: "kv-set", key: utf8("a"), value: utf8("1"), flags: 0n });
-  const frozen = source.freeze();
-  const { bytes, hash } = drain(frozen);
-  const rows = new BackupRows(readState, NEW_VERSION);
-  const claim = { ...frozen.moment, stateHash: hash, hashVersion: frozen.hashVersion };
-  const batches = [...rows.part(bytes), ...rows.end(claim)];
-  return [
-    { kind: "restore-stage", id: "r", stamp },
-    ...batches.map((batch, number): Command => ({ kind: "restore-rows", id: "r", number, ...batch })),
-    { kind: "restore-finish", id: "r", count: batches.length },
-  ];
+  return restoreCommands(backupOf(source, NEW_VERSION), { id: "r", stamp });
 }
 
 function write(scene: Scene, number: number, command: Command): void {

@@ -141,6 +141,7 @@ export class Client implements Caller {
       if (outcome.kind === "refused") {
         this.#world.onRefused(asked.value);
         if (outcome.refusal.kind === "overloaded") this.#world.marks.hit("proposal refused as overloaded");
+        if (outcome.refusal.kind === "forming") this.#world.marks.hit("write refused while forming");
         this.#world.transferEnds.onRefusal(process, outcome.refusal.kind);
         return once("nothing");
       }

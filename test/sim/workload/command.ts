@@ -13,6 +13,9 @@ export interface KvRead {
   readonly index: number;
 }
 
+/** Clients use the keys below this one. */
+export const WORKLOAD_KEYS_MAX = 8;
+
 /** Padding for each command, so that messages and snapshots are cut in several places. */
 const FILLER = new Uint8Array(24);
 /** Added to a command's kind. Releases before this command version do not know the sum. */

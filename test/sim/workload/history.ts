@@ -61,6 +61,24 @@ export class History {
     });
   }
 
+  /** A recovery or a restore sets this row at this moment; undefined: it leaves none. */
+  replace(key: number, row: KvRead | undefined, at: number): void {
+    this.#operations.push({
+      client: this.newClient(),
+      key: String(key),
+      call: at,
+      return: at,
+      input: row === undefined ? { kind: "delete" } : { kind: "put", value: String(row.value) },
+      output: row === undefined ? { kind: "done" } : { kind: "done", index: row.index },
+    });
+  }
+
+  /** The highest index that any client was told. */
+  get highestIndex(): number {
+    const indexOf = ({ output }: Seen): number => (output !== undefined && "index" in output ? (output.index ?? 0) : 0);
+    return this.#operations.reduce((highest, operation) => Math.max(highest, indexOf(operation)), 0);
+  }
+
   /**
    * Checks that a single copy could have given these answers. `outcomes`, by value, comes from the log and settles the
    * writes without an answer. They must fit in, too, and the search need not try all possibilities.

@@ -22,6 +22,13 @@ export function createKonsulMachine(): KonsulMachine {
     get appliedIndex() {
       return fsm.appliedIndex;
     },
+    get appliedTime() {
+      return fsm.appliedTime;
+    },
+    get stateIndex() {
+      return fsm.stateIndex;
+    },
+    skipTo: (index) => fsm.skipTo(index),
     freeze: () => fsm.freeze(),
     restoreStart: () => fsm.restoreStart(),
     restorePart: (bytes) => fsm.restorePart(bytes),

@@ -28,6 +28,11 @@ export class Operator {
     });
   }
 
+  /** Servers ask for admission themselves, and autopilot promotes them. */
+  get #isPiloted(): boolean {
+    return this.#world.options.life !== undefined;
+  }
+
   #look(): void {
     if (this.#isWaiting) return;
     const leader = this.#world.leader();
@@ -36,7 +41,7 @@ export class Operator {
     const changes = this.#wanted(membership);
     if (changes.length === 0 && this.#isRaiseDue(membership)) changes.push(RAISE);
     if (changes.length === 0) return;
-    const isJoint = this.#random.chance(this.#world.options.jointChance);
+    const isJoint = this.#random.chance(this.#world.options.jointChance) || this.#isPiloted;
     this.#submit(leader, isJoint ? changes : [this.#random.pick(changes)]);
   }
 
@@ -71,10 +76,10 @@ export class Operator {
     const changes: MembershipChange[] = [];
     for (const host of this.#world.hosts) {
       const change = this.#wantedOf(host, membership);
-      const isLoss = (change?.kind === "remove" && change.key === host.key) || change?.kind === "demote";
-      if (change === undefined || (isLoss && this.#world.isMissingPair)) continue;
-      if (isLoss) this.#world.changedAt = this.#world.scheduler.now;
+      if (change === undefined) continue;
       changes.push(change);
+      // Autopilot would promote the server again at once.
+      if (change.kind === "demote" && this.#isPiloted) changes.push({ kind: "update", member: wantedMember(host) });
     }
     return changes;
   }
@@ -92,12 +97,13 @@ export class Operator {
       return listed === undefined ? undefined : { kind: "remove", key: listed };
     }
     // A removed pair is never let in again, so the machine starts anew.
-    if (this.#isRemoved(key)) {
+    if (host.hasIdentity && this.#isRemoved(key)) {
       host.wipe(0);
       return undefined;
     }
     if (host.isLost) return undefined;
     if (!membership.members.has(key)) {
+      if (this.#isPiloted) return undefined;
       if (old !== undefined) return { kind: "replace", old, member: wantedMember(host) };
       return { kind: "add-learner", member: wantedMember(host) };
     }
@@ -109,7 +115,7 @@ export class Operator {
     // The leader's agent does the same after it has met the other release.
     const isOtherRelease = host.isUp && member?.commandVersion !== host.commandVersion;
     if (isOtherRole || isOtherRelease) return { kind: "update", member: wantedMember(host) };
-    return host.wish === "voter" && !isVoter ? { kind: "promote", key } : undefined;
+    return host.wish === "voter" && !isVoter && !this.#isPiloted ? { kind: "promote", key } : undefined;
   }
 }
 

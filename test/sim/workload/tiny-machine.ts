@@ -1,10 +1,15 @@
 import { ByteReader, ByteWriter, MalformedBytes, type Steps } from "../../../src/base/index.ts";
 import type { FrozenState, StateMachine } from "../../../src/node/index.ts";
-import type { Entry } from "../../../src/raft/index.ts";
+import type { Entry, SnapshotMeta } from "../../../src/raft/index.ts";
 import { decodeWrite, encodeWrite, versionOfWrite, type KvRead, type KvWrite, type KvWriteResult } from "./command.ts";
 
 /** A state machine that the workload can read. */
 export interface SimulatedMachine extends StateMachine {
+  readonly appliedTime: number;
+  /** The index that clients see. */
+  readonly stateIndex: number;
+  /** Moves the applied index ahead, as a recovery does. */
+  skipTo(index: number): void;
   readKey(key: number): KvRead | undefined;
   encode(write: KvWrite): Uint8Array;
   /** The lowest command version that can apply the entry. */
@@ -50,6 +55,7 @@ export class TinyMachine implements SimulatedMachine {
   #rows = new Map<number, Row>();
   #hash = new HashSum();
   #appliedIndex = 0;
+  appliedTime = 0;
   #isRestoring = false;
   readonly #known: number;
   readonly #agreed: () => number;
@@ -66,6 +72,14 @@ export class TinyMachine implements SimulatedMachine {
     return this.#appliedIndex;
   }
 
+  get stateIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  skipTo(index: number): void {
+    this.#appliedIndex = index;
+  }
+
   apply(entry: Entry): unknown {
     // A restore without data means an empty state: no snapshot was readable, and the log begins at 1.
     if (this.#isRestoring && this.#rows.size === 0) this.#isRestoring = false;
@@ -75,6 +89,7 @@ export class TinyMachine implements SimulatedMachine {
     }
     if (this.versionOf(entry) > this.#known) throw new RangeError(`does not know the command at ${entry.index}`);
     this.#appliedIndex = entry.index;
+    this.appliedTime = entry.time;
     if (entry.kind !== "command") return undefined;
     return this.#write(decodeWrite(entry.data), entry.index);
   }
@@ -119,12 +134,13 @@ export class TinyMachine implements SimulatedMachine {
     while (reader.remaining > 0) this.#set(reader.u8(), { value: reader.u53(), index: reader.u53() });
   }
 
-  *restoreSteps(meta: { readonly index: number; readonly stateHash: string }): Steps {
+  *restoreSteps(meta: Pick<SnapshotMeta, "index" | "time" | "stateHash">): Steps {
     if (this.#hash.hex !== meta.stateHash) {
       throw new MalformedBytes(`The restored state has hash ${this.#hash.hex} instead of ${meta.stateHash}`);
     }
     yield;
     this.#appliedIndex = meta.index;
+    this.appliedTime = meta.time;
     this.#isRestoring = false;
   }
 

@@ -1,0 +1,63 @@
+import type { Host } from "../host.ts";
+import { isBacked } from "../invariants/quorum-backed.ts";
+import type { Process } from "../process.ts";
+import type { World } from "../world.ts";
+import { whyKept } from "./budget.ts";
+import { later, type Fate } from "./fate.ts";
+import type { FaultBody } from "./fault.ts";
+import { newestIn } from "./rollback.ts";
+
+const LOOK_EVERY_MS = 1;
+
+/**
+ * A follower's virtual machine is saved with its memory, and resumes later: an older disk under the same boot ID. The
+ * memory itself is rebuilt from that disk.
+ */
+export function resumeMemorySnapshot(
+  world: World,
+  host: Host,
+  { afterMs, downMs }: Extract<FaultBody, { kind: "memory-snapshot" }>,
+): Fate {
+  const saved = host.process;
+  if (saved === undefined) return "no target";
+  const copy = host.copyFolder();
+  // A sole voter leads without asking anybody.
+  const membership = newestIn(copy.log, copy.snapshots);
+  if (membership !== undefined && isBacked(membership, (key) => key === host.key)) return "cannot be noticed";
+  return later(afterMs, () => {
+    const leader = world.leader();
+    const status = leader?.status();
+    if (leader === undefined || leader.host === host || host.process !== saved) return "no target";
+    const match = status?.peers.find(({ key }) => key === host.key)?.match ?? 0;
+    const isLeaderCurrent = saved.status()?.term === leader.ledTerm;
+    if (match <= copy.log.lastIndex || !isLeaderCurrent) return "cannot be noticed";
+    const problem = whyKept(world, host);
+    if (problem !== undefined) return problem;
+    world.marks.hit("memory snapshot resumed");
+    host.putBack(copy, downMs, saved);
+    keepFromVoting(world, host, leader);
+    return "executed";
+  });
+}
+
+/**
+ * Only the leader that it acknowledged to can recognise it, and its vote before that cannot be noticed. So it reaches
+ * only that leader, and is emptied if that one loses its office first.
+ */
+function keepFromVoting(world: World, host: Host, leader: Process): void {
+  const { key, number } = host;
+  const { ledTerm } = leader;
+  const { network, scheduler, marks } = world;
+  const isOther = (end: number): boolean => end !== number && end !== leader.host.number;
+  const release = network.links.confine(
+    (from, to) => (from === number && isOther(to)) || (to === number && isOther(from)),
+  );
+  const look = (): void => {
+    const isLeading = leader.isAlive && leader.ledTerm === ledTerm;
+    if (host.key === key && isLeading) return void scheduler.after(LOOK_EVERY_MS, look);
+    if (host.key === key) host.wipe(0);
+    else if (leader.status()?.distrusted.includes(key) === true) marks.hit("memory snapshot recognised");
+    release();
+  };
+  look();
+}
