@@ -24,7 +24,8 @@ export function intactHosts({ hosts }: World): readonly Host[] {
 /** Whether these machines are a quorum of every membership that is in force anywhere, or may come into force. */
 export function isQuorum(world: World, hosts: readonly Host[]): boolean {
   const keys = new Set<MemberKey>(hosts.map(({ key }) => key));
-  return possibleMemberships(world).every((membership) => isBacked(membership, (key) => keys.has(key)));
+  const memberships = possibleMemberships(world);
+  return memberships.length > 0 && memberships.every((membership) => isBacked(membership, (key) => keys.has(key)));
 }
 
 export function isQuorumAlone(world: World, { key }: Host): boolean {

@@ -216,12 +216,6 @@ export const BUGS: readonly Bug[] = [
     caughtBy: { seed: 1 },
   },
   {
-    name: "forming-takes-writes",
-    breaks: "a cluster acknowledges no write before it has the voters that it expects",
-    change: never,
-    caughtBy: { seed: 3 },
-  },
-  {
     name: "machines-without-time",
     breaks: "a new leader gives every machine its full time to come back",
     change: (line) => line.replace("ttlMs", "1"),
