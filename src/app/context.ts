@@ -14,6 +14,7 @@ import type { History } from "../history/index.ts";
 import type { LeaseKeeper, MachineKeeper, RegistryKeeper, Replica } from "../replica/index.ts";
 import type { Logger, Metrics, Tracing } from "../telemetry/index.ts";
 import type { AclOptions } from "./caller.ts";
+import type { SizeKeeper } from "./cluster/size-keeper.ts";
 import type { Insight } from "./insight/insight.ts";
 import type { KvCounters } from "./keys/kv-counters.ts";
 import type { PagingSnapshots } from "./keys/paging-snapshots.ts";
@@ -135,6 +136,7 @@ export interface ServerContext extends Context {
     readonly view: () => AutopilotView;
     readonly settings: () => AutopilotSettings;
   };
+  readonly size: Pick<SizeKeeper, "expectedVoters" | "reduce" | "acceptance">;
   /** Missing: it is turned off. */
   readonly history?: History;
   /** The health of the last day, as this server saw it. */

@@ -14,10 +14,13 @@ export {
   admitMember,
   findMember,
   notLeaderError,
+  reduceVoters,
   removeMember,
   throwUnlessDone,
   transferLeadership,
 } from "./cluster/members.ts";
+export { FORMING_ADVICE, RECOVERY_ADVICE } from "./cluster/advice.ts";
+export { SizeKeeper } from "./cluster/size-keeper.ts";
 export { countsForQuorum, isUnreachable } from "./cluster/reachability.ts";
 export { ConsulAccess, registrationDenial, type Permissions } from "./consul-access.ts";
 export {

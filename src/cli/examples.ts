@@ -82,6 +82,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "cluster leave": { lines: ["konsul cluster leave node-13"], notRun: CLUSTER },
   "cluster transfer": { lines: ["konsul cluster transfer --to node-11"], notRun: CLUSTER },
   "cluster promote": { lines: ["konsul cluster promote node-12"], notRun: CLUSTER },
+  "cluster accept-size": { lines: ["konsul cluster accept-size"] },
   "cluster demote": { lines: ["konsul cluster demote node-12"], notRun: CLUSTER },
   "machine list": { lines: ["konsul machine list"] },
   "machine maintenance": {

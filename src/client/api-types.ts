@@ -137,7 +137,7 @@ export interface AutopilotConfiguration {
 
 /** Autopilot's view of the cluster. */
 export interface AutopilotState {
-  /** All servers are healthy; null: not known. */
+  /** All servers are healthy, and no voter is missing; null: not known. */
   readonly healthy: boolean | null;
   /** The number of voters that can fail; null: not known. */
   readonly failure_tolerance: number | null;
@@ -167,6 +167,17 @@ export interface AutopilotState {
     readonly version?: string;
     /** The condition for autopilot's next step with it; null: none is planned. */
     readonly waits_for: string | null;
+  }>;
+  /** The cluster has never had its expected voters, and rejects writes. */
+  readonly forming?: boolean;
+  /** How many voters the cluster lacks of those that it had, or of `raft.bootstrap_expect`. */
+  readonly missing_voters?: number;
+  /** While voters are missing: the learners that could take their place. */
+  readonly waiting?: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** Why it does not vote yet. */
+    readonly reason: string;
   }>;
   /** What autopilot did last; null: nothing. */
   readonly last_action: string | null;
@@ -366,10 +377,21 @@ export interface CheckUpdated {
 
 /** The health of the servers. */
 export interface ClusterHealth {
-  /** `unavailable`: no leader is known. */
+  /** `degraded`: a voter is unhealthy or missing; `unavailable`: no leader is known, or the cluster is forming. */
   readonly state: "healthy" | "degraded" | "unavailable";
   /** The number of voters that can fail; null: not known. */
   readonly failure_tolerance: number | null;
+  /** The cluster has never had its expected voters, and rejects writes. */
+  readonly forming?: boolean;
+  /** How many voters the cluster lacks of those that it had, or of `raft.bootstrap_expect`. */
+  readonly missing_voters?: number;
+  /** While voters are missing: the learners that could take their place. */
+  readonly waiting?: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** Why it does not vote yet. */
+    readonly reason: string;
+  }>;
   /** All members. */
   readonly servers: ReadonlyArray<ServerHealth>;
   /** No leader could be reached: this is the local server's view. */
@@ -380,7 +402,7 @@ export interface ClusterHealth {
 export interface ClusterStatus {
   /** The cluster ID. */
   readonly cluster_id: string;
-  /** `unavailable`: no leader is known. */
+  /** `degraded`: a voter is unhealthy or missing; `unavailable`: no leader is known, or the cluster is forming. */
   readonly state: "healthy" | "degraded" | "unavailable";
   /** The leader; null: none is known. */
   readonly leader: {
@@ -428,6 +450,21 @@ export interface ClusterStatus {
   readonly healthy_voters: number | null;
   /** The number of voters that can fail; null: not known. */
   readonly failure_tolerance: number | null;
+  /** The cluster has never had its expected voters, and rejects writes. */
+  readonly forming?: boolean;
+  /** How many voters the cluster lacks of those that it had, or of `raft.bootstrap_expect`. */
+  readonly missing_voters?: number;
+  /** While voters are missing: the learners that could take their place. */
+  readonly waiting?: ReadonlyArray<{
+    /** The node ID. */
+    readonly id: string;
+    /** Why it does not vote yet. */
+    readonly reason: string;
+  }>;
+  /** The node IDs of servers that were rolled back or reported a failed disk, and do not vote. */
+  readonly distrusted?: ReadonlyArray<string>;
+  /** Only if the other voters are no quorum without them: how to recover. */
+  readonly advice?: string;
   /** The servers do not agree on the time. */
   readonly clocks_disagree: boolean;
   /** Autopilot's view; null: not known. */
@@ -657,7 +694,7 @@ export interface Health {
   readonly uptime_seconds: number;
   /** When it started; a change means a restart. */
   readonly started_at: string;
-  /** By name: `storage`, `leader`, `quorum`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`. */
+  /** By name: `storage`, `leader`, `quorum`, `voters`, `replication_lag`, `recent_elections`, `peers_reachable`, `clocks`, `service_checks`. */
   readonly checks: Readonly<Record<string, {
     /** Its result. */
     readonly status: "pass" | "warn" | "fail";
@@ -1905,6 +1942,14 @@ export interface SetResult {
   readonly key: string;
   /** The Raft index of this write. */
   readonly modify_index: number;
+}
+
+/** The cluster misses no voter any more. */
+export interface SizeAccepted {
+  /** A summary for operators; the wording may change. */
+  readonly message: string;
+  /** The number of voters. */
+  readonly voters: number;
 }
 
 /** The Raft snapshot. */

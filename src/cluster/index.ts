@@ -1,12 +1,15 @@
 export { Autopilot, type AutopilotView } from "./autopilot/autopilot.ts";
+export { expectedVoters, presentSize, reducedSize, type ClusterSize } from "./autopilot/cluster-size.ts";
 export { assessHealth, type ClusterHealth, type ServerState, type ServerStats } from "./autopilot/server-health.ts";
 export type { AutopilotSettings } from "./autopilot/settings.ts";
 export type { BootstrapOptions, BootstrapOutcome } from "./bootstrap-options.ts";
 export { bootstrapOrJoin } from "./bootstrap.ts";
 export { handleClusterCall, type ClusterCallOptions } from "./cluster-calls.ts";
 export { DiscoveredNodes } from "./discovered-nodes.ts";
+export { distrustedIds, needsRecovery } from "./distrusted-voters.ts";
 export { failureTolerance } from "./failure-tolerance.ts";
 export type { Formation, FormationStore } from "./formation.ts";
+export { formingProgress } from "./forming-progress.ts";
 export {
   forwardedRequestFormat,
   forwardedResponseFormat,

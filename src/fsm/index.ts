@@ -54,7 +54,14 @@ export type { RegistryMoment } from "./registry/registry-moment.ts";
 export type { RegistryChange } from "./registry/registry-change.ts";
 export * from "./restore/restore-command.ts";
 export { readRecorded, RECORDED_TABLES, type RecordedRow, type RecordedTable } from "./recorded-rows.ts";
-export { ETCD_COMPACTED, LAST_RESTORE, LEADER, RESTORED_AT, TIME_OF_DAY } from "./settings/settings-row.ts";
+export {
+  CLUSTER_SIZE,
+  ETCD_COMPACTED,
+  LAST_RESTORE,
+  LEADER,
+  RESTORED_AT,
+  TIME_OF_DAY,
+} from "./settings/settings-row.ts";
 export type { LeftOut } from "./restore/left-out.ts";
 export { BackupDifference } from "./restore/backup-difference.ts";
 export { BackupRows, ClusterTooOld } from "./restore/backup-rows.ts";

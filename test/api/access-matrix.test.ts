@@ -60,6 +60,7 @@ const NEEDS = {
   "POST /cluster/demote/{id}": "cluster:admin",
   "GET /cluster/upgrade": "cluster:read",
   "POST /cluster/upgrade/finalize": "cluster:admin",
+  "POST /cluster/accept-size": "cluster:admin",
   "POST /cluster/advance-index": "cluster:admin",
   "POST /cluster/join": "cluster:admin",
   "POST /leave": "cluster:admin",

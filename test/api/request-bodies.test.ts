@@ -33,6 +33,7 @@ const BODILESS = new Set([
   "POST /cluster/promote/{id}",
   "POST /cluster/demote/{id}",
   "POST /cluster/upgrade/finalize",
+  "POST /cluster/accept-size",
   "POST /cluster/advance-index",
 ]);
 

@@ -29,6 +29,7 @@ test("every form of every operation's successful response is seen, and matches i
   await watch(send, leader);
   for (const path of READS) await send(`GET ${path}`);
   await send("PUT /cluster/autopilot", { min_quorum: 3 });
+  await send("POST /cluster/accept-size");
   await send("POST /cluster/advance-index?to=1000");
   await send("POST /cluster/snapshot");
   await send("POST /cluster/upgrade/finalize");

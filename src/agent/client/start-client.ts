@@ -130,7 +130,8 @@ class ClientAgent implements Agent {
   /** An agent that waits for a join has started: the command that joins it may come from a unit that waits for it. */
   notReady(): string | undefined {
     const isConnecting = this.#link.server === undefined && this.#link.addressCount > 0;
-    return isConnecting ? "it is not connected to a server" : undefined;
+    if (isConnecting) return "it is not connected to a server";
+    return this.#node.status().core.isForming ? "the cluster is still forming" : undefined;
   }
 
   reload(): void {

@@ -20,7 +20,12 @@ function watched(conditionOf) {
 }
 
 test("a lost quorum is logged at once and each minute, with the unreachable voters; a lost minority is not", () => {
-  const core = { leader: undefined, unconnected: ["b~1"], membership: { voters: ["a~1", "b~1", "c~1"] } };
+  const core = {
+    leader: undefined,
+    unconnected: ["b~1"],
+    distrusted: [],
+    membership: { voters: ["a~1", "b~1", "c~1"], outgoing: [] },
+  };
   const pass = watched((around) => lostQuorumCondition({ ...around, status: () => ({ core }) }));
   expect(pass(100)).toEqual([]);
   core.unconnected = ["b~1", "c~1"];

@@ -1,6 +1,6 @@
-import { freeSpaceAdvice } from "../../app/index.ts";
+import { FORMING_ADVICE, freeSpaceAdvice, RECOVERY_ADVICE } from "../../app/index.ts";
 import { parseMemberKey, type Clock, type MemberKey } from "../../base/index.ts";
-import type { ServerClocks } from "../../cluster/index.ts";
+import { distrustedIds, formingProgress, needsRecovery, type ServerClocks } from "../../cluster/index.ts";
 import type { NodeStatus } from "../../node/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import type { Condition } from "./log-condition.ts";
@@ -9,6 +9,8 @@ import type { Condition } from "./log-condition.ts";
 const SILENT_MS = 3000;
 /** A leader sends the first entries as soon as it has admitted a node. */
 const UNREACHED_MS = 10_000;
+/** Forming normally takes a few seconds. */
+const FORMING_MS = 10_000;
 const WRONG_CLOCK_MS = 5000;
 
 interface Around {
@@ -30,11 +32,15 @@ export function lostQuorumCondition({ clock, logger, status }: Around): Conditio
   };
   return {
     isActive: () => {
-      const { leader, role, unconnected, membership } = status().core;
+      const { core } = status();
+      const { leader, role, unconnected, membership } = core;
       for (const key of silentSince.keys()) if (!unconnected.includes(key)) silentSince.delete(key);
       for (const key of unconnected) if (!silentSince.has(key)) silentSince.set(key, clock.now());
+      // These have conditions of their own, with other advice.
+      if (core.isForming || needsRecovery(core)) return false;
       const { length } = membership.voters;
-      return leader === undefined && role !== "removed" && length > 0 && length - silent().length <= length / 2;
+      const countedOut = new Set([...silent(), ...membership.voters.filter((key) => core.distrusted.includes(key))]);
+      return leader === undefined && role !== "removed" && length > 0 && length - countedOut.size <= length / 2;
     },
     log: () =>
       logger.warn("Writes are unavailable: the cluster has lost its quorum", {
@@ -44,7 +50,39 @@ export function lostQuorumCondition({ clock, logger, status }: Around): Conditio
         voters: status().core.membership.voters.length,
         advice: "restart the unreachable servers; if they are permanently lost: konsul recover",
       }),
-    logEnd: () => logger.info("The quorum is restored"),
+    logEnd: () => {
+      if (!needsRecovery(status().core)) logger.info("The quorum is restored");
+    },
+  };
+}
+
+/** The voters that are not distrusted are no quorum. */
+export function recoveryCondition({ logger, status }: Omit<Around, "clock">): Condition {
+  return {
+    isActive: () => needsRecovery(status().core),
+    log: () =>
+      logger.error(
+        "Writes are unavailable: there is no quorum without servers that were rolled back, or whose disk failed",
+        {
+          servers: distrustedIds(status().core).join(", "),
+          advice: RECOVERY_ADVICE,
+        },
+      ),
+  };
+}
+
+/** A new cluster does not get its expected voters. */
+export function formingCondition({ logger, status }: Omit<Around, "clock">): Condition {
+  return {
+    isActive: () => status().core.isForming,
+    delayMs: FORMING_MS,
+    log: () => {
+      const { expected, present } = formingProgress(status().core);
+      logger.warn(`Writes are unavailable: the cluster is waiting for ${expected} voters, has ${present}`, {
+        advice: FORMING_ADVICE,
+      });
+    },
+    logEnd: () => logger.info("The cluster has formed"),
   };
 }
 

@@ -1,4 +1,4 @@
-import { mergeAutopilot } from "../../app/index.ts";
+import { mergeAutopilot, SizeKeeper } from "../../app/index.ts";
 import type { Clock, MemberKey } from "../../base/index.ts";
 import type { UnrunChecks } from "../../check/index.ts";
 import { Autopilot, type AutopilotSettings, type FullDisks, type ServerClocks } from "../../cluster/index.ts";
@@ -35,6 +35,7 @@ export interface Keepers {
   readonly sessions: LeaseKeeper;
   readonly leases: LeaseKeeper;
   readonly autopilot: Pick<Autopilot, "health" | "view"> & { readonly settings: () => AutopilotSettings };
+  readonly size: SizeKeeper;
   readonly hasFullDisk: (member: MemberKey) => boolean;
   /** Checks that this server would have to run, but may not. */
   readonly unrunChecks: () => UnrunChecks;
@@ -80,7 +81,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
   const restores = new RestoreKeeper(leading);
   const time = new TimeKeeper({ replica, clock: options.clock, isTimeAgreed });
   node.observe({ onApplied: () => time.onApplied() });
-  const { autopilot, settings } = keepAutopilot(options, { node, replica, hasFullDisk });
+  const { autopilot, settings, size } = keepAutopilot(options, { node, replica, hasFullDisk });
   const servers = new ServerNodes({
     ...leading,
     status: node.status.bind(node),
@@ -93,6 +94,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     registry,
     sessions,
     leases,
+    size,
     hasFullDisk,
     unrunChecks: () => checks.unrun,
     refuseCheck: checks.refuse.bind(checks),
@@ -111,6 +113,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
       checks.stop();
       servers.stop();
       autopilot.stop();
+      size.leading.stop();
     },
   };
 }
@@ -141,7 +144,7 @@ export function keepLeases(
 function keepAutopilot(
   { clock, config, logger }: KeeperOptions,
   { node, replica, hasFullDisk }: Pick<KeeperParts, "node" | "replica"> & Pick<Keepers, "hasFullDisk">,
-): { readonly autopilot: Autopilot; readonly settings: () => AutopilotSettings } {
+): { readonly autopilot: Autopilot; readonly settings: () => AutopilotSettings; readonly size: SizeKeeper } {
   // Parsed only after a change, as it is needed every few seconds.
   let text = "";
   let current: AutopilotSettings = config.autopilot;
@@ -155,12 +158,20 @@ function keepAutopilot(
     }
     return current;
   };
+  const size: SizeKeeper = new SizeKeeper({
+    clock,
+    replica,
+    bootstrapExpect: config.raft.bootstrapExpect,
+    hasRedundancyZones: () => settings().hasRedundancyZones,
+    isHealthy: (id) => autopilot.health().servers.get(id)?.isHealthy === true,
+  });
   const autopilot = new Autopilot({
     clock,
     status: node.status.bind(node),
     settings,
     hasFullDisk,
     clusterAgeMs: () => replica.fsm.appliedTime,
+    expectedVoters: () => size.expectedVoters(),
     change: replica.change.bind(replica),
     transfer: replica.transfer.bind(replica),
     hold: node.holdPromotions.bind(node),
@@ -168,5 +179,5 @@ function keepAutopilot(
       fields["outcome"] === "done" ? logger.info(message, fields) : logger.warn(message, fields),
   });
   node.observe({ onPersist: ({ durationMs }) => autopilot.condition.onWrite(clock.now(), durationMs) });
-  return { autopilot, settings };
+  return { autopilot, settings, size };
 }

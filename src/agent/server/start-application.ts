@@ -30,8 +30,10 @@ import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts
 import { composeHttp } from "./compose-app.ts";
 import {
   exhaustedDiskCondition,
+  formingCondition,
   fullDiskCondition,
   lostQuorumCondition,
+  recoveryCondition,
   unreachableByLeaderCondition,
   wrongClockConditions,
 } from "./conditions.ts";
@@ -196,7 +198,9 @@ function warnOfConditions(
   const around = { clock, logger, status: node.status.bind(node) };
   const bytesToFree = (): number => fullDisks.bytesToFree(node.status().self);
   const conditions = [
+    formingCondition(around),
     lostQuorumCondition(around),
+    recoveryCondition(around),
     unreachableByLeaderCondition(around, config.raft.advertiseAddress),
     fullDiskCondition(around, () => replica.isDiskFull() && bytesToFree() === 0, config.dataDir),
     exhaustedDiskCondition(around, bytesToFree, config.dataDir),
@@ -246,7 +250,7 @@ function rememberForClients(
 
 function serverContext(
   { options, replica, history, identity, peers, tracing }: ApplicationParts,
-  { registry, sessions, leases, autopilot, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
+  { registry, sessions, leases, autopilot, size, hasFullDisk, unrunChecks, refuseCheck, refuseDefinition }: Keepers,
   lasting: Lasting,
 ): ServerContext {
   const { config, clock, logger, files, recentLines } = options;
@@ -259,6 +263,7 @@ function serverContext(
     sessions,
     leases,
     autopilot,
+    size,
     unrunChecks,
     certificateEnds: () => certificateEnds(files),
     refuseDefinition,

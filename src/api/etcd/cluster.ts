@@ -35,17 +35,19 @@ export async function status(call: Call): Promise<GivenOf<typeof M.StatusRespons
   const { replica } = call.context;
   const { core } = replica.status();
   const size = replica.fsm.stateBytes();
+  // Clients take a leader as the sign that they can write.
+  const leader = core.isForming ? undefined : core.leader;
   return {
     header: call.header(),
     version: VERSION,
     storageVersion: VERSION,
     dbSize: size,
     dbSizeInUse: size,
-    leader: core.leader === undefined ? 0n : toEtcdId(core.leader),
+    leader: leader === undefined ? 0n : toEtcdId(leader),
     raftIndex: core.commit,
     raftAppliedIndex: replica.fsm.appliedIndex,
     raftTerm: core.term,
-    errors: core.leader === undefined ? ["etcdserver: no leader"] : [],
+    errors: leader === undefined ? ["etcdserver: no leader"] : [],
   };
 }
 

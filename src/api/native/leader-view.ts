@@ -7,14 +7,19 @@ const TIMEOUT_MS = 500;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A handler that responds with the leader's view. Without a leader it returns the local view, marked as partial. */
-export function withLeaderView(view: (context: ServerContext, call: Call) => Fields | Promise<Fields>): Handle {
-  return async (context, call) => {
-    const remote = await leaderView(context, call);
-    if (remote !== undefined) return call.respond.json(remote);
-    const isLeading = context.replica.status().core.role === "leader";
-    return call.respond.json({ ...(await view(context, call)), ...(isLeading ? {} : { partial: true }) });
-  };
+type View = (context: ServerContext, call: Call) => Fields | Promise<Fields>;
+
+/** A handler that responds with `bestView`. */
+export function withLeaderView(view: View): Handle {
+  return async (context, call) => call.respond.json(await bestView(context, call, view));
+}
+
+/** The leader's view. Without a leader it is the local view, marked as partial. */
+export async function bestView(context: ServerContext, call: Call, view: View): Promise<Fields> {
+  const remote = await leaderView(context, call);
+  if (remote !== undefined) return remote;
+  const isLeading = context.replica.status().core.role === "leader";
+  return { ...(await view(context, call)), ...(isLeading ? {} : { partial: true }) };
 }
 
 /**

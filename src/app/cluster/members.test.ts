@@ -28,7 +28,7 @@ function leaderOf(contacts: (now: number) => readonly [b: number, c: number], ro
         return {
           now,
           self: SELF,
-          core: { role, peers, unconnected: [], membership: { voters: [SELF, "b~0", "c~0"] } },
+          core: { role, peers, unconnected: [], distrusted: [], membership: { voters: [SELF, "b~0", "c~0"] } },
         };
       },
     },

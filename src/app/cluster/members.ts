@@ -4,7 +4,7 @@ import type { Context, ServerContext } from "../context.ts";
 import { ApiError, badRequest } from "../errors.ts";
 import { writeFailure } from "../failures.ts";
 import type { RequestContext } from "../request-context.ts";
-import { countsForQuorum } from "./reachability.ts";
+import { countsForQuorum, isUnreachable } from "./reachability.ts";
 
 const LOOK_AGAIN_MS = 50;
 const QUORUM_ADVICE = "Restart the unreachable voters, or remove them first: konsul cluster status shows them";
@@ -68,8 +68,19 @@ export async function removeMember(context: ServerContext, { requestId }: By, id
     throwUnlessDone(await context.replica.transfer(undefined), "Leadership could not be transferred before leaving");
     // Another node is the leader now. The client is redirected there, or the request is forwarded, as with any write.
   }
-  throwUnlessDone(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`);
+  await reduceVoters(context, key, async () =>
+    throwUnlessDone(await context.replica.change([{ kind: "remove", key }]), `${member.id} did not leave`),
+  );
   context.logger.info("A node was removed from the cluster", { node: member.id, request_id: requestId });
+}
+
+/** Runs an operator's removal or demotion of a member. The cluster does not miss that voter. @throws ApiError */
+export async function reduceVoters(context: ServerContext, key: MemberKey, change: () => Promise<void>): Promise<void> {
+  const isReachable = !isUnreachable(context, context.replica.status(), key);
+  if (await context.size.reduce({ key, isReachable }, change)) return;
+  context.logger.warn("The smaller size of the cluster may not have been stored", {
+    advice: "if the status reports a missing voter: konsul cluster accept-size",
+  });
 }
 
 /**

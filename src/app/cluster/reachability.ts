@@ -25,5 +25,5 @@ export function isUnreachable(
 
 /** Whether the member can store entries, and so counts for the quorum. */
 export function countsForQuorum(terms: ReachabilityOptions, status: Status, key: MemberKey): boolean {
-  return !terms.hasFullDisk(key) && !isUnreachable(terms, status, key);
+  return !terms.hasFullDisk(key) && !status.core.distrusted.includes(key) && !isUnreachable(terms, status, key);
 }

@@ -3,6 +3,7 @@ import { toFields } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { fieldTable, printResult, table, text } from "../terminal/output.ts";
+import { missingVoters } from "./missing-voters.ts";
 
 export async function get(args: ParsedArgs): Promise<number> {
   const body = await new Client(args).json("GET", "/cluster/autopilot");
@@ -39,6 +40,8 @@ export async function state(args: ParsedArgs): Promise<number> {
   });
   const lines = [
     `healthy: ${text(body["healthy"])}, failure tolerance: ${text(body["failure_tolerance"])}`,
+    // The table says why each learner waits.
+    ...missingVoters(body).slice(0, 1),
     table(["ID", "STATE", "ZONE", "RELEASE", "HEALTHY", "SINCE", "WHY"], rows),
   ];
   if (typeof body["last_action"] === "string") lines.push(`last: ${body["last_action"]}`);

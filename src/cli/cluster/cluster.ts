@@ -6,6 +6,7 @@ import { UsageError } from "../errors.ts";
 import { paint, paintState } from "../terminal/colours.ts";
 import { fieldTable, plural, printResult, rowsOf, table, text } from "../terminal/output.ts";
 import { watchScreen } from "../terminal/watch-screen.ts";
+import { missingVoters } from "./missing-voters.ts";
 import { headline, problems } from "./problems.ts";
 
 const WATCH_EVERY = "2s";
@@ -110,11 +111,15 @@ export async function clusterHealth(args: ParsedArgs): Promise<number> {
       : body["partial"] === true
         ? `${paintState(state)}: no cluster leader`
         : `${paintState(state)}: ${text(healthy)} of ${text(voters)} voters ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`,
+    ...missingVoters(body),
     ...unhealthyMembers(body["nodes"]),
+    ...(typeof body["advice"] === "string" ? [body["advice"]] : []),
     ...(body["clocks_disagree"] === true ? ["The servers' clocks disagree: see konsul cluster status"] : []),
   ];
   printResult(args, { state, failure_tolerance: tolerance ?? null }, { text: lines.join("\n") });
-  return state === "healthy" ? 0 : 1;
+  // The exit code is about the present voters: one that is missing does not fail a script.
+  const arePresentHealthy = state === "degraded" && healthy === voters && body["clocks_disagree"] !== true;
+  return state === "healthy" || arePresentHealthy ? 0 : 1;
 }
 
 /** Scripts search for these verbs. "answer" would be wrong while a voter is unhealthy only because of a full disk. */

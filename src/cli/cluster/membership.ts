@@ -3,7 +3,7 @@ import { toRecord } from "../agent-api/json-record.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
-import { plural, printConfirmation, text } from "../terminal/output.ts";
+import { plural, printConfirmation, printResult, text } from "../terminal/output.ts";
 
 export async function leave(args: ParsedArgs): Promise<number> {
   const node = args.one("node") ?? args.positionals[0];
@@ -41,6 +41,11 @@ export async function promote(args: ParsedArgs): Promise<number> {
 
 export async function demote(args: ParsedArgs): Promise<number> {
   return changeRole(args, "demote");
+}
+
+export async function acceptSize(args: ParsedArgs): Promise<number> {
+  const body = await new Client(args).json("POST", "/cluster/accept-size");
+  return printResult(args, body, { note: `The size of the cluster is ${plural(body["voters"], "voter")}` });
 }
 
 async function changeRole(args: ParsedArgs, change: "promote" | "demote"): Promise<number> {

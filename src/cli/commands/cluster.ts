@@ -84,4 +84,7 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     positionals: [NODE],
     load: async () => (await import("../cluster/membership.ts")).demote,
   }),
+  agentCommand("cluster accept-size", "Accept the present number of voters, so that lost ones are no longer missed", {
+    load: async () => (await import("../cluster/membership.ts")).acceptSize,
+  }),
 ];

@@ -39,6 +39,7 @@ function lead(clock: { now: number }): {
     clock: Object(timers),
     settings: () => settings,
     clusterAgeMs: () => 1e9,
+    expectedVoters: () => 3,
     hasFullDisk: () => false,
     status: (): NodeStatus => {
       const heardAt = (key: string): number => (key === "d~0" ? world.heardAt : clock.now);

@@ -16,6 +16,8 @@ export interface AutopilotOptions {
   readonly hasFullDisk: (member: MemberKey) => boolean;
   /** For how long the cluster has had a leader since its bootstrap, in ms. */
   readonly clusterAgeMs: () => number;
+  /** The number of voters that the cluster should have. */
+  readonly expectedVoters: () => number;
   readonly change: (changes: readonly MembershipChange[]) => Promise<MembershipOutcome>;
   readonly transfer: (to: MemberKey) => Promise<MembershipOutcome>;
   /** Until this time, the core promotes no learners by itself. */
@@ -37,8 +39,8 @@ const POLL_MS = 500;
 /** Long enough for a delayed poll. When autopilot stops, the core resumes promoting learners. */
 const HOLD_MS = 10_000;
 /** A young cluster does not wait for stability. */
-const FORMING_MS = 60_000;
-const FORMING_VOTERS = 3;
+const YOUNG_MS = 60_000;
+const YOUNG_VOTERS = 3;
 /** The minimum time between two leadership transfers for this node's own health. */
 const TRANSFER_EVERY_MS = 300_000;
 /** The wait after a failed leadership transfer, because writes are blocked during an attempt. */
@@ -141,7 +143,9 @@ export class Autopilot {
       servers: this.#tracker.planned(),
       settings: settings(),
       ledMs: now - this.#listeningSince,
-      isForming: voters < FORMING_VOTERS || this.#options.clusterAgeMs() < FORMING_MS,
+      isYoung: voters < YOUNG_VOTERS || this.#options.clusterAgeMs() < YOUNG_MS,
+      isForming: core.isForming,
+      votersExpected: core.membership.votersExpected ?? this.#options.expectedVoters(),
       leaderProblem: this.#mayTransfer(now, ledMs) ? this.condition.trouble(now) : undefined,
     });
     const { action } = this.#plan;

@@ -24,7 +24,11 @@ export interface PlanInput {
   readonly settings: AutopilotSettings;
   readonly ledMs: number;
   /** The cluster is young, so no change waits for stability. */
+  readonly isYoung: boolean;
+  /** The cluster has never had `votersExpected` voters, and accepts no writes. */
   readonly isForming: boolean;
+  /** Below this number of voters, a server is promoted whatever its release and zone. */
+  readonly votersExpected: number;
   /** Why the leader should transfer leadership; undefined: it is healthy. */
   readonly leaderProblem: string | undefined;
 }

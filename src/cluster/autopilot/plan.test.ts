@@ -39,7 +39,16 @@ const dead = (id: string, more: Partial<PlannedServer> = {}): PlannedServer =>
   server(id, { isHealthy: false, silentMs: 100_000, ...more });
 
 function planOf(servers: readonly PlannedServer[], more: Partial<PlanInput> = {}): ReturnType<typeof plan> {
-  return plan({ servers, settings: SETTINGS, ledMs: 1_000_000, isForming: false, leaderProblem: undefined, ...more });
+  return plan({
+    servers,
+    settings: SETTINGS,
+    ledMs: 1_000_000,
+    isYoung: false,
+    isForming: false,
+    votersExpected: 0,
+    leaderProblem: undefined,
+    ...more,
+  });
 }
 
 function zoned(more: Partial<AutopilotSettings> = {}): Partial<PlanInput> {
@@ -61,13 +70,13 @@ describe("plan(): promotion", () => {
   });
 
   test("does not wait for stability during bootstrap, but for learners that lag or are unhealthy", () => {
-    const forming = { isForming: true };
+    const young = { isYoung: true };
     const fresh = { stableMs: 0 };
-    expect(changeOf(planOf([...voters, learner("d", fresh)], forming).action)).toEqual([["d"], []]);
-    expect(planOf([...voters, learner("d", { ...fresh, isCaughtUp: false })], forming).waiting).toEqual([
+    expect(changeOf(planOf([...voters, learner("d", fresh)], young).action)).toEqual([["d"], []]);
+    expect(planOf([...voters, learner("d", { ...fresh, isCaughtUp: false })], young).waiting).toEqual([
       { id: "d", reason: "it has not caught up yet" },
     ]);
-    expect(planOf([...voters, learner("d", { ...fresh, isHealthy: false })], forming).action).toBeUndefined();
+    expect(planOf([...voters, learner("d", { ...fresh, isHealthy: false })], young).action).toBeUndefined();
   });
 
   test("never promotes a read replica", () => {
@@ -75,11 +84,11 @@ describe("plan(): promotion", () => {
   });
 
   test("delays a lone second voter, and promotes two at once", () => {
-    const forming = { isForming: true };
+    const young = { isYoung: true };
     const fresh = { stableMs: 1_000 };
-    expect(planOf([leader("a"), learner("b", fresh)], forming).action).toBeUndefined();
-    expect(changeOf(planOf([leader("a"), learner("b", { stableMs: 3_000 })], forming).action)).toEqual([["b"], []]);
-    const two = planOf([leader("a"), learner("b", fresh), learner("c", fresh)], forming);
+    expect(planOf([leader("a"), learner("b", fresh)], young).action).toBeUndefined();
+    expect(changeOf(planOf([leader("a"), learner("b", { stableMs: 3_000 })], young).action)).toEqual([["b"], []]);
+    const two = planOf([leader("a"), learner("b", fresh), learner("c", fresh)], young);
     expect(changeOf(two.action)).toEqual([["b", "c"], []]);
   });
 
@@ -273,10 +282,10 @@ describe("plan(): for any servers", () => {
         ...Array.from({ length: prng.between(0, 7) }, (_, at) => anyServer(prng, `s${at + 1}`)),
       ];
       const settings = { ...SETTINGS, hasRedundancyZones: prng.chance(0.5), minQuorum: prng.between(0, 3) };
-      const isForming = prng.chance(0.3);
+      const isYoung = prng.chance(0.3);
       let steps = 0;
       for (; steps < 20; steps += 1) {
-        const { action } = planOf(servers, { settings, isForming });
+        const { action } = planOf(servers, { settings, isYoung });
         if (action === undefined) break;
         const before = servers.filter(({ isVoter }) => isVoter);
         const mayBefore = servers.filter(mayVote).length;

@@ -1,5 +1,7 @@
 import type { PlannedServer, ServerPredicates } from "./plan-types.ts";
 
+type Placed = Pick<PlannedServer, "id" | "zone">;
+
 /** The minimum number of voters, even with fewer zones: two voters tolerate no failure. */
 const VOTERS_MIN = 3;
 
@@ -14,13 +16,13 @@ export function votersByZone(
   const zones = new Map<string, PlannedServer[]>();
   for (const server of servers) {
     if (!server.isVoter && server.isNonVoter) continue;
-    const name = server.zone === "" ? `\0${server.id}` : server.zone;
+    const name = zoneOf(server);
     zones.set(name, [...(zones.get(name) ?? []), server]);
   }
   const usable = (server: PlannedServer): boolean => (server.isVoter ? !isFailed(server) : isReady(server));
   const lists = [...zones.values()].map((list) => list.filter(usable).toSorted(compare));
   const wanted = lists.flatMap(([best]) => best ?? []);
-  const countMin = Math.max(zones.size, VOTERS_MIN);
+  const countMin = voterCountByZone([...zones.values()].flat());
   // Second servers of a zone before third ones, so that no zone gets more of them than it must.
   for (let rank = 1; wanted.length < countMin && lists.some((list) => list.length > rank); rank += 1) {
     const next = lists.flatMap((list) => list[rank] ?? []).toSorted(compare);
@@ -28,6 +30,28 @@ export function votersByZone(
   }
   const failed = servers.filter(isFailed);
   return [...wanted, ...failed.slice(0, Math.max(0, countMin - wanted.length))];
+}
+
+/** The number of voters that `votersByZone` aims at, among servers that may vote. */
+export function voterCountByZone(servers: readonly Placed[]): number {
+  return Math.max(new Set(servers.map(zoneOf)).size, VOTERS_MIN);
+}
+
+/** Adds spare servers until there are `count` voters, each from a zone that has the fewest. */
+export function filledUp(
+  voters: readonly PlannedServer[],
+  spare: readonly PlannedServer[],
+  count: number,
+): readonly PlannedServer[] {
+  const inZoneOf = (server: Placed): number => voters.filter((voter) => zoneOf(voter) === zoneOf(server)).length;
+  const [next] = spare
+    .filter((server) => !voters.includes(server))
+    .toSorted((a, b) => inZoneOf(a) - inZoneOf(b) || compare(a, b));
+  return next === undefined || voters.length >= count ? voters : filledUp([...voters, next], spare, count);
+}
+
+function zoneOf({ id, zone }: Placed): string {
+  return zone === "" ? `\0${id}` : zone;
 }
 
 /** Order of preference for voters: the leader, then present voters, then servers that have been healthy for longer. */

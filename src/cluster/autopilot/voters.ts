@@ -1,5 +1,5 @@
 import type { Action, Plan, PlanInput, PlannedServer, ServerPredicates } from "./plan-types.ts";
-import { votersByZone } from "./redundancy-zones.ts";
+import { filledUp, votersByZone } from "./redundancy-zones.ts";
 import { planMigration } from "./upgrade-migration.ts";
 
 /** With two voters, both are needed for a quorum. So the second one waits this long for a third. */
@@ -9,18 +9,35 @@ const FAILED_MS_MIN = 2_000;
 
 /** Chooses the servers that should vote, and gives the reason why others have to wait. */
 export function planVoters(input: PlanInput): Plan {
-  const { servers, settings, isForming } = input;
-  const neededMs = isForming ? 0 : settings.stabilizationMs;
+  const { servers, settings, isYoung, isForming, votersExpected } = input;
+  const neededMs = isYoung || isForming ? 0 : settings.stabilizationMs;
   const predicates: ServerPredicates = {
     isReady: (server) => isCandidate(server) && server.isHealthy && server.isCaughtUp && server.stableMs >= neededMs,
     isFailed: ({ isVoter, isHealthy, stableMs }) =>
       isVoter && !isHealthy && stableMs >= Math.max(FAILED_MS_MIN, settings.stabilizationMs),
   };
-  const migration = planMigration(servers, settings, predicates);
+  const ready = servers.filter(predicates.isReady);
+  if (isForming) {
+    const founders = filledUp(
+      servers.filter(({ isVoter }) => isVoter),
+      ready,
+      votersExpected,
+    );
+    return {
+      action: changeTo(founders, input, "the cluster is forming"),
+      waiting: unready(servers, [], founders, neededMs),
+    };
+  }
+  const migration = planMigration(input, predicates);
   const free = migration.held.length === 0 ? predicates : exceptFor(predicates, migration.held);
-  const wanted = migration.wanted ?? wantedVoters(servers, settings.hasRedundancyZones, free);
-  const waiting = [...migration.held, ...unready(servers, migration.held, wanted, neededMs)];
-  return { action: changeTo(wanted, servers, migration.reason ?? reasonOf(settings.hasRedundancyZones)), waiting };
+  const chosen = migration.wanted ?? wantedVoters(servers, settings.hasRedundancyZones, free);
+  const wanted = filledUp(chosen, ready, votersExpected);
+  // While a voter is missing, no release is a reason to wait.
+  const held = migration.held.filter(
+    ({ id }) => wanted.length >= votersExpected && !wanted.some((one) => one.id === id),
+  );
+  const reason = wanted === chosen ? (migration.reason ?? reasonOf(settings.hasRedundancyZones)) : "a voter is missing";
+  return { action: changeTo(wanted, input, reason), waiting: [...held, ...unready(servers, held, wanted, neededMs)] };
 }
 
 function isCandidate({ isVoter, isNonVoter }: PlannedServer): boolean {
@@ -48,7 +65,7 @@ function reasonOf(hasZones: boolean): string {
 /** Undefined: the voters are right, or cannot be changed now. */
 function changeTo(
   wanted: readonly PlannedServer[],
-  servers: readonly PlannedServer[],
+  { servers, isForming, votersExpected }: PlanInput,
   reason: string,
 ): Action | undefined {
   const voters = servers.filter(({ isVoter }) => isVoter);
@@ -56,7 +73,7 @@ function changeTo(
   const demoted = voters.filter((server) => !wanted.includes(server));
   const [first] = promoted;
   if (promoted.length + demoted.length === 0) return undefined;
-  const isLone = voters.length === 1 && wanted.length === 2;
+  const isLone = voters.length === 1 && wanted.length === 2 && !(isForming && votersExpected === 2);
   if (isLone && first !== undefined && first.stableMs < LONE_MS) return undefined;
   // Joint consensus needs a healthy majority in both sets of voters. Otherwise the change would get stuck.
   if (!hasLivingMajority(voters) || !hasLivingMajority(wanted)) return undefined;
@@ -82,5 +99,5 @@ function whyUnready({ isHealthy, isCaughtUp, stableMs, zone }: PlannedServer, ne
   if (!isHealthy) return "it is not healthy";
   if (!isCaughtUp) return "it has not caught up yet";
   if (stableMs < neededMs) return `healthy for ${Math.round(stableMs / 1000)} s of ${Math.round(neededMs / 1000)} s`;
-  return `it is a standby in zone ${zone}`;
+  return zone === "" ? "the cluster has enough voters" : `it is a standby in zone ${zone}`;
 }

@@ -29,6 +29,9 @@ export const ETCD_COMPACTED = "etcd-compacted";
 /** Who leads and since when, as JSON. Each leader writes it down. */
 export const LEADER = "leader";
 
+/** How many voters the cluster should have, as JSON. */
+export const CLUSTER_SIZE = "cluster-size";
+
 /** Rows that say something of this cluster alone: no backup brings them in. */
 export function isOwnSetting(key: Uint8Array): boolean {
   return [INDEX_OFFSET, LAST_RESTORE, RESTORED_AT].includes(fromUtf8(key));

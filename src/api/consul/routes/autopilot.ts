@@ -42,7 +42,7 @@ export const AUTOPILOT_ROUTES: readonly Route[] = [
     path: "operator/autopilot/health",
     isAboutServers: true,
     needs: ["operator", "read"],
-    summary: "The health of all servers; status 429 if one is not healthy",
+    summary: "The health of all servers; status 429 if one is not healthy, or the cluster is still forming",
     handle: async (call) => atLeader(call, async () => health(call)),
   },
   {
@@ -107,7 +107,7 @@ function msText(nanoseconds: number): string {
 function health(call: ServerCall): Reply {
   const { failureTolerance, servers } = call.context.autopilot.health();
   const seen = [...servers.values()].map((server) => seenServer(call, server));
-  const isHealthy = seen.every(({ fields }) => fields.Healthy);
+  const isHealthy = seen.every(({ fields }) => fields.Healthy) && !isForming(call);
   const reply = {
     Healthy: isHealthy,
     FailureTolerance: failureTolerance,
@@ -129,13 +129,17 @@ function state(call: ServerCall): Reply {
     return [fields.ID, { ...fields, NodeStatus, ReadReplica: false, Status: role, Meta: {}, NodeType: "voter" }];
   });
   return json({
-    Healthy: isHealthy,
+    Healthy: isHealthy && !isForming(call),
     FailureTolerance: failureTolerance,
     OptimisticFailureTolerance: failureTolerance,
     Leader: leader,
     Voters: voters,
     Servers: Object.fromEntries(seen),
   });
+}
+
+function isForming({ context }: ServerCall): boolean {
+  return context.replica.status().core.isForming;
 }
 
 /** A server without contact for longer than this counts as failed. */

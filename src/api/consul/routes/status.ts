@@ -10,10 +10,12 @@ export const STATUS_ROUTES: readonly Route[] = [
     atClient: "cache",
     isAboutServers: true,
     needs: "nothing",
-    summary: "The leader's address; empty if there is none",
+    summary: "The leader's address; empty if there is none, or the cluster is still forming",
     handle: ({ context: { replica } }) => {
       // A removed server still remembers a leader, and probes would take that as a sign of health.
-      const leader = replica.refusal() === undefined ? replica.leader() : undefined;
+      // Scripts also wait for a leader before their first write, which a forming cluster rejects.
+      const isUsable = replica.refusal() === undefined && !replica.status().core.isForming;
+      const leader = isUsable ? replica.leader() : undefined;
       return json(leader === undefined ? "" : peerAddress(leader));
     },
   },

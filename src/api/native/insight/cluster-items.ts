@@ -2,6 +2,7 @@ import { DAY_MS, freeSpaceAdvice, isUnreachable, unreachableSince, type ServerCo
 import { parseMemberKey } from "../../../base/index.ts";
 import type { AttentionItem } from "./attention-item.ts";
 import { clockItems } from "./clock-problems.ts";
+import { distrustItems } from "./distrust-items.ts";
 
 const FULL_SHARE = 0.8;
 /** A disk is filling up if it is below both limits: a small one may be nearly empty. */
@@ -11,6 +12,7 @@ const FREE_SHARE_MIN = 0.25;
 /** Unreachable and lagging servers, and risks that would soon stop the cluster. */
 export function clusterItems(context: ServerContext): readonly AttentionItem[] {
   return [
+    ...distrustItems(context),
     ...serverItems(context),
     ...spaceItems(context),
     ...clockItems(context),
@@ -24,6 +26,8 @@ function* serverItems(context: ServerContext): IterableIterator<AttentionItem> {
   const status = replica.status();
   const { core } = status;
   for (const [key, { id }] of core.membership.members) {
+    // It has an item of its own, and a restart would not help.
+    if (core.distrusted.includes(key)) continue;
     if (context.hasFullDisk(key)) {
       const toFree = context.fullDisks.bytesToFree(key);
       yield {

@@ -8,7 +8,7 @@ import {
   type ServerContext,
 } from "../../../app/index.ts";
 import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
-import { failureTolerance } from "../../../cluster/index.ts";
+import { distrustedIds, failureTolerance, needsRecovery } from "../../../cluster/index.ts";
 import { clockItems } from "./clock-problems.ts";
 import { firstFailure } from "./machine-items.ts";
 import { maintenanceSentence, servicesVerdict, type Verdict } from "./services-verdict.ts";
@@ -72,6 +72,15 @@ function outageVerdict(context: ServerContext): Verdict | undefined {
   const { core } = status;
   const { voters } = core.membership;
   const quorum = Math.floor(voters.length / 2) + 1;
+  if (needsRecovery(core)) {
+    return {
+      level: "critical",
+      title: `${name} has lost its quorum and rejects writes`,
+      short: "Recovery needed",
+      text: `Rolled back, or with a failed disk: ${distrustedIds(core).join(", ")}. The cluster needs konsul recover.`,
+      since: undefined,
+    };
+  }
   if (core.leader === undefined) {
     return {
       level: "critical",

@@ -3,16 +3,17 @@ import { ApiError, AUTOPILOT_BODY, autopilotFields, changeAutopilot, type Server
 import { parameter } from "../../http/index.ts";
 import { readFields } from "../bodies/body.ts";
 import { jsonBody } from "../bodies/request-schemas.ts";
-import { withLeaderView } from "../leader-view.ts";
+import { bestView } from "../leader-view.ts";
 import { CLUSTER_READ } from "../permissions.ts";
 import type { Query } from "../query.ts";
-import { WRITE_FAILURES, type Call } from "../route.ts";
+import { WRITE_FAILURES, type Call, type Handle } from "../route.ts";
 import type { Router } from "../router.ts";
 import { AUTOPILOT_CONFIGURATION, AUTOPILOT_STATE, AUTOPILOT_STORED, CLUSTER_HEALTH } from "../schemas/cluster.ts";
+import { voterShortage, withShortage } from "../voter-shortage.ts";
 
 export function autopilotRoutes(router: Router): void {
   router
-    .get("/cluster/health", withLeaderView(clusterHealth), {
+    .get("/cluster/health", withMissingVoters(clusterHealth), {
       needs: CLUSTER_READ,
       summary: "Reports the leader's view of each server's health",
       query: "any",
@@ -37,12 +38,17 @@ export function autopilotRoutes(router: Router): void {
       body: jsonBody(AUTOPILOT_BODY),
       responses: { 200: AUTOPILOT_STORED, ...WRITE_FAILURES, 409: "`cas_conflict`" },
     })
-    .get("/cluster/autopilot/state", withLeaderView(autopilotState), {
+    .get("/cluster/autopilot/state", withMissingVoters(autopilotState), {
       needs: CLUSTER_READ,
       summary: "Reports autopilot's view of the servers, and what it waits for",
       query: "any",
       responses: { 200: AUTOPILOT_STATE },
     });
+}
+
+function withMissingVoters(view: (context: ServerContext) => Readonly<Record<string, unknown>>): Handle {
+  return async (context, call) =>
+    call.respond.json(withShortage(await bestView(context, call, view), await voterShortage(context, call)));
 }
 
 function clusterHealth(context: ServerContext): Readonly<Record<string, unknown>> {

@@ -16,15 +16,17 @@ async function statusOf(
 ): Promise<unknown> {
   const membership = { voters, outgoing, members: new Map(voters.map((key) => [key, { ...MEMBER, id: key }])) };
   const peers = voters.slice(1).map((key) => ({ key, match: 5, lastContact: key === dead ? 0 : NOW }));
-  const core = { role: "leader", leader: A, peers, membership, committedMembership: membership };
+  const core = { role: "leader", leader: A, peers, distrusted: [], membership, committedMembership: membership };
   const context = {
     health: { lastContactMsMax: 2_000 },
     clocks: { isDisputed: false },
     hasFullDisk: (key: string) => key === full,
+    size: { expectedVoters: () => voters.length },
     autopilot: { health: () => ({ isHealthy: true, servers: new Map() }) },
     replica: {
       status: () => ({ now: NOW, self: A, core }),
       leader: () => ({ ...MEMBER, id: A }),
+      hasCaughtUp: () => true,
       logSizeBytes: () => 0,
     },
   };

@@ -4,12 +4,13 @@ import {
   countsForQuorum,
   isUnreachable,
   notLeaderError,
+  RECOVERY_ADVICE,
   refuseIfUntrusted,
   type Context,
   type ServerContext,
 } from "../../../app/index.ts";
 import { parseMemberKey, pause, type MemberKey } from "../../../base/index.ts";
-import { failureTolerance } from "../../../cluster/index.ts";
+import { distrustedIds, failureTolerance, needsRecovery } from "../../../cluster/index.ts";
 import type { Replica } from "../../../replica/index.ts";
 import { parameter } from "../../http/index.ts";
 import { leaderView, withLeaderView } from "../leader-view.ts";
@@ -18,6 +19,7 @@ import type { Query } from "../query.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { CLUSTER_STATUS, CURRENT_LEADER, PEER_LIST, RAFT_CONFIGURATION, SNAPSHOT_TAKEN } from "../schemas/cluster.ts";
+import { voterShortage, withShortage } from "../voter-shortage.ts";
 import { serversOf } from "./autopilot.ts";
 
 export function clusterRoutes(router: Router): void {
@@ -32,7 +34,7 @@ export function clusterRoutes(router: Router): void {
       needs: CLUSTER_READ,
       summary: "Returns the leader",
       query: "any",
-      responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known" },
+      responses: { 200: CURRENT_LEADER, 404: "`no_leader`: no leader is known, or the cluster is still forming" },
     })
     .get("/cluster/peers", withLeaderView(clusterPeers), {
       needs: CLUSTER_READ,
@@ -99,7 +101,8 @@ function nodeFields(context: ServerContext): Readonly<Record<string, unknown>>[]
 export async function clusterStatus(context: ServerContext, call: Call): Promise<Response> {
   const remote = await leaderView(context, call);
   const own = ownStatus(context);
-  return call.respond.json(remote === undefined ? own : { ...remote, stats: own["stats"] });
+  const view = remote === undefined ? own : { ...remote, stats: own["stats"] };
+  return call.respond.json(withShortage(view, await voterShortage(context, call)));
 }
 
 /** Only the leader reports `healthy`: another server uses its local view only if it cannot reach the leader. */
@@ -113,16 +116,21 @@ function ownStatus(context: ServerContext): Readonly<Record<string, unknown>> {
   const healthy = core.membership.voters.filter(isHealthy).length;
   const leader = context.replica.leader();
   const isTimeDisputed = context.clocks.isDisputed;
+  const isStopped = needsRecovery(core);
   const isAllHealthy = isLeader && healthy === voters && !isTimeDisputed;
   return {
     cluster_id: context.clusterId,
-    state: leader === undefined ? "unavailable" : isAllHealthy ? "healthy" : "degraded",
+    state: leader === undefined || isStopped ? "unavailable" : isAllHealthy ? "healthy" : "degraded",
     leader: leader === undefined ? null : nameFields(leader),
     nodes: nodeFields(context),
     quorum,
     voters,
     healthy_voters: isLeader ? healthy : null,
     failure_tolerance: isLeader ? failureTolerance(core, isHealthy) : null,
+    distrusted: distrustedIds(core),
+    ...(isStopped
+      ? { advice: `The distrusted servers were rolled back, or their disks failed: ${RECOVERY_ADVICE}` }
+      : {}),
     clocks_disagree: isTimeDisputed,
     autopilot: isLeader ? autopilotOf(context) : null,
     ...(isLeader ? {} : { partial: true }),
@@ -147,6 +155,9 @@ function clusterLeader(context: Context, { respond }: Call): Response {
   refuseIfUntrusted(context.replica);
   const leader = context.replica.leader();
   if (leader === undefined) throw new ApiError("no_leader", "There is no leader", { status: 404 });
+  // Scripts wait for a leader before their first write.
+  if (context.replica.status().core.isForming)
+    throw new ApiError("no_leader", "The cluster is still forming", { status: 404 });
   return respond.json({ ...nameFields(leader), term: context.replica.status().core.term });
 }
 

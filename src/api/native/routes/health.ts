@@ -11,6 +11,7 @@ import type { Router } from "../router.ts";
 import { HEALTH, LIVENESS, READINESS } from "../schemas/agent.ts";
 import { ERROR } from "../schemas/errors.ts";
 import { anyOf, STRING } from "../schemas/schema.ts";
+import { shortageText, voterShortage, type VoterShortage } from "../voter-shortage.ts";
 
 export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
   router
@@ -100,6 +101,12 @@ function leaderCheck({ core }: ReturnType<Context["replica"]["status"]>): Check 
     : { status: "pass", message: `${core.leader.split("~")[0] ?? ""} is the leader` };
 }
 
+function votersCheck(shortage: VoterShortage | undefined): Check {
+  if (shortage === undefined) return { status: "pass", message: "no voter is missing" };
+  const learners = shortage.waiting.map(({ id, reason }) => `; ${id} waits: ${reason}`).join("");
+  return { status: shortage.isForming ? "fail" : "warn", message: `${shortageText(shortage)}${learners}` };
+}
+
 function* countInstances({ replica }: Context): Generator<undefined, object> {
   let [instances, passing] = [0, 0];
   for (const { row } of replica.fsm.services.list()) {
@@ -110,8 +117,9 @@ function* countInstances({ replica }: Context): Generator<undefined, object> {
   return { instances, passing };
 }
 
-async function health(context: ServerContext, { respond }: Call): Promise<Response> {
+async function health(context: ServerContext, call: Call): Promise<Response> {
   const services = await sharedScan(context, { key: "number of instances", scan: () => countInstances(context) });
+  const shortage = await voterShortage(context, call);
   const node = context.replica.status();
   const { core, leaderCommit } = node;
   const lag = Math.max(0, leaderCommit - core.applied);
@@ -127,6 +135,7 @@ async function health(context: ServerContext, { respond }: Call): Promise<Respon
       core.leader === undefined
         ? { status: "fail", message: "no quorum of the voters agrees on a leader" }
         : { status: "pass", message: "a quorum agrees" },
+    voters: votersCheck(shortage),
     replication_lag:
       lag > context.health.lagEntriesMax
         ? { status: "fail", message: `${lag} entries behind the leader` }
@@ -148,7 +157,7 @@ async function health(context: ServerContext, { respond }: Call): Promise<Respon
   const all = Object.values(checks);
   const isFailing = all.some(({ status }) => status === "fail");
   const isWarning = all.some(({ status }) => status === "warn");
-  return respond.json(
+  return call.respond.json(
     {
       status: isFailing ? "unhealthy" : isWarning ? "degraded" : "healthy",
       version: context.version,

@@ -16,6 +16,7 @@ import { parameter } from "../../http/index.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
+import { withShortageItem } from "../insight/shortage-item.ts";
 import { verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
@@ -28,6 +29,7 @@ import { changesBefore } from "../insight/change-fields.ts";
 import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
 import { servicesByState } from "../insight/services-verdict.ts";
 import { ReadableNames } from "../readable.ts";
+import { voterShortage } from "../voter-shortage.ts";
 
 /** The servers' figures count as changed this often. */
 const CLUSTER_REFRESH_MS = 2000;
@@ -67,10 +69,12 @@ const EXPLAINED_MAX = 10;
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
-  const seen = await leaderView(context, call);
+  const view = (await leaderView(context, call)) ?? (await ownView(context, call));
+  const shortage = await voterShortage(context, call);
+  const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
   const { fsm } = context.replica;
   return call.respond.json({
-    ...(seen ?? (await ownView(context, call))),
+    ...(shortage === undefined ? view : withShortageItem(view, shortage, seesCluster)),
     cluster: context.datacenter,
     server: parseMemberKey(context.replica.status().self).id,
     now: new Date(context.clock.wall()).toISOString(),

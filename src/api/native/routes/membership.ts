@@ -2,10 +2,13 @@ import { CLUSTER_ADMIN } from "../../../acl/index.ts";
 import {
   badRequest,
   findMember,
+  notLeaderError,
+  reduceVoters,
   rejectUnknownFields,
   removeMember,
   throwUnlessDone,
   transferLeadership,
+  write,
   type ApiRequest,
   type Context,
   type ServerContext,
@@ -16,7 +19,7 @@ import { jsonBody, TRANSFER_BODY } from "../bodies/request-schemas.ts";
 import { percentDecode } from "../keys/key-path.ts";
 import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
-import { LEADERSHIP_TRANSFERRED, MEMBER_CHANGED, MEMBER_REMOVED } from "../schemas/cluster.ts";
+import { LEADERSHIP_TRANSFERRED, MEMBER_CHANGED, MEMBER_REMOVED, SIZE_ACCEPTED } from "../schemas/cluster.ts";
 
 const CHANGE_FAILURES = {
   ...WRITE_FAILURES,
@@ -47,6 +50,11 @@ export function membershipRoutes(router: Router): void {
       name: NODE,
       query: "any",
       responses: { 200: MEMBER_CHANGED, ...CHANGE_FAILURES },
+    })
+    .post("/cluster/accept-size", acceptSize, {
+      needs: CLUSTER_ADMIN,
+      summary: "Accepts the present number of voters as the size of the cluster",
+      responses: { 200: SIZE_ACCEPTED, ...WRITE_FAILURES },
     })
     .post("/cluster/transfer", transfer, {
       needs: CLUSTER_ADMIN,
@@ -82,15 +90,26 @@ export async function promote(context: Context, call: Call): Promise<Response> {
 }
 
 /** The server stays a learner until an operator promotes it. */
-export async function demote(context: Context, call: Call): Promise<Response> {
+export async function demote(context: ServerContext, call: Call): Promise<Response> {
   const [key, member] = findMember(context, idOf(call));
   const changes = [
     { kind: "demote", key },
     { kind: "update", member: { ...member, nonVoter: true } },
   ] as const;
-  throwUnlessDone(await context.replica.change(changes), `${member.id} was not demoted`);
+  await reduceVoters(context, key, async () =>
+    throwUnlessDone(await context.replica.change(changes), `${member.id} was not demoted`),
+  );
   context.logger.info("A node was demoted", { node: member.id, request_id: call.respond.requestId });
   return call.respond.json({ message: "Demoted", node_id: member.id, status: "learner" });
+}
+
+async function acceptSize(context: ServerContext, call: Call): Promise<Response> {
+  const { core } = context.replica.status();
+  // Only the leader is sure to know the present voters.
+  if (core.role !== "leader") throw notLeaderError(context);
+  const voters = core.membership.voters.length;
+  await write(context, call, context.size.acceptance(voters));
+  return call.respond.json({ message: "Accepted", voters });
 }
 
 async function transfer(context: Context, call: Call): Promise<Response> {

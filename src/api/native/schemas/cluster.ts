@@ -8,7 +8,10 @@ export const TERM = integer("the Raft term");
 export const ZONE = nullable(string("its redundancy zone; null: none"));
 export const PARTIAL = { "partial?": boolean("no leader could be reached: this is the local server's view") };
 
-const STATE = choice(["healthy", "degraded", "unavailable"], "`unavailable`: no leader is known");
+const STATE = choice(
+  ["healthy", "degraded", "unavailable"],
+  "`degraded`: a voter is unhealthy or missing; `unavailable`: no leader is known, or the cluster is forming",
+);
 const FAILURE_TOLERANCE = nullable(integer("the number of voters that can fail; null: not known"));
 const LAST_CONTACT = nullable(integer("milliseconds since the last contact; null: there was none"));
 export const CLUSTER_VERSION = integer("the cluster version");
@@ -17,6 +20,15 @@ export const LAG_ENTRIES = nullable(integer("its replication lag in log entries;
 export const QUORUM_FIELDS = {
   quorum: integer("the number of voters that form a majority"),
   voters: integer("the number of voters"),
+};
+
+const SHORTAGE_FIELDS = {
+  "forming?": boolean("the cluster has never had its expected voters, and rejects writes"),
+  "missing_voters?": integer("how many voters the cluster lacks of those that it had, or of `raft.bootstrap_expect`"),
+  "waiting?": array(
+    object("a learner", { id: NODE_ID, reason: string("why it does not vote yet") }),
+    "while voters are missing: the learners that could take their place",
+  ),
 };
 
 const ADDRESS_FIELDS = {
@@ -75,6 +87,12 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   ...QUORUM_FIELDS,
   healthy_voters: nullable(integer("the number of healthy voters; null: not known")),
   failure_tolerance: FAILURE_TOLERANCE,
+  ...SHORTAGE_FIELDS,
+  "distrusted?": array(
+    STRING,
+    "the node IDs of servers that were rolled back or reported a failed disk, and do not vote",
+  ),
+  "advice?": string("only if the other voters are no quorum without them: how to recover"),
   clocks_disagree: boolean("the servers do not agree on the time"),
   autopilot: nullable(
     object("autopilot's view; null: not known", {
@@ -117,6 +135,7 @@ export const SNAPSHOT_TAKEN = model("SnapshotTaken", "the Raft snapshot", {
 export const CLUSTER_HEALTH = model("ClusterHealth", "the health of the servers", {
   state: STATE,
   failure_tolerance: FAILURE_TOLERANCE,
+  ...SHORTAGE_FIELDS,
   servers: SERVERS_HEALTH,
   ...PARTIAL,
 });
@@ -138,7 +157,7 @@ export const AUTOPILOT_STORED = model("AutopilotStored", "the configuration was 
 });
 
 export const AUTOPILOT_STATE = model("AutopilotState", "autopilot's view of the cluster", {
-  healthy: nullable(boolean("all servers are healthy; null: not known")),
+  healthy: nullable(boolean("all servers are healthy, and no voter is missing; null: not known")),
   failure_tolerance: FAILURE_TOLERANCE,
   leader: nullable(string("the node ID of the leader; null: none is known")),
   voters: array(STRING, "the node IDs of the voters"),
@@ -151,6 +170,7 @@ export const AUTOPILOT_STATE = model("AutopilotState", "autopilot's view of the 
     }),
     "all members",
   ),
+  ...SHORTAGE_FIELDS,
   last_action: nullable(string("what autopilot did last; null: nothing")),
   ...PARTIAL,
 });
@@ -170,6 +190,11 @@ export const MEMBER_CHANGED = model("MemberChanged", "the role of the server was
   message: MESSAGE,
   node_id: NODE_ID,
   status: choice(["learner", "voter"], "its new role"),
+});
+
+export const SIZE_ACCEPTED = model("SizeAccepted", "the cluster misses no voter any more", {
+  message: MESSAGE,
+  voters: QUORUM_FIELDS.voters,
 });
 
 export const LEADERSHIP_TRANSFERRED = model(

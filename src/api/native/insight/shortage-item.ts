@@ -1,0 +1,51 @@
+import { FORMING_ADVICE } from "../../../app/index.ts";
+import { isObject } from "../../../base/index.ts";
+import { shortageText, type VoterShortage } from "../voter-shortage.ts";
+import type { AttentionItem } from "./attention-item.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Adds the missing voters to the overall status and, if the token may read the cluster, to the list of problems. */
+export function withShortageItem(view: Fields, shortage: VoterShortage, seesCluster: boolean): Fields {
+  const item = shortageItem(shortage);
+  const listed: readonly unknown[] = Array.isArray(view["items"]) ? view["items"] : [];
+  // The leader may have listed it, too.
+  const others = listed.filter(isObject).filter(({ kind }) => kind !== item.kind);
+  const items = [{ ...item, since: null, ends: null }, ...others].toSorted(
+    (a, b) => Number(a["level"] === "warning") - Number(b["level"] === "warning"),
+  );
+  return { ...view, verdict: verdictWith(view["verdict"], shortage), ...(seesCluster ? { items } : {}) };
+}
+
+function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {
+  if (!isObject(verdict)) return verdict;
+  if (!shortage.isForming) {
+    const missing = { level: "warning", title: shortageText(shortage), short: "Voters missing" };
+    return verdict["level"] === "ok" ? { ...verdict, ...missing } : verdict;
+  }
+  const title = "The cluster is forming and rejects writes";
+  return { ...verdict, level: "critical", title, short: "Forming", text: `It is ${shortageText(shortage)}.` };
+}
+
+function shortageItem(shortage: VoterShortage): AttentionItem {
+  const { isForming, present, waiting } = shortage;
+  const learners = waiting.map(({ id, reason }) => `${id} waits: ${reason}. `).join("");
+  const common = { subject: {}, since: undefined };
+  if (isForming) {
+    const title = `The cluster is ${shortageText(shortage)}`;
+    const text = `${learners}To continue, ${FORMING_ADVICE}.`;
+    return { ...common, kind: "cluster_forming", level: "critical", title, text, command: null };
+  }
+  const [first] = waiting;
+  return {
+    ...common,
+    kind: "voters_missing",
+    level: "warning",
+    title: shortageText(shortage),
+    text:
+      first === undefined
+        ? `Add a server for each missing voter, or accept ${present} as the size of the cluster.`
+        : `${learners}You can promote a learner that has caught up.`,
+    command: first === undefined ? "konsul cluster accept-size" : `konsul cluster promote ${first.id}`,
+  };
+}
