@@ -44,6 +44,7 @@ const TIMEOUTS = [
   "test/api/abandoned-writes.test.ts",
   "test/conformance/etcd/semantics.test.ts",
   "test/e2e/autopilot-faults.test.ts",
+  "test/e2e/first-write.test.ts",
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",
   "test/e2e/network-faults",
@@ -167,6 +168,13 @@ export const PARTS: readonly Part[] = [
     stage: "background",
   },
   {
+    name: "search",
+    command: [...KEEP_MEMORY, bun, "test/raft-search/main.ts", "--ci"],
+    levels: ["all"],
+    counts: "check",
+    stage: "background",
+  },
+  {
     name: "e2e",
     command: [...LATE_JIT, ...shortTest(5, ["test/e2e"], [...TIMEOUTS, DISK_FAULTS])],
     levels: ["all"],
@@ -209,6 +217,13 @@ export const PARTS: readonly Part[] = [
   {
     name: "planted",
     command: [...SHORT_LIVED, bun, "test/sim/main.ts", "--planted"],
+    levels: ["all"],
+    counts: "counting",
+    stage: "last",
+  },
+  {
+    name: "search-planted",
+    command: [...SHORT_LIVED, bun, "test/raft-search/main.ts", "--planted"],
     levels: ["all"],
     counts: "counting",
     stage: "last",
