@@ -39,10 +39,10 @@ export class Operator {
     const membership = leader?.status()?.membership;
     if (leader === undefined || membership === undefined) return;
     const changes = this.#wanted(membership);
-    if (changes.length === 0 && this.#isRaiseDue(membership)) changes.push(RAISE);
+    if (changes.length === 0 && this.#isRaiseDue(membership)) changes.push([RAISE]);
     if (changes.length === 0) return;
-    const isJoint = this.#random.chance(this.#world.options.jointChance) || this.#isPiloted;
-    this.#submit(leader, isJoint ? changes : [this.#random.pick(changes)]);
+    const isJoint = this.#random.chance(this.#world.options.jointChance);
+    this.#submit(leader, isJoint ? changes.flat() : this.#random.pick(changes));
   }
 
   #submit(leader: Process, changes: readonly MembershipChange[]): void {
@@ -72,16 +72,15 @@ export class Operator {
     return this.#world.isUpgraded && isUnderstood && clusterVersion < NEW_VERSION;
   }
 
-  #wanted(membership: Membership): MembershipChange[] {
-    const changes: MembershipChange[] = [];
-    for (const host of this.#world.hosts) {
+  /** The changes for each machine that needs any. */
+  #wanted(membership: Membership): MembershipChange[][] {
+    return this.#world.hosts.flatMap((host): MembershipChange[][] => {
       const change = this.#wantedOf(host, membership);
-      if (change === undefined) continue;
-      changes.push(change);
+      if (change === undefined) return [];
       // Autopilot would promote the server again at once.
-      if (change.kind === "demote" && this.#isPiloted) changes.push({ kind: "update", member: wantedMember(host) });
-    }
-    return changes;
+      const isKeptOut = change.kind === "demote" && this.#isPiloted;
+      return [isKeptOut ? [change, { kind: "update", member: wantedMember(host) }] : [change]];
+    });
   }
 
   #isRemoved(key: MemberKey): boolean {
