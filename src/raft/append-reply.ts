@@ -1,7 +1,7 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import type { AppendReply, SnapshotReply } from "./message.ts";
 import type { Progress } from "./progress.ts";
-import { accuse, learnSeq, provesLoss } from "./rollback.ts";
+import { accuse, learnSeq } from "./rollback.ts";
 import type { Leading, State } from "./state.ts";
 
 interface From {
@@ -17,7 +17,7 @@ export function onAppendReply(s: State, leading: Leading, from: From, reply: App
     return;
   }
   // planted: lost-acknowledgement-unnoticed
-  if (provesLoss(progress, reply)) return accuse(s, from.key, from.boot);
+  if (progress.floor.provesLoss(reply, leading.round)) return accuse(s, from.key, from.boot);
   learnSeq(s, { ...from, seq: reply.seq });
   progress.applied = Math.max(progress.applied, reply.applied);
   if (reply.round > progress.ackedRound) {

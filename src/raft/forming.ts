@@ -5,6 +5,7 @@ import type { State } from "./state.ts";
  * would be lost with its disk. Without a leader, the newest membership decides, as the commit index may be out of date.
  */
 export function isForming({ members, leader }: State): boolean {
+  // planted: never-forming
   if (members.effective.membership.votersExpected !== undefined) return true;
   return leader !== undefined && members.committed.membership.votersExpected !== undefined;
 }

@@ -113,7 +113,7 @@ function syncProgress(s: State, leading: Leading): void {
     if (key === s.self || leading.progress.has(key)) continue;
     leading.lastSession += 1;
     const progress = new Progress(key, s.log.lastIndex + 1, leading.lastSession, s.now);
-    progress.seqFloor = s.seqs.get(key)?.seq ?? 0;
+    progress.floor.onSession(s.seqs.get(key)?.seq);
     leading.progress.set(key, progress);
   }
 }

@@ -49,7 +49,8 @@ export function onHello(s: State, hello: Extract<RaftEvent, { kind: "hello" }>):
   if (progress === undefined) return;
   if (progress.isSendingSnapshot) s.out.cancelSnapshot(progress.key, progress.session);
   leading.lastSession += 1;
-  progress.restart(leading.lastSession, s.seqs.get(hello.key)?.seq ?? 0);
+  progress.restart(leading.lastSession);
+  progress.floor.onSession();
   if (isOtherProcess) progress.forget({ target: s.log.lastIndex, startedAt: s.now });
   // Send to it at once, even without entries, because earlier messages may be lost.
   leading.wantsRound = true;

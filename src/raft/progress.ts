@@ -1,4 +1,5 @@
 import type { LogIndex, MemberKey } from "../base/index.ts";
+import { AckFloor } from "./ack-floor.ts";
 
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
@@ -23,9 +24,8 @@ export class Progress {
   state: ProgressState = "probe";
   /** Names (leadership, connection): answers of another session are ignored. Never used twice in a leadership. */
   session: number;
-  /** The highest index and number of transactions that any of its processes had acknowledged before this session. */
-  matchFloor: LogIndex = 0;
-  seqFloor = 0;
+  /** What any of its processes has acknowledged. */
+  readonly floor = new AckFloor();
   /** The highest round it answered. */
   ackedRound = 0;
   /** Monotonic ms at which that round was sent. */
@@ -92,10 +92,8 @@ export class Progress {
   }
 
   /** Called for a new connection. Messages on the old one may be lost. */
-  restart(session: number, seqFloor: number): void {
+  restart(session: number): void {
     this.session = session;
-    this.matchFloor = Math.max(this.matchFloor, this.match);
-    this.seqFloor = seqFloor;
     this.isLoading = false;
     this.becomeProbe(this.next);
   }

@@ -157,7 +157,7 @@ describe("a data folder that was put back to an older copy", () => {
     expect(node.status.commit).toBe(2);
   });
 
-  test("is not inferred from replies that overtake each other within a session", () => {
+  test("is not inferred from replies that overtake each other", () => {
     const { node, sent, term } = leaderOf();
     node.hear("b", term, appendReply({ match: 2, seq: 40 }));
     node.step({ kind: "peer-down", key: B, boot: bootOf("b") });
@@ -216,6 +216,21 @@ describe("a data folder that was put back to an older copy", () => {
     node.hear("b", term, appendReply({ ...reply, session: 4 }));
 
     expect(sent).toMatchObject([{ kind: "replaced", to: B, reason: "rolled-back", boot: bootOf("b") }]);
+  });
+
+  test("is found in a later round when it resumes before the leader has noticed a new connection", () => {
+    const { node, sent, term } = leaderOf();
+    node.hear("b", term, appendReply({ match: 2, seq: 40, round: node.lastRound }));
+    const overtaken = appendReply({ ok: false, match: 2, hintIndex: 1, seq: 12, round: node.lastRound });
+    node.now += 100;
+    node.step({ kind: "tick" });
+    node.hear("b", term, appendReply({ match: 2, seq: 40, round: node.lastRound }));
+    node.hear("b", term, overtaken);
+    expect(node.status.distrusted).toEqual([]);
+
+    node.hear("b", term, { ...overtaken, round: node.lastRound });
+
+    expect(lastOfKind(sent, "replaced")).toMatchObject({ to: B, reason: "rolled-back" });
   });
 
   test("stops the process that is meant, and no other", () => {

@@ -1,9 +1,7 @@
 import type { BootId, MemberKey } from "../base/index.ts";
 import { hasCommittedOwnTerm } from "./commit.ts";
 import { appendOwn, checkIntervalMs } from "./leader.ts";
-import type { AppendReply } from "./message.ts";
 import { encodeCheck, type PairSeq } from "./pair-seq.ts";
-import type { Progress } from "./progress.ts";
 import { send } from "./send.ts";
 import type { Leading, State } from "./state.ts";
 
@@ -62,15 +60,6 @@ function judgeDirectory(s: State, { key, boot, seq }: PairSeq): void {
   // planted: old-folder-unnoticed
   if (boot === peer.boot || peer.startSeq >= seq) return;
   accuse(s, key, peer.boot);
-}
-
-/**
- * Whether the reply shows that the follower has lost what it acknowledged before this session. This finds a process
- * that was resumed from a VM snapshot with memory, and losses that no `check` entry covers. Earlier replies of the same
- * session prove nothing, as replies may overtake each other.
- */
-export function provesLoss({ matchFloor, seqFloor }: Progress, { ok, match, hintIndex, seq }: AppendReply): boolean {
-  return seq < seqFloor || (!ok && (match <= matchFloor || hintIndex < matchFloor));
 }
 
 /** This process has lost acknowledged data. It no longer counts, even if that leaves no quorum. */

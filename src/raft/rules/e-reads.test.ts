@@ -55,7 +55,7 @@ describe("E. reads", () => {
 
     node.hear("b", term - 1, appendReply({ match: 2, round: node.lastRound }));
     expect(node.reads).toEqual([]);
-    node.hear("b", term, appendReply({ ok: false, match: 1, round: node.lastRound }));
+    node.hear("b", term, appendReply({ ok: false, match: 3, hintIndex: 2, round: node.lastRound }));
 
     expect(node.reads).toHaveLength(1);
   });
