@@ -14,7 +14,8 @@ interface Piloted {
 }
 
 /** Runs the real autopilot above a node. It ends with the clock of its process. */
-export function startAutopilot({ marks, trace, scheduler }: Stage, { process, node, clock, settings }: Piloted): void {
+export function startAutopilot(stage: Stage, { process, node, clock, settings }: Piloted): void {
+  const { options, marks, trace, scheduler } = stage;
   const request = async (send: (deadline: number, done: (outcome: ChangeOutcome) => void) => void) =>
     new Promise<MembershipOutcome>((resolve) => {
       process.enter(() => send(clock.now() + REQUEST_MS_MAX, (outcome) => resolve(toMembershipOutcome(outcome))));
@@ -23,6 +24,7 @@ export function startAutopilot({ marks, trace, scheduler }: Stage, { process, no
     clock,
     status: () => node.status(),
     settings: () => settings,
+    expectedVoters: () => options.voterCount,
     hasFullDisk: () => false,
     clusterAgeMs: () => process.machine.appliedTime,
     change: async (changes) => request((deadline, done) => node.change({ changes }, deadline, done)),
