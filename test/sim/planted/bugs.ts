@@ -216,6 +216,12 @@ export const BUGS: readonly Bug[] = [
     caughtBy: { seed: 1 },
   },
   {
+    name: "never-forming",
+    breaks: "a cluster acknowledges no write before it has the voters that it expects",
+    change: () => "return false;",
+    caughtBy: { seed: 3 },
+  },
+  {
     name: "machines-without-time",
     breaks: "a new leader gives every machine its full time to come back",
     change: (line) => line.replace("ttlMs", "1"),
