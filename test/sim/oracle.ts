@@ -69,6 +69,8 @@ export class Oracle {
   #uncommitted: { readonly index: LogIndex; readonly after: LogIndex; readonly membership: Membership }[] = [];
   /** Disks by pair, including pairs that are gone: their acknowledgements still count. */
   readonly #images = new Map<MemberKey, LogImage>();
+  /** The older disks that pairs have resumed from a memory snapshot. Each counts once it has overtaken the lost one. */
+  readonly #resumed = new Map<MemberKey, LogImage>();
 
   /** `acked`: the highest index that was acknowledged to any client. */
   constructor(fail: Fail, marks: Marks, acked: () => LogIndex) {
@@ -98,6 +100,18 @@ export class Oracle {
 
   onDisk(key: MemberKey, image: LogImage): void {
     this.#images.set(key, image);
+  }
+
+  onResumed(key: MemberKey, image: LogImage): void {
+    const former = this.#imageOf(key);
+    if (former !== undefined) this.#images.set(key, former);
+    this.#resumed.set(key, image);
+  }
+
+  #imageOf(key: MemberKey): LogImage | undefined {
+    const [image, resumed] = [this.#images.get(key), this.#resumed.get(key)];
+    const isOvertaken = resumed !== undefined && image !== undefined && resumed.lastIndex >= image.lastIndex;
+    return isOvertaken ? resumed : image;
   }
 
   /** This pair's disk has lost data. It may vote again, and that vote must not count. */
@@ -131,7 +145,7 @@ export class Oracle {
         return;
       case "append-reply":
         if (message.ok) {
-          const logs = { own: by.durable, leader: this.#images.get(message.to) };
+          const logs = { own: by.durable, leader: this.#imageOf(message.to) };
           checkAcknowledged(message, logs, this.#fail);
         }
         return;
@@ -267,7 +281,7 @@ export class Oracle {
       entry.kind === "membership"
         ? [decodeMembership(entry.data)]
         : [current, ...following.map(({ membership }) => membership)];
-    checkBacked(entry, memberships, { imageOf: (key) => this.#images.get(key), fail: this.#fail });
+    checkBacked(entry, memberships, { imageOf: (key) => this.#imageOf(key), fail: this.#fail });
   }
 
   #onNoop(entry: Entry): void {

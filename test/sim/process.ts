@@ -56,6 +56,8 @@ export class Process implements Running {
   full: FullNode | undefined;
   readonly transport: SimulatedTransport;
   readonly durable: Machine["log"]["image"];
+  /** Faults that watch the messages which arrive here. */
+  readonly onReceive = new Set<(message: Message) => void>();
   readonly #world: Stage;
   readonly #random: Prng;
   readonly #konsul: KonsulMachine | undefined;
@@ -109,8 +111,9 @@ export class Process implements Running {
       startSeq: setup.resumed?.transport.introduce().seq ?? this.durable.seq,
       durable: this.durable,
       onSend: (message) => this.#onSend(message),
-      onReceive: ({ kind }) => {
-        if (kind === "append" && this.#isInstalling) world.marks.hit("append while a snapshot is installed");
+      onReceive: (message) => {
+        for (const listener of this.onReceive) listener(message);
+        if (message.kind === "append" && this.#isInstalling) world.marks.hit("append while a snapshot is installed");
       },
       onSent: (message) => this.host.traps.onSent(message.kind),
       onGreet: ({ key, boot }) => {

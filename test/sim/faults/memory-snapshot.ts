@@ -1,3 +1,4 @@
+import type { LogImage } from "../disk/log-image.ts";
 import type { Host } from "../host.ts";
 import { isBacked } from "../invariants/quorum-backed.ts";
 import type { Process } from "../process.ts";
@@ -8,6 +9,8 @@ import type { FaultBody } from "./fault.ts";
 import { newestIn } from "./rollback.ts";
 
 const LOOK_EVERY_MS = 1;
+/** The leader may discard a few replies as late. After this many it must have recognised their sender. */
+const REPLIES_MAX = 8;
 
 /**
  * A follower's virtual machine is saved with its memory, and resumes later: an older disk under the same boot ID. The
@@ -34,8 +37,10 @@ export function resumeMemorySnapshot(
     const problem = whyKept(world, host);
     if (problem !== undefined) return problem;
     world.marks.hit("memory snapshot resumed");
+    const lost = host.log.image;
     host.putBack(copy, downMs, saved);
-    keepFromVoting(world, host, leader);
+    world.oracle.onResumed(host.key, host.log.image);
+    keepFromVoting(world, host, { leader, isHealed: watchHealing(host, leader, lost) });
     return "executed";
   });
 }
@@ -44,7 +49,11 @@ export function resumeMemorySnapshot(
  * Only the leader that it acknowledged to can recognise it, and its vote before that cannot be noticed. So it reaches
  * only that leader, and is emptied if that one loses its office first.
  */
-function keepFromVoting(world: World, host: Host, leader: Process): void {
+function keepFromVoting(
+  world: World,
+  host: Host,
+  { leader, isHealed }: { readonly leader: Process; readonly isHealed: () => boolean },
+): void {
   const { key, number } = host;
   const { ledTerm } = leader;
   const { network, scheduler, marks } = world;
@@ -53,6 +62,12 @@ function keepFromVoting(world: World, host: Host, leader: Process): void {
     (from, to) => (from === number && isOther(to)) || (to === number && isOther(from)),
   );
   const look = (): void => {
+    if (host.key === key && isHealed()) {
+      marks.add("memory snapshot healed unnoticed", 1);
+      host.isLost = false;
+      host.isRolledBack = false;
+      return release();
+    }
     const isLeading = leader.isAlive && leader.ledTerm === ledTerm;
     if (host.key === key && isLeading) return void scheduler.after(LOOK_EVERY_MS, look);
     if (host.key === key) host.wipe(0);
@@ -60,4 +75,21 @@ function keepFromVoting(world: World, host: Host, leader: Process): void {
     release();
   };
   look();
+}
+
+/**
+ * The leader's snapshot may arrive before any of its appends. The follower then has all that it lost, and no reply has
+ * shown the loss. Returns a function that tells whether this has happened.
+ */
+function watchHealing(host: Host, leader: Process, lost: LogImage): () => boolean {
+  const { key, log } = host;
+  let replyCount = 0;
+  leader.onReceive.add((message) => {
+    if (message.kind === "append-reply" && message.from === key && message.seq < lost.seq) replyCount += 1;
+  });
+  return () =>
+    replyCount < REPLIES_MAX &&
+    log.image.seq >= lost.seq &&
+    log.image.lastIndex >= lost.lastIndex &&
+    leader.status()?.distrusted.includes(key) === false;
 }

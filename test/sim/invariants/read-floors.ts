@@ -6,7 +6,7 @@ export class ReadFloors {
   readonly #fail: Fail;
   /**
    * By asking process and number of the question. The first floor counts: a lost question is asked again under the same
-   * number. A new process counts from the start.
+   * number. Each process has numbers of its own.
    */
   readonly #floors = new Map<string, LogIndex>();
 

@@ -50,7 +50,7 @@ export const BUGS: readonly Bug[] = [
     rule: 7,
     breaks: "a request of an older term is answered",
     change: drop,
-    caughtBy: { seed: 263, nemesis: "vain transfer" },
+    caughtBy: { seed: 54, nemesis: "vain transfer" },
   },
   {
     name: "leads-without-contact",
@@ -127,7 +127,7 @@ export const BUGS: readonly Bug[] = [
     rule: 44,
     breaks: "a removed leader stops once its removal is committed",
     change: always,
-    caughtBy: { seed: 26 },
+    caughtBy: { seed: 4 },
   },
   {
     name: "promoted-behind",
