@@ -56,6 +56,10 @@ export async function startAskedAgents(release: Release) {
       machine: await withEtcd("machine", ...client, services, `--dns-port=${machine}`),
       machine2: await startAsConsul(dir, "machine.hcl", -1, `-retry-join=${peer}`),
     });
+    if (Bun.semver.order(release.version, "0.4.0") >= 0) {
+      agents.undo = await withEtcd("undo", open, `--audit-file=${join(dir, "audit5.jsonl")}`);
+      agents.sessions = await native(open);
+    }
     await untilConnected(agents.hub, 2);
   }
   const cluster = release.folders.find(({ name }) => name === "three-clean");

@@ -24,6 +24,7 @@ const CORRECTED: Record<string, readonly (readonly [RegExp, string])[]> = {
       "404 said that the key did not exist before the history begins: 410 says unknown",
     ],
   ],
+  "0.4.0": [[/^follower GET \/cluster\/upgrade\.next_version/, NEXT_VERSION]],
 };
 
 /** The differences without a listed correction. */

@@ -67,6 +67,23 @@ export const RELEASES: readonly Release[] = [
       { name: "with-machine", hasAcl: true, host: 70, hasClientAgent: true },
     ],
   },
+  {
+    version: "0.4.0",
+    commit: "c2178c0",
+    node: "promise-1",
+    hasConsulApi: true,
+    recordedOn: "2026-12-27",
+    folders: [
+      { name: "one-clean", hasAcl: true },
+      { name: "one-killed" },
+      { name: "one-restored" },
+      { name: "one-raised", hasAcl: true },
+      { name: "one-waiting", hasAcl: true, node: "one-clean" },
+      { name: "three-clean", host: 80 },
+      { name: "three-killed", hasAcl: true, host: 90 },
+      { name: "with-machine", hasAcl: true, host: 100, hasClientAgent: true },
+    ],
+  },
 ];
 
 /** `history.keep` is at most a year. */

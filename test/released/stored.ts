@@ -46,7 +46,7 @@ export async function storedAt(url: string, token: string | undefined, release: 
   }
   if (release.hasConsulApi)
     Object.assign(all, await seenByConsul(get), token === undefined ? {} : await rightsOfConsul(get));
-  if (hasHistory(release)) Object.assign(all, await historyIn(get, all));
+  if (hasHistory(release)) Object.assign(all, await historyIn(get, all), await erasedIn(get, all, { url, token }));
   if (release.recordedOn !== undefined) Object.assign(all, await leasesAndMachines(get, all));
   const { index: _, ...membership } = await get("/cluster/config");
   return { ...all, membership, autopilot: await get("/cluster/autopilot") };
@@ -73,6 +73,19 @@ async function historyIn(get, keys) {
     all[`history of ${key}`] = await get(`/kv/${key}?versions`);
   for (const change of (await get(`/changes?kind=all&since=${since}&until=${end}`)).changes)
     all[`history at ${change.modify_index}: ${change.of} ${change.name} ${change.kind}`] = change;
+  return all;
+}
+
+/** Erased values must stay away, in the versions of a key and at a point in time. */
+async function erasedIn(get, keys, { url, token }) {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const all = {};
+  for (const { key, create_index: created } of Object.values<any>(keys)) {
+    if (key?.startsWith("released/erased/") !== true) continue;
+    const { versions } = await get(`/kv/${key}?versions`);
+    const { status } = await fetch(`${url}/kv/${key}?at=${created}`, { headers });
+    all[`history of ${key}`] = { versions, values: versions.map(({ value }) => value ?? null), status };
+  }
   return all;
 }
 
@@ -128,6 +141,8 @@ function shortened(entry) {
   const hashOf = (text: string) => createHash("sha256").update(text).digest("hex").slice(0, 16);
   return {
     ...entry,
+    // A TTL starts again with each leader.
+    ...(entry.expires === undefined ? {} : { expires: "some time" }),
     ...Object.fromEntries(long.map((field) => [field, `${entry[field].length} ${hashOf(entry[field])}`])),
   };
 }
