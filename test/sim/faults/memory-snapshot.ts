@@ -30,10 +30,10 @@ export function resumeMemorySnapshot(
   return later(afterMs, () => {
     const leader = world.leader();
     const status = leader?.status();
-    if (leader === undefined || leader.host === host || host.process !== saved) return "no target";
+    if (leader === undefined || host.process !== saved) return "no target";
     const match = status?.peers.find(({ key }) => key === host.key)?.match ?? 0;
-    const isLeaderCurrent = saved.status()?.term === leader.ledTerm;
-    if (match <= copy.log.lastIndex || !isLeaderCurrent) return "cannot be noticed";
+    const isFollowing = leader !== saved && saved.status()?.term === leader.ledTerm;
+    if (match <= copy.log.lastIndex || !isFollowing) return "cannot be noticed";
     const problem = whyKept(world, host);
     if (problem !== undefined) return problem;
     world.marks.hit("memory snapshot resumed");
