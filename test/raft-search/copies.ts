@@ -17,8 +17,9 @@ export function rollBack(world: World, server: Server, choice: number): string |
     .filter((copy) => copy.proof !== undefined && areAllRecognised(world, server, copy));
   if (rolledBack.length === 0) return "cannot be noticed: a quorum has no record of the later state";
   world.crash(server);
-  server.directory = rolledBack[choice % rolledBack.length];
-  world.start(server);
+  server.directory = rolledBack[Math.floor(choice / 2) % rolledBack.length];
+  // Otherwise a later round starts it, perhaps among other servers.
+  if (choice % 2 === 0) world.start(server);
   return undefined;
 }
 

@@ -78,7 +78,7 @@ export function drawSchedule(seed: number): Schedule {
     choice: random.between(0, 60),
     ...(random.chance(hopsChance) ? { hops: random.between(0, 8) } : {}),
   }));
-  const down = random.chance(0.4) ? ids.filter(() => random.chance(0.3)) : ids;
+  const down = random.pick([ids, ids, [random.pick(ids)], [random.pick(ids)], ids.filter(() => random.chance(0.3))]);
   return {
     size,
     voters: random.pick([size, size, size - 1, size - 1, random.between(1, size)]),
