@@ -28,7 +28,7 @@ export const BUGS: readonly SearchBug[] = [
         ") return;",
         ` || ${VOTERS}.filter((one) => one !== key && !s.distrusted.has(one)).length * 2 <= ${VOTERS}.length) return;`,
       ),
-    breaks: "a leader has all committed entries",
+    breaks: "a known copy takes no part",
     kept: [
       "2 voters of 3, formed, operator promotes; [cut ab bc] flip c; [cut ac bc] rollback a; timeout b",
       "3 voters of 3, formed, operator promotes; [cut ac] write b; rollback b; rollback a; [cut none] rollback c; timeout c",

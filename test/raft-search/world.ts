@@ -1,6 +1,6 @@
 import { drainMicrotasks } from "bun:jsc";
 import { CLUSTER_VERSION_MAX, createPrng, type MemberKey } from "../../src/base/index.ts";
-import { createCore, type Effects, type Observation, type RequestOutcome } from "../../src/raft/index.ts";
+import { createCore, type Effects, type Message, type Observation, type RequestOutcome } from "../../src/raft/index.ts";
 import type { Happening } from "../../src/raft/testing/cluster.ts";
 import { optionsFor, writeToDisk } from "../../src/raft/testing/fixtures.ts";
 import { Violation, type History } from "./history.ts";
@@ -134,6 +134,7 @@ export class World {
     if (effects.persist !== undefined) process.pending.push(effects.persist);
     directory.history.onAppended(effects.persist?.append ?? []);
     for (const { message, after = 0 } of effects.send) {
+      this.#checkRecipient(server, message);
       if (after > process.ticket) process.held.push({ message, after });
       else this.#send(server, message.to, { kind: "receive", message });
     }
@@ -207,6 +208,16 @@ export class World {
         throw new Violation("an intact server is trusted", `${boot} is told that it was rolled back`);
     }
     history.onCommit(boot, core, effects.commit);
+  }
+
+  /** A server that has the proof against an older copy neither asks it for a vote, nor grants it one, nor leads it. */
+  #checkRecipient({ process, directory }: Server, { to, kind }: Message): void {
+    const copy = this.servers.find(({ key }) => key === to);
+    const proof = copy?.directory?.proof;
+    if (proof === undefined || kind === "replaced" || !process.greeted.has(copy)) return;
+    const chain = directory.history.at(proof.index)?.chain;
+    if (chain !== undefined && process.core.entryId(proof.index)?.chain === chain)
+      throw new Violation("a known copy takes no part", `${process.boot} sends ${kind} to ${copy.process.boot}`);
   }
 
   /** As the agent does: a rolled-back server gives up its directory, and a removed one records that. */
