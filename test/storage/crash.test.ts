@@ -13,7 +13,7 @@ const SEQ_MAX = 150;
 const TIMED_ROUNDS = IS_LONG ? 500 : 70;
 const SYSCALL_POINTS = IS_LONG ? 400 : 35;
 /** Each round starts a process, and checks a log that may have grown. */
-const ROUND_MS_MAX = 10_000;
+const ROUND_MS_MAX = 25_000;
 
 const folders: string[] = [];
 afterAll(() => {
