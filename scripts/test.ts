@@ -6,7 +6,8 @@ import { addCounts, countsOf, type Counts } from "./test-counts.ts";
 import { failedNames, failureReasons } from "./test-failures.ts";
 
 const root = join(import.meta.dir, "..");
-const PART_MS_MAX = 45 * 60_000;
+const PART_MS_MAX = 60 * 60_000;
+const LONG_PART_MS_MAX = 180 * 60_000;
 
 const NAMES = PARTS.map(({ name }) => name);
 const USAGE = `scripts/test [--all] [--only PART,…] [--long] [--system]
@@ -69,7 +70,7 @@ async function run(part: Part, isLong: boolean): Promise<Counts> {
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
-    timeout: PART_MS_MAX,
+    timeout: isLong ? LONG_PART_MS_MAX : PART_MS_MAX,
     env: {
       ...process.env,
       PATH: `${join(root, "node_modules", ".bin")}:${process.env["PATH"] ?? ""}`,
