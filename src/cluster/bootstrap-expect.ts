@@ -54,9 +54,9 @@ export async function bootstrapExpected(options: BootstrapOptions): Promise<Boot
   }
 }
 
-/** `expect` counts non-voters too, so there may be fewer servers that can vote. An unreachable server may be one. */
-function votersExpected({ expect }: BootstrapOptions, { pristine, silent }: Survey): number {
-  return Math.min(expect, 1 + silent.length + pristine.filter(({ answer }) => !answer.isNonVoter).length);
+/** `expect` counts non-voters too, so there may be fewer servers that can vote. */
+function votersExpected({ expect }: BootstrapOptions, { pristine }: Survey): number {
+  return Math.min(expect, 1 + pristine.filter(({ answer }) => !answer.isNonVoter).length);
 }
 
 function bothToldTo({ self }: BootstrapOptions, { answer, address }: Pristine): string {
@@ -70,10 +70,15 @@ function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: 
   if (former.length > 0) {
     return `Waiting: ${former.join(", ")} lost the data of a cluster that may still exist or be recovered, so no new one is bootstrapped`;
   }
+  const replicas = pristine.filter(({ answer }) => answer.isNonVoter).map(({ address }) => address);
+  const nonVoters =
+    replicas.length === 0
+      ? ""
+      : `; non-voters, which count only once every join address responds: ${replicas.join(", ")}`;
   const missing = silent.length === 0 ? "" : `; unreachable: ${silent.join(", ")}`;
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
-  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${missing}${different}`;
+  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}`;
 }
 
 /** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
@@ -87,12 +92,15 @@ function isForsaken(
 }
 
 /** The nodes to which this node proposes a cluster; undefined: it is not its turn to propose. */
-function proposedTo(options: BootstrapOptions, { pristine, former }: Survey): readonly Pristine[] | undefined {
+function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[] | undefined {
+  const { pristine, silent, former } = seen;
   const { self, expect, formations } = options;
   if (former.length > 0) return undefined;
   const key = `${self.id}~${self.incarnation}`;
   const fitting = pristine.filter(({ answer }) => answer.expect === expect);
   if (fitting.length + 1 < expect) return undefined;
+  // The number of voters cannot be corrected later, and an unreachable server may be one.
+  if (silent.length > 0 && votersExpected(options, seen) < expect) return undefined;
   const known = formations.read();
   // The proposer is the first voter.
   const isFirst = !self.nonVoter && fitting.every(({ answer }) => answer.isNonVoter || key < answer.key);

@@ -8,7 +8,7 @@ export function distrustedIds({ membership, distrusted }: Core): readonly string
   return distrusted.filter((key) => membership.members.has(key)).map((key) => parseMemberKey(key).id);
 }
 
-/** Whether the trusted voters are no quorum even if all of them run, so that only a recovery helps. */
+/** Whether the trusted voters are no quorum even if all of them run. */
 export function needsRecovery({ membership, distrusted }: Core): boolean {
   const lacksQuorum = (voters: readonly MemberKey[]): boolean =>
     voters.length > 0 && voters.filter((key) => !distrusted.includes(key)).length * 2 <= voters.length;

@@ -56,11 +56,12 @@ export function onReplaced(s: State, message: Message & Replaced): void {
 }
 
 /** From now on this pair neither votes nor leads nor follows. */
-export function retire(s: State, { reason, at }: Pick<Replaced, "reason" | "at">): void {
+export function retire(s: State, { reason, at, boot }: Pick<Replaced, "reason" | "at" | "boot">): void {
   const own = s.members.effective.membership.members.get(s.self);
   if (s.isRetired || (own !== undefined && reason !== "rolled-back" && at <= own.admitted)) return;
   s.isRetired = true;
-  s.out.observe({ kind: "distrusted", reason, at });
+  const isUnproven = reason === "rolled-back" && boot === "";
+  s.out.observe({ kind: "distrusted", reason, at, ...(isUnproven ? { isUnproven } : {}) });
   becomeFollower(s, s.hard.term, `this pair is ${reason}`);
   publishRole(s, reason);
 }

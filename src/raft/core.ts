@@ -154,7 +154,7 @@ function dispatch(s: State, event: RaftEvent): void {
       onConfession(s, event.key, event.boot);
       return onLeaderGone(s, event.key, event.boot);
     case "removed":
-      return retire(s, { reason: "removed", at: event.at });
+      return retire(s, { reason: "removed", at: event.at, boot: "" });
     case "duplicate-pair":
       return onDuplicatePair(s, event.key, event.present);
     default:

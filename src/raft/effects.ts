@@ -89,7 +89,13 @@ export type Observation =
   | { readonly kind: "truncated"; readonly from: LogIndex }
   | { readonly kind: "dropped"; readonly reason: string; readonly from: MemberKey }
   /** This pair must not vote, acknowledge or campaign any more: the driver stops it and says why. */
-  | { readonly kind: "distrusted"; readonly reason: "replaced" | "removed" | "rolled-back"; readonly at: LogIndex }
+  | {
+      readonly kind: "distrusted";
+      readonly reason: "replaced" | "removed" | "rolled-back";
+      readonly at: LogIndex;
+      /** Releases before 0.5.0 call every process `rolled-back` once one has reported a failed disk. That is no proof. */
+      readonly isUnproven?: true;
+    }
   /** Two live processes claim one pair, or no longer: an alarm. */
   | { readonly kind: "duplicate"; readonly key: MemberKey; readonly isPresent: boolean }
   /** The peer's log contradicts an entry of the same term or a committed one, or a term has two leaders: halt. */

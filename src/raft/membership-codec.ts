@@ -16,7 +16,8 @@ const membershipFields = {
   members: list(pair(roleBits, memberFormat), 10_000, u32),
 };
 const formed = versioned(1, "a membership", whole(record(membershipFields)));
-/** Only a new cluster writes it, which begins at cluster version 5 or later. */
+/** The first cluster version whose releases read `votersExpected`. Only a new cluster writes it. */
+export const FORMING_SINCE = 5;
 const FORMING_VERSION = 2;
 const forming = versioned(FORMING_VERSION, "a membership", whole(record({ ...membershipFields, votersExpected: u32 })));
 

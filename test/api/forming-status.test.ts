@@ -65,13 +65,13 @@ test("no probe claims that a forming cluster can be used, and the status and the
     "raft.join_addresses": peers.slice(0, 2),
     "raft.join_tokens": ["secret"],
   });
-  await untilLogged(first, "the cluster is waiting for 3 voters, has 2");
-  expect(first.log()).toContain("empty the data directories of all servers");
+  await untilLogged(first, "the cluster is waiting for 3 voters, has 1");
+  expect(first.log()).toContain("move the data directories of all servers aside");
   await untilBody(client, "GET /v1/status/peers", (body) => body?.length === 3);
   for (const agent of [first, second]) {
     expect(Object.entries(await claimsOf(agent, client)).filter(([, isClaimed]) => isClaimed)).toEqual([]);
     const { out } = await konsul(["cluster", "status"], { url: agent.url });
-    expect(out).toContain("waiting for 3 voters, has 2. node-2 waits: it is not healthy");
+    expect(out).toMatch(/waiting for 3 voters, has 1.*node-2 waits: it is not healthy/);
   }
   expect((await first.call("DELETE /cluster/leave/node-2")).status).toBe(200);
   await untilBody(

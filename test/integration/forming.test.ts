@@ -186,9 +186,13 @@ describe("bootstrap_expect 3", () => {
     ["five servers", [other("n2"), other("n3"), other("n4"), other("n5")], 3],
     ["two servers and a non-voter, whose key is the smallest", [replica("n0"), other("n3")], 2],
     ["three servers and two non-voters", [replica("n2"), replica("n3"), other("n4"), other("n5")], 3],
-    ["one server, two non-voters and two that are unreachable", [replica("n2"), replica("n3"), "silent", "silent"], 3],
+    ["three servers, and two that are unreachable", [other("n2"), other("n3"), "silent", "silent"], 3],
   ])("with %s creates a cluster that waits for its voters", (_, replies, votersExpected) => {
     expect(formedWith(replies)).toEqual([{ kind: "create", votersExpected }]);
+  });
+
+  test("is not reached with non-voters while a server that may vote is unreachable", () => {
+    expect(formedWith([replica("n2"), other("n3"), "silent"])).toEqual([]);
   });
 
   test("is never proposed by a non-voter, which could not be the first voter", () => {

@@ -293,8 +293,8 @@ export class Peers implements OwnCluster {
   }
 
   /**
-   * Tells the connected members that this node's disk lost or corrupted synced data. They must not count on it, even if
-   * it returns.
+   * Tells the connected members that this node's disk lost or corrupted synced data. They must not count on this
+   * process any more.
    */
   #confess(node: RaftNode): void {
     const { core, self } = node.status();

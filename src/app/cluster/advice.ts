@@ -2,7 +2,8 @@
 
 /** One server's report is not enough: it may lag behind a quorum that has formed. */
 export const FORMING_ADVICE =
-  "start the missing servers. If the server that created the cluster is permanently lost, and every other one reports that the cluster is forming, no write was acknowledged: empty the data directories of all servers";
+  "start the missing servers. If the server that created the cluster is permanently lost, and every other one reports that the cluster is forming, no write was acknowledged: move the data directories of all servers aside";
 
+/** A server whose disk failed may have lost nothing, and may have entries that the others lack. */
 export const RECOVERY_ADVICE =
-  "stop all servers, run konsul recover on an intact one, and let the others join it with empty data directories";
+  "restart these servers with their data directories; if they stay untrusted, stop all servers and run konsul recover on the newest data directory";

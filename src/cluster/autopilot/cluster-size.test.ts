@@ -119,6 +119,7 @@ test("a cluster forms whatever the zones and releases, and misses no voter after
     for (let at = 1; at <= count; at += 1) {
       cluster.add(prng.pick(RELEASES), prng.pick(["", "a", "b", "c"]));
       expect([run, cluster.settle(count).isForming]).toEqual([run, at < count]);
+      if (at < count) expect([run, cluster.voters.length]).toEqual([run, 1]);
     }
     expect([run, cluster.expected]).toEqual([run, cluster.voters.length]);
   }

@@ -23,10 +23,12 @@ export function planVoters(input: PlanInput): Plan {
       ready,
       votersExpected,
     );
-    return {
-      action: changeTo(founders, input, "the cluster is forming"),
-      waiting: unready(servers, [], founders, neededMs),
-    };
+    const waiting = unready(servers, [], founders, neededMs);
+    if (founders.length >= votersExpected)
+      return { action: changeTo(founders, input, "the cluster is forming"), waiting };
+    // Fewer voters would accept no write either, and the loss of one of them could cost the quorum.
+    const early = ready.map(({ id }) => ({ id, reason: "it is promoted together with the missing servers" }));
+    return { action: undefined, waiting: [...early, ...waiting] };
   }
   const migration = planMigration(input, predicates);
   const free = migration.held.length === 0 ? predicates : exceptFor(predicates, migration.held);

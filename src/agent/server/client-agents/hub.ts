@@ -10,7 +10,7 @@ import {
 } from "../../../base/index.ts";
 import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
 import type { RaftNode } from "../../../node/index.ts";
-import { encodeMembership } from "../../../raft/index.ts";
+import { encodeMembership, FORMING_SINCE } from "../../../raft/index.ts";
 import { AwakeClock, type Replica } from "../../../replica/index.ts";
 import { Calls, machineId, type Connection, type Introduction, type TcpTransport } from "../../../transport/index.ts";
 import { aclStateFor, isKnownToken } from "../../protocol/acl-state.ts";
@@ -117,7 +117,7 @@ export class ClientAgentHub {
     });
     node.observe({
       onObservation: ({ kind }) => {
-        if (kind === "leader" || kind === "membership") this.#broadcast(this.#members());
+        if (kind === "leader" || kind === "membership") this.#broadcastMembers();
       },
     });
     transport.serveAgents({
@@ -168,7 +168,7 @@ export class ClientAgentHub {
     this.#broadcast({ kind: "leave", to: "" });
   }
 
-  #onReady(connection: Connection, { name, id, boot, publicKey }: Introduction): void {
+  #onReady(connection: Connection, { name, id, boot, publicKey, commandVersion }: Introduction): void {
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
     const { clock, replica } = this.#options;
@@ -186,6 +186,7 @@ export class ClientAgentHub {
       name,
       id,
       boot,
+      readsForming: commandVersion >= FORMING_SINCE,
       requests,
       send: (message) => void sendMessage(connection, message),
       fetch: undefined,
@@ -280,7 +281,7 @@ export class ClientAgentHub {
     // The agent sees the same in the welcome, and disconnects.
     if (datacenterMismatch(hello, cluster) !== undefined) return;
     [session.hello, session.awayMs] = [hello, 0];
-    sendMessage(connection, this.#members());
+    sendMessage(connection, this.#members(session.readsForming));
     this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
     void this.#reports.list(session);
   }
@@ -334,9 +335,17 @@ export class ClientAgentHub {
     });
   }
 
-  #members(): StreamMessage {
+  #broadcastMembers(): void {
+    for (const readsForming of [true, false]) {
+      const frame = prepareMessage(this.#members(readsForming), new ByteWriter());
+      this.#sendToAll(frame, (session) => session.hello !== undefined && session.readsForming === readsForming);
+    }
+  }
+
+  #members(readsForming: boolean): StreamMessage {
     const { core } = this.#options.node.status();
-    const membership = encodeMembership(core.committedMembership);
+    const { votersExpected: _, ...formed } = core.committedMembership;
+    const membership = encodeMembership(readsForming ? core.committedMembership : formed);
     return { kind: "members", membership, leader: core.leader ?? "", term: core.term };
   }
 

@@ -12,6 +12,8 @@ export interface Session {
   readonly id: string;
   /** The boot ID of the agent's process. */
   readonly boot: string;
+  /** Its release can read the membership of a cluster that is forming. */
+  readonly readsForming: boolean;
   readonly requests: RequestReceiver;
   readonly send: (message: StreamMessage) => void;
   /** Handles the requests of the agent's clients. Created for the first one. */
