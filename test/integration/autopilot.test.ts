@@ -59,6 +59,7 @@ function start(
       hasUpgradeMigration: true,
     }),
     clusterAgeMs: () => 1_000_000,
+    expectedVoters: () => 0,
     hasFullDisk: (key) => key === full,
     change: async ([change]) => {
       if (change?.kind === "remove") removed.push(change.key);
