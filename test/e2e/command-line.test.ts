@@ -31,7 +31,7 @@ describe("konsul", () => {
       ]);
       explained.push(words.join(" "));
       const [, below = ""] = out.split("COMMANDS\n");
-      const next = [...below.matchAll(/^ {2,}([a-z]+) {2,}/gm)].map((match) => match[1] ?? "");
+      const next = [...below.matchAll(/^ {2,}([a-z-]+) {2,}/gm)].map((match) => match[1] ?? "");
       await Promise.all(next.map(async (word) => explain([...words, word])));
     };
     await explain([]);
