@@ -87,7 +87,10 @@ export class SizeKeeper {
     // A single server stores nothing, so that its cluster stays blank.
     if (size.voters === 1 && size.chosen === undefined) return;
     const command = this.#command(size);
-    if (command.text !== replica.fsm.settings(CLUSTER_SIZE)) await replica.write(command);
+    const row = replica.fsm.settingsRow(CLUSTER_SIZE);
+    // An operator's size may be in the log already, and not applied yet.
+    if (command.text !== row?.text)
+      await replica.write({ ...command, kind: "settings-swap", index: row?.modifyIndex ?? 0 });
   }
 
   #size(isHealthy: (id: string) => boolean = () => false): ClusterSize {
