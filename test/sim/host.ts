@@ -61,6 +61,8 @@ export class Host implements Machine {
    * incarnation.
    */
   isRolledBack = false;
+  /** A member that a snapshot healed after it was resumed. A reply that showed its loss may still be on its way. */
+  healedKey: MemberKey | undefined;
   isWrittenAnew = false;
   /** No start succeeds while this is set. */
   isHeldDown = false;

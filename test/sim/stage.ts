@@ -28,6 +28,7 @@ export interface Machine {
   readonly isRolledBack: boolean;
   /** It was started again after a failed sync. */
   readonly isWrittenAnew: boolean;
+  readonly healedKey?: MemberKey | undefined;
   /** The pair that the folder knows to be removed from the cluster. */
   removedKey: MemberKey | undefined;
   readonly commandVersion: number;

@@ -240,7 +240,7 @@ export class World implements Stage {
 
   onUntrusted(host: Machine, reason: string): void {
     this.trace.line(this.scheduler.now, () => `${host.key} is untrusted: ${reason}`);
-    if (host.isRolledBack) this.marks.hit("folder put back was told");
+    if (host.isRolledBack || host.healedKey === host.key) this.marks.hit("folder put back was told");
     else if (host.log.isBroken) this.marks.hit("fsync failed");
     else if (host.isMarred) this.marks.hit("damaged log not trusted");
     else if (host.isWrittenAnew) this.marks.hit("folder written anew was told");

@@ -66,6 +66,7 @@ function keepFromVoting(
       marks.add("memory snapshot healed unnoticed", 1);
       host.isLost = false;
       host.isRolledBack = false;
+      host.healedKey = key;
       return release();
     }
     const isLeading = leader.isAlive && leader.ledTerm === ledTerm;
