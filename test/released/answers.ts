@@ -202,12 +202,14 @@ function singular(line: string) {
   return line.replaceAll(/# (\w+?)s\b/g, "# $1");
 }
 
-/** The same words in their order: columns and sentences may grow. */
+/** The same words in their order: columns and sentences may grow. A random ID may happen to have only digits. */
 function hasWords(words: readonly string[], line: string) {
   let at = 0;
+  const find = (word: string) =>
+    words.findIndex((one, index) => index >= at && (one === word || (word === "~" && one === "#")));
   return singular(line)
     .split(" ")
-    .every((word) => (at = words.indexOf(word, at) + 1) > 0);
+    .every((word) => (at = find(word) + 1) > 0);
 }
 
 /** Kind, labels and the values of some labels, by the name of the metric. */
