@@ -4,8 +4,8 @@ import type { NodeStatus } from "../node/index.ts";
 type Core = Pick<NodeStatus["core"], "membership" | "distrusted">;
 
 /** The IDs of the members that this server knows to be rolled back, or that reported a failed disk. */
-export function distrustedIds({ membership, distrusted }: Core): readonly string[] {
-  return distrusted.filter((key) => membership.members.has(key)).map((key) => parseMemberKey(key).id);
+export function distrustedIds({ distrusted }: Core): readonly string[] {
+  return distrusted.map((key) => parseMemberKey(key).id);
 }
 
 /** Whether the trusted voters are no quorum even if all of them run. */

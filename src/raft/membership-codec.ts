@@ -18,8 +18,12 @@ const membershipFields = {
 const formed = versioned(1, "a membership", whole(record(membershipFields)));
 /** The first cluster version whose releases read `votersExpected`. Only a new cluster writes it. */
 export const FORMING_SINCE = 5;
-const FORMING_VERSION = 2;
-const forming = versioned(FORMING_VERSION, "a membership", whole(record({ ...membershipFields, votersExpected: u32 })));
+const FORMING_ENCODING = 2;
+const forming = versioned(
+  FORMING_ENCODING,
+  "a membership",
+  whole(record({ ...membershipFields, votersExpected: u32 })),
+);
 
 /** Encodes a membership. Equal memberships give equal bytes. */
 export function encodeMembership(membership: Membership): Uint8Array {
@@ -36,7 +40,7 @@ function bitsOf(membership: Membership, key: MemberKey): number {
 
 /** Reads the bytes of {@link encodeMembership}, and checks the invariants. @throws MalformedBytes */
 export function decodeMembership(bytes: Uint8Array): Membership {
-  const { members: read, ...fields } = bytes[0] === FORMING_VERSION ? decode(forming, bytes) : decode(formed, bytes);
+  const { members: read, ...fields } = bytes[0] === FORMING_ENCODING ? decode(forming, bytes) : decode(formed, bytes);
   const keyed = read.map(([bits, member]) => ({ bits, member, key: memberKey(member.id, member.incarnation) }));
   if (keyed.some(({ key }, at) => key <= (keyed[at - 1]?.key ?? ""))) {
     throw new MalformedBytes("Cannot read a membership whose members are not sorted by key");

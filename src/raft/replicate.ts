@@ -22,7 +22,7 @@ export function replicate(s: State, leading: Leading): void {
   let areAllTold = true;
   for (const progress of leading.progress.values()) {
     progress.isLoading = false;
-    // Send nothing to a distrusted member. New entries would cover up the ones that it has lost.
+    // `send` drops its appends, but a snapshot or a load from disk would still be ordered.
     if (s.distrusted.has(progress.key)) continue;
     if (isRound && isHeldUp(s, progress)) sendAppend(s, leading, progress, { prevIndex: 0, entries: NO_ENTRIES });
     if (sendEntries(s, leading, progress)) continue;

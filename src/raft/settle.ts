@@ -30,7 +30,7 @@ export function settleLeader(s: State): void {
 /** Sends the commit index to a follower at once, unless new entries for it are about to carry the index. */
 export function tellCommitTo(s: State, to: MemberKey): void {
   const progress = s.leading?.progress.get(to);
-  if (s.leading === undefined || progress === undefined || s.distrusted.has(to)) return;
+  if (s.leading === undefined || progress === undefined) return;
   if (progress.state === "replicate" && progress.next > s.log.lastIndex) sendEmpty(s, s.leading, progress);
 }
 
