@@ -1,6 +1,7 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
+import { createBudget } from "./agent-budget.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
 import { composeStarting } from "./compose-http.ts";
@@ -22,13 +23,14 @@ const TRANSFER_MS = 250;
  * again in the same process, to get its data from the other members. It does not depend on a supervisor for that. The
  * error is a sentence for the operator.
  */
-export async function startAgent(options: StartOptions): Promise<Result<Agent, string>> {
-  const { dataDir, raft, isClient } = options.config;
+export async function startAgent(given: Omit<StartOptions, "budget">): Promise<Result<Agent, string>> {
+  const { dataDir, raft, isClient } = given.config;
   const problem =
-    options.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
+    given.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
   if (problem !== undefined) return err(problem);
-  const files = openTlsFiles(options);
+  const files = openTlsFiles(given);
   if (!files.ok) return files;
+  const options = { ...given, budget: createBudget(given, files.value.metrics) };
   const server = listen(options, files.value);
   if (!server.ok) return server;
   if (isClient) return startClientAgent(options, server.value, files.value);

@@ -1,5 +1,5 @@
 import type { HttpServer, NotServingReason } from "../api/http/index.ts";
-import type { Clock } from "../base/index.ts";
+import type { Budget, Clock } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
 import type { Config } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
@@ -10,6 +10,7 @@ export interface StartOptions {
   readonly config: Config;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly budget: Budget;
   readonly isDev: boolean;
   /** The last lines of the log. */
   readonly recentLines: () => readonly string[];

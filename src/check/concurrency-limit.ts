@@ -35,7 +35,7 @@ export class ConcurrencyLimit {
   }
 }
 
-function openFilesMax(): number {
+export function openFilesMax(): number {
   try {
     return Number(/^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1] ?? Infinity);
   } catch {

@@ -3,3 +3,4 @@ export * from "./check-runner.ts";
 export type * from "./probe-result.ts";
 export * from "./probe.ts";
 export * from "./target.ts";
+export { openFilesMax } from "./concurrency-limit.ts";

@@ -66,6 +66,26 @@ export const LIMITS = {
     max: 1e6,
     help: "maximum number of concurrent watches and blocking queries per client address; 0: only limits.max_watchers applies",
   }),
+  connectionsMax: integer({
+    key: "limits.max_connections",
+    isReloadable: true,
+    default: "0",
+    max: 1e7,
+    help: "maximum number of connections on all ports together; 0: three quarters of the open file limit, and at most one per 128 KiB of memory",
+  }),
+  streamsMax: integer({
+    key: "limits.max_streams",
+    isReloadable: true,
+    default: "0",
+    max: 1e7,
+    help: "maximum number of streams and requests in progress on all ports together; 0: one per 32 KiB of memory up to 50000, and at least twice limits.max_watchers",
+  }),
+  bufferedBytesMax: size({
+    key: "limits.max_buffered_bytes",
+    isReloadable: true,
+    default: "0",
+    help: "maximum size of incomplete requests and unread responses on all ports together; 0: a sixteenth of the memory, up to 1 GiB",
+  }),
   waitMsMax: duration({
     key: "limits.max_wait",
     isReloadable: true,

@@ -2,6 +2,7 @@ import { say } from "./bench.ts";
 import type * as startModule from "../../src/agent/server/start-node.ts";
 import type * as clockModule from "../../src/agent/system-clock.ts";
 import type { App } from "../../src/api/http/index.ts";
+import { Budget } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import type * as telemetry from "../../src/telemetry/index.ts";
 
@@ -31,6 +32,7 @@ export async function openApp(root: string, environment = {}): Promise<App> {
       renewCertificates: () => undefined,
       stop: async () => Promise.resolve(),
     },
+    budget: new Budget({ clock, limitOf: () => Infinity, onRejection: () => undefined }),
     files: { metrics: new Metrics(), http: undefined, peer: undefined },
     distrust: undefined,
     onWaiting: () => undefined,

@@ -1,0 +1,78 @@
+import { Budget, type Clock, type Rejection, type Resource } from "../base/index.ts";
+import { openFilesMax } from "../check/index.ts";
+import { availableMemoryBytes, type Config } from "../config/index.ts";
+import type { Logger, Metrics } from "../telemetry/index.ts";
+
+const KIB = 1024;
+/** For the data directory, the log, listeners and connections to other servers. */
+const OWN_FILES = 64;
+/** The rest is for health checks, and for what each port is guaranteed beyond the limit. */
+const PART_OF_FILES = 3 / 4;
+const MEMORY_PER_CONNECTION = 128 * KIB;
+const MEMORY_PER_STREAM = 32 * KIB;
+/** More would delay Raft when they open or end together. */
+const STREAMS_MAX = 50_000;
+/** Buffers are copied while they grow and are decoded, and the garbage collector frees them late. */
+const PART_OF_MEMORY = 1 / 16;
+const BUFFERED_BYTES_MAX = KIB ** 3;
+/** At most one warning for each port and limit in this time. */
+const WARNING_MS = 10_000;
+
+export interface BudgetParts {
+  readonly config: Config;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The one budget of all listeners, with its settings, log lines and metrics. */
+export function createBudget(parts: BudgetParts, metrics: Metrics): Budget {
+  const warn = rejectionLog(parts);
+  const budget = new Budget({
+    clock: parts.clock,
+    limitOf: budgetLimits(parts.config.limits, { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() }),
+    onRejection: (rejection) => {
+      metrics.increase("konsul_budget_rejections_total", { port: rejection.port, limit: rejection.limit });
+      warn(rejection);
+    },
+  });
+  metrics.onScrape(() => {
+    for (const { port, pool, used, limit } of budget.shares) {
+      // A series must exist before its first increase, or `increase()` misses that.
+      for (const name of [pool.resource, "deadline"])
+        metrics.increase("konsul_budget_rejections_total", { port, limit: name }, 0);
+      metrics.set("konsul_budget_used", used, { port, resource: pool.resource });
+      metrics.set("konsul_budget_limit", limit, { resource: pool.resource });
+    }
+  });
+  return budget;
+}
+
+/** The settings are read at each call, since they can be reloaded. */
+export function budgetLimits(
+  limits: Config["limits"],
+  { memoryBytes, filesMax }: { readonly memoryBytes: number; readonly filesMax: number },
+): (resource: Resource) => number {
+  const byFiles = Math.max(1, (filesMax - OWN_FILES) * PART_OF_FILES);
+  const connections = Math.floor(Math.min(byFiles, memoryBytes / MEMORY_PER_CONNECTION));
+  const streams = Math.floor(Math.min(STREAMS_MAX, memoryBytes / MEMORY_PER_STREAM));
+  const bytes = Math.floor(Math.min(BUFFERED_BYTES_MAX, memoryBytes * PART_OF_MEMORY));
+  return (resource) => {
+    if (resource === "connections") return limits.connectionsMax || connections;
+    if (resource === "streams") return limits.streamsMax || Math.max(streams, 2 * limits.watchersMax);
+    return limits.bufferedBytesMax || bytes;
+  };
+}
+
+function rejectionLog({ clock, logger }: BudgetParts): (rejection: Rejection) => void {
+  const logs = new Map<string, { at: number; count: number }>();
+  return ({ port, limit, address, reason }) => {
+    const key = `${port} ${limit}`;
+    const log = logs.get(key) ?? { at: -Infinity, count: 0 };
+    logs.set(key, log);
+    log.count += 1;
+    if (clock.now() - log.at < WARNING_MS) return;
+    logger.warn("Rejected a caller", { port, limit, address, reason, count: log.count });
+    log.at = clock.now();
+    log.count = 0;
+  };
+}
