@@ -33,7 +33,8 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
     try {
       // Respond from the start: a node that waits for a cluster is alive, and can say what it is waiting for.
       const waiting = composeStarting(() => STARTING, options.config);
-      const listening = { host, port: at, ...secure };
+      const budget = options.budget.ports[start === startEtcd ? "etcd" : "http"];
+      const listening = { host, port: at, budget, ...secure };
       servers.push(start(waiting, listening));
     } catch (cause) {
       for (const server of servers) void server.stop(true);

@@ -1,3 +1,4 @@
+import type { PortBudget } from "../../base/index.ts";
 import type { App, Listener } from "./listener.ts";
 import { withNormalUrl } from "./request-url.ts";
 
@@ -31,6 +32,8 @@ export interface ListenOptions {
   readonly port: number;
   /** The certificates; undefined: plain HTTP. Called for each new listener. */
   readonly tls?: () => ServerTls;
+  /** Missing: callers have no limits. */
+  readonly budget?: PortBudget;
   /** The idle timeout of connections; at most 255. */
   readonly idleSeconds?: number;
 }
