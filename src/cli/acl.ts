@@ -1,9 +1,10 @@
 import { Client, failure } from "./agent-api/client.ts";
-import { toRecord } from "./agent-api/json-record.ts";
+import { toFields, toRecord } from "./agent-api/json-record.ts";
 import { NoResponse } from "./agent-api/unreachable.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { parseJson, readText } from "./input.ts";
+import { say } from "./terminal/messages.ts";
 import { fieldTable, printConfirmation, printResult, rowsOf, table, text } from "./terminal/output.ts";
 
 type Body = Readonly<Record<string, unknown>>;
@@ -61,7 +62,10 @@ export async function tokenGet(args: ParsedArgs): Promise<number> {
 /** Updates a token. Without --description, the given policies replace the current ones, even if there are none. */
 export async function tokenUpdate(args: ParsedArgs): Promise<number> {
   const path = `/acl/tokens/${encodeURIComponent(args.positionals[0] ?? "")}`;
-  const [policies, description] = [args.flags.get("policy"), args.one("description")];
+  if (args.has("no-policies") && args.has("policy")) throw new UsageError("Use either --policy or --no-policies");
+  if (args.all("policy").includes(""))
+    throw new UsageError("--policy needs a name: --no-policies removes all policies");
+  const [policies, description] = [args.has("no-policies") ? [] : args.flags.get("policy"), args.one("description")];
   const client = new Client(args);
   if (description !== undefined) {
     // Only the server knows the token's policies when the update is applied. A 0.2.0 server requires them in the
@@ -97,9 +101,21 @@ export async function policySet(args: ParsedArgs): Promise<number> {
     );
   }
   const body: unknown = file === undefined ? { rules } : readPolicy(file);
-  return printConfirmation(
-    args,
-    await send(args, "PUT", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`, body),
+  const stored = await send(args, "PUT", `/acl/policies/${encodeURIComponent(args.positionals[0] ?? "")}`, body);
+  for (const hint of wildcardHints(toFields(body)["rules"])) say.info(hint);
+  return printConfirmation(args, stored);
+}
+
+/** A name may contain `*`, so such a rule is stored. But it is usually meant as a wildcard, and then matches nothing. */
+function wildcardHints(rules: unknown): readonly string[] {
+  return (Array.isArray(rules) ? rules.map(toFields) : []).flatMap((rule) =>
+    ["prefix", "exact"].flatMap((match) => {
+      const pattern = rule[match];
+      if (typeof pattern !== "string" || !pattern.includes("*")) return [];
+      const [, start] = /^([^*]*)\*+$/.exec(pattern) ?? [];
+      const other = start === undefined ? "" : `the prefix ${JSON.stringify(start)}, or `;
+      return `In ${match} ${JSON.stringify(pattern)}, * matches only an asterisk. For a wildcard, use ${other}glob`;
+    }),
   );
 }
 

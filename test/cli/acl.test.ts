@@ -26,3 +26,19 @@ test("the first token is not lost with the answer", async () => {
   const list = await konsul(["acl", "token", "list", "--token", out.trim()], { url: agent.url });
   expect(list.code).toBe(0);
 });
+
+test("a wildcard outside a glob gets a hint, and --no-policies removes a token's last policy", async () => {
+  const token = "a-secret-of-at-least-32-characters";
+  const agent = await startAgent({ "acl.enabled": true });
+  await agent.call("POST /acl/bootstrap", { secret: token });
+  const acl = async (...words: string[]) => konsul(["acl", ...words, "--token", token], { url: agent.url });
+  const starred = await acl("policy", "set", "web", "--rule", "kv:prefix:web/*:read", "--rule", "kv:glob:db/*:read");
+  expect([starred.code, starred.problems]).toEqual([0, expect.stringContaining('use the prefix "web/", or glob')]);
+  expect(starred.problems).not.toContain("db/");
+  const policies = async () => JSON.parse((await acl("token", "get", "anonymous", "--json")).out).policies;
+  await acl("token", "update", "anonymous", "--policy", "web");
+  expect((await acl("token", "update", "anonymous", "--policy", "")).problems).toContain("--no-policies");
+  expect(await policies()).toEqual(["web"]);
+  expect((await acl("token", "update", "anonymous", "--no-policies", "--description", "none")).code).toBe(0);
+  expect(await policies()).toEqual([]);
+});

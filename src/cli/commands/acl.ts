@@ -32,7 +32,7 @@ export const ACL_COMMANDS: readonly Command[] = [
   }),
   agentCommand("acl token update", "Replace the policies or the description of a token", {
     positionals: [{ ...ACCESSOR, help: "accessor ID of the token; anonymous applies to requests without a token" }],
-    flags: TOKEN_FLAGS,
+    flags: [...TOKEN_FLAGS, { name: "no-policies", help: "remove all policies from the token" }],
     load: async () => (await import("../acl.ts")).tokenUpdate,
   }),
   agentCommand("acl token delete", "Delete a token, which revokes it at once", {
