@@ -19,3 +19,4 @@ export {
   servicePermission,
 } from "./registry-permissions.ts";
 export { tokenRulesOf, type TokenPolicies } from "./token-rules.ts";
+export { CHOSEN_SECRET, isChosenSecretValid } from "./token-secret.ts";

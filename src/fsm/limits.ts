@@ -41,6 +41,7 @@ export const ACL_LIMITS = {
   rulesMax: 256,
   patternBytesMax: 1024,
   policiesMax: 64,
+  detailBytesMax: 64 * 1024,
 } as const;
 
 /** Keys on one lease, and locks of one session. All of them go in one entry, when their holder ends. */

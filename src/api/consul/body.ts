@@ -1,5 +1,6 @@
 import type { ApiRequest } from "../../app/index.ts";
 import { countNested, fromUtf8, messageOf, parseExact, repetitionIn } from "../../base/index.ts";
+import { ACL_LIMITS } from "../../fsm/index.ts";
 import { readBytes as readBody } from "../http/index.ts";
 import { badRequest, ConsulError } from "./consul-error.ts";
 import { Fields } from "./fields.ts";
@@ -32,6 +33,13 @@ export async function readAclFields(request: ApiRequest, isOptional = false): Pr
   const problem = repetitionIn(fromUtf8(bytes));
   if (problem !== undefined) throw badRequest(`Request decode failed: ${problem}`);
   return fields;
+}
+
+/** The description of a policy or token. @throws ConsulError */
+export function descriptionIn(fields: Fields): string {
+  const description = fields.text("Description");
+  if (Buffer.byteLength(description) <= ACL_LIMITS.descriptionBytesMax) return description;
+  throw badRequest(`Description must have at most ${ACL_LIMITS.descriptionBytesMax} bytes`);
 }
 
 /** Like `readFields`, for a body that was already read. @throws ConsulError */

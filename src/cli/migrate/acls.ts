@@ -19,8 +19,13 @@ interface Token {
   readonly Roles?: readonly unknown[] | null;
   readonly ServiceIdentities?: readonly unknown[] | null;
   readonly NodeIdentities?: readonly unknown[] | null;
+  readonly TemplatedPolicies?: readonly unknown[] | null;
+  /** The rules of a token from before Consul 1.4. */
+  readonly Rules?: string;
   readonly Local: boolean;
   readonly ExpirationTime?: string;
+  readonly Hash?: string;
+  readonly CreateIndex?: number;
   readonly ModifyIndex?: number;
 }
 
@@ -31,6 +36,19 @@ interface Write {
   readonly path: string;
   readonly body: object;
 }
+
+/** Other fields, such as `AuthMethod`, are rejected. `Hash` and `CreateIndex` mark a copy, which may have any secret. */
+const COPIED_FIELDS = [
+  "AccessorID",
+  "Description",
+  "ServiceIdentities",
+  "NodeIdentities",
+  "TemplatedPolicies",
+  "Local",
+  "ExpirationTime",
+  "Hash",
+  "CreateIndex",
+] as const;
 
 const BUILT_IN = "00000000-0000-0000-0000-";
 /** The status of both systems while ACLs are disabled. */
@@ -81,9 +99,11 @@ async function planTokens(migration: Migration, deletedPolicies: ReadonlySet<str
   const known = new Map((await to.json<readonly Token[]>("acl/tokens")).map((token) => [token.AccessorID, token]));
   const skipped = new Skipped(migration, "tokens");
   const writes: Write[] = [];
-  let [withoutSecret, withRoles] = [0, 0];
+  let [withoutSecret, withRoles, withRules] = [0, 0, 0];
   for (const { AccessorID } of await from.json<readonly Token[]>("acl/tokens")) {
-    const { SecretID, Policies, Roles, ...rest } = await from.json<Token>(`acl/token/${AccessorID}`);
+    const token = await from.json<Token>(`acl/token/${AccessorID}`);
+    const { SecretID, Policies, Roles, Rules = "" } = token;
+    const rest = Object.fromEntries(COPIED_FIELDS.map((name) => [name, token[name]]));
     const own = known.get(AccessorID);
     const identity = ["token", AccessorID] as const;
     const differs = (): boolean => namesOf(own?.Policies) !== namesOf(Policies);
@@ -94,6 +114,7 @@ async function planTokens(migration: Migration, deletedPolicies: ReadonlySet<str
       continue;
     }
     if ((Roles ?? []).length > 0) withRoles += 1;
+    if (Rules !== "") withRules += 1;
     const links = (Policies ?? []).filter(({ Name }) => !deletedPolicies.has(Name)).map(({ Name }) => ({ Name }));
     const body = { ...rest, ...(own === undefined ? { SecretID } : {}), Policies: links };
     const path = own === undefined ? "acl/token" : `acl/token/${AccessorID}`;
@@ -105,6 +126,10 @@ async function planTokens(migration: Migration, deletedPolicies: ReadonlySet<str
   if (withRoles > 0)
     differences.push(
       `${withRoles} tokens have roles, which Konsul does not support: attach the policies of those roles to them`,
+    );
+  if (withRules > 0)
+    differences.push(
+      `${withRules} legacy tokens have rules of their own, which were not copied: attach policies to them`,
     );
   return writes;
 }

@@ -1,8 +1,9 @@
 import { format, fromUtf8, utf8 } from "../../base/index.ts";
+import { ACL_LIMITS } from "../limits.ts";
 import type { StoredRowFormat } from "../state/row-format.ts";
 
 /** The further fields of Consul's API, as a JSON object. */
-export const aclDetail = format.text(64 * 1024);
+export const aclDetail = format.text(ACL_LIMITS.detailBytesMax);
 
 const row = format.record({ json: aclDetail });
 

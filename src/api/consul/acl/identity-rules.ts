@@ -18,6 +18,58 @@ const TEMPLATES: ReadonlyMap<string, (name: string) => readonly string[]> = new 
   ["builtin/nomad-server", () => [...OF_NOMAD, 'acl = "write"']],
 ]);
 
+export type IdentityList = "ServiceIdentities" | "NodeIdentities" | "TemplatedPolicies";
+
+/** A pattern for names, and its description. */
+type NameRule = readonly [RegExp, string];
+
+const SERVICE_NAME: NameRule = [
+  /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/,
+  "lowercase letters and digits, with - and _ between them",
+];
+/** Wider than Consul's rule, because a node is named after its host by default. */
+const NODE_NAME: NameRule = [
+  /^[a-z0-9](?:[\w.-]{0,254}[a-z0-9])?$/i,
+  "letters and digits, with . - and _ between them",
+];
+const DATACENTER: NameRule = [/^[\w-]{1,64}$/, "letters, digits, - and _"];
+
+/** The templates that have the variable `Name`. */
+const TEMPLATE_NAMES: ReadonlyMap<string, NameRule> = new Map([
+  ["builtin/service", SERVICE_NAME],
+  ["builtin/api-gateway", SERVICE_NAME],
+  ["builtin/node", NODE_NAME],
+]);
+
+/** Validates an entry of one of the lists. @throws ConsulError that names the field */
+export function checkIdentity(list: IdentityList, identity: Fields): void {
+  const check = (field: string, name: string, [pattern, wanted]: NameRule): void => {
+    if (name === "") throw serverError(`Invalid ${list}: ${field} is missing`);
+    if (!pattern.test(name))
+      throw serverError(`Invalid ${list}: ${field} ${JSON.stringify(name)} is an invalid name: use ${wanted}`);
+  };
+  if (list === "NodeIdentities") {
+    identity.rejectUnknown("NodeName Datacenter");
+    check("NodeName", identity.text("NodeName"), NODE_NAME);
+    return check("Datacenter", identity.text("Datacenter"), DATACENTER);
+  }
+  for (const name of identity.strings("Datacenters")) check("an entry of Datacenters", name, DATACENTER);
+  if (list === "ServiceIdentities") {
+    identity.rejectUnknown("ServiceName Datacenters");
+    return check("ServiceName", identity.text("ServiceName"), SERVICE_NAME);
+  }
+  // Consul adds `TemplateID` to its responses.
+  identity.rejectUnknown("TemplateName TemplateID TemplateVariables Datacenters");
+  if (!identity.isSet("TemplateName")) throw serverError(`Invalid ${list}: TemplateName is missing`);
+  const [variables, nameRule] = [
+    identity.object("TemplateVariables"),
+    TEMPLATE_NAMES.get(identity.text("TemplateName")),
+  ];
+  templateOf(identity);
+  variables?.rejectUnknown(nameRule === undefined ? "" : "Name");
+  if (nameRule !== undefined) check("TemplateVariables.Name", variables?.text("Name") ?? "", nameRule);
+}
+
 /**
  * The rules implied by a token's identities and templated policies. Those scoped to other datacenters grant nothing.
  * @throws ConsulError

@@ -17,6 +17,9 @@ export const READ_ONLY_ID = "00000000-0000-0000-0000-000000000002";
 const ANONYMOUS_ID = "00000000-0000-0000-0000-000000000002";
 export const READ_ONLY = "builtin/global-read-only";
 
+/** Stands for a secret that the caller may not read, or that is stored only as a hash. */
+export const HIDDEN = "<hidden>";
+
 const RESOURCES = ["agent", "event", "key", "node", "query", "service", "session"];
 const everything = (level: string): string =>
   [
@@ -134,7 +137,7 @@ export function tokenFields(acl: AclRows, [accessor, row]: TokenEntry, showsSecr
   const secret = accessor === ANONYMOUS ? ANONYMOUS : secretOf(row, detail);
   return {
     AccessorID: accessorId(accessor),
-    SecretID: showsSecret && secret !== "" ? secret : "<hidden>",
+    SecretID: showsSecret && secret !== "" ? secret : HIDDEN,
     Description: row.description,
     ...(links.length === 0 ? {} : { Policies: links }),
     ...ifAny("ServiceIdentities", detail?.serviceIdentities),

@@ -2,7 +2,7 @@ import { unexpectedResult, type AclView } from "../../../app/index.ts";
 import type { AclQueries, AclResult } from "../../../fsm/index.ts";
 import { toNativeRules } from "../acl/native-rules.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
-import { readAclFields } from "../body.ts";
+import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { readAcl } from "../lists.ts";
 import { READ } from "../parameters.ts";
@@ -98,6 +98,7 @@ function onePolicy(call: Call, find: (acl: AclQueries) => Policy | undefined): R
 
 async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
   const fields = await readAclFields(call.request);
+  fields.rejectUnknown("ID Name Description Rules Datacenters Hash");
   const { acl } = call.context.replica.fsm;
   const given = fields.text("ID");
   if (id === undefined && given !== "") throw badRequest("Cannot specify the ID when creating a new policy");
@@ -109,7 +110,7 @@ async function putPolicy(call: Call, id: string | undefined): Promise<Reply> {
     );
   const rules = fields.text("Rules");
   const detail = { id: id ?? crypto.randomUUID(), rules, datacenters };
-  const policy = { description: fields.text("Description"), rules: nativeRules(rules), detail: JSON.stringify(detail) };
+  const policy = { description: descriptionIn(fields), rules: nativeRules(rules), detail: JSON.stringify(detail) };
   const result = await writeAclEdit(call, (look) => {
     const before = id === undefined ? undefined : policyWithId(acl, id, look)?.name;
     const name = newName(look, { id, before, given: fields.text("Name") });

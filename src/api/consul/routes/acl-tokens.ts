@@ -1,24 +1,20 @@
 import { tokenDetail, type TokenDetail } from "../../../acl/index.ts";
 import { hashSecret as hashOf, unexpectedResult, type AclView } from "../../../app/index.ts";
-import { NANOSECONDS_PER_MS } from "../../../base/index.ts";
-import { ANONYMOUS, MANAGEMENT_POLICY, type AclCommand, type AclQueries } from "../../../fsm/index.ts";
-import { identityRules } from "../acl/identity-rules.ts";
+import { ACL_LIMITS, ANONYMOUS, MANAGEMENT_POLICY, type AclCommand } from "../../../fsm/index.ts";
+import { readGrants } from "../acl/grants.ts";
 import {
   accessorOf,
   policyNamed,
   policyWithId,
-  READ_ONLY,
-  READ_ONLY_RULES,
   secretOf,
   tokenFields,
   tokens,
   tokenWith,
-  type Policy,
   type TokenEntry,
 } from "../acl/objects.ts";
-import { readAclFields } from "../body.ts";
+import { checkTokenUpdate, chosenSecret, readNewToken } from "../acl/token-body.ts";
+import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
-import type { Fields } from "../fields.ts";
 import { readAcl } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import { read } from "../reads.ts";
@@ -56,7 +52,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Creates a token",
     body: { json: TOKEN },
-    handle: async (call) => putToken(call, undefined),
+    handle: createToken,
   },
   {
     method: "GET",
@@ -87,7 +83,7 @@ export const TOKEN_ROUTES: readonly Route[] = [
     needs: ["acl", "write"],
     summary: "Updates a token",
     body: { json: TOKEN },
-    handle: async (call) => putToken(call, accessorOf(call.name)),
+    handle: updateToken,
   },
   {
     method: "DELETE",
@@ -102,7 +98,8 @@ const ALL = { all: "acl" } as const;
 
 async function bootstrap(call: Call): Promise<Reply> {
   const fields = await readAclFields(call.request, true);
-  const secret = fields.text("BootstrapSecret") || crypto.randomUUID();
+  fields.rejectUnknown("BootstrapSecret");
+  const secret = chosenSecret(fields, "BootstrapSecret");
   const accessor = crypto.randomUUID();
   const detail = { ...NEW_TOKEN, secret, createTime: now(call) };
   const token = { accessor, description: "Bootstrap Token (Global Management)", policies: [MANAGEMENT_POLICY] };
@@ -192,20 +189,6 @@ function ownToken(call: Call): Reply {
   );
 }
 
-/** The policies that a body links to by ID or name. @throws ConsulError */
-function linksOf(acl: AclQueries, look: AclView, fields: Fields): readonly Policy[] {
-  const role = fields.objects("Roles")[0];
-  if (role !== undefined) throw serverError(`No such ACL role with name "${role.text("Name") || role.text("ID")}"`);
-  const links = fields.objects("Policies").map((link) => {
-    const [id, name] = [link.text("ID"), link.text("Name")];
-    const found = id === "" ? policyNamed(look, name) : policyWithId(acl, id, look);
-    if (found === undefined)
-      throw serverError(`No such ACL policy with ${id === "" ? `name "${name}"` : `ID "${id}"`}`);
-    return found;
-  });
-  return [...new Map(links.map((policy) => [policy.name, policy] as const)).values()];
-}
-
 interface Written {
   readonly accessor: string;
   readonly secretHash?: string;
@@ -216,7 +199,10 @@ interface Written {
 }
 
 function toCommand({ detail, ...token }: Written): AclCommand<"acl-token-write"> {
-  return { kind: "acl-token-write", ...token, detail: JSON.stringify(detail) };
+  const text = JSON.stringify(detail);
+  if (Buffer.byteLength(text) > ACL_LIMITS.detailBytesMax)
+    throw serverError("Invalid Token: too many ServiceIdentities, NodeIdentities and TemplatedPolicies: use a policy");
+  return { kind: "acl-token-write", ...token, detail: text };
 }
 
 async function editToken(call: Call, compute: (look: AclView) => Written): Promise<void> {
@@ -226,39 +212,35 @@ async function editToken(call: Call, compute: (look: AclView) => Written): Promi
   if (result.kind !== "acl-changed") throw unexpectedResult(result);
 }
 
-async function putToken(call: Call, known: string | undefined): Promise<Reply> {
-  const { replica, clock } = call.context;
+async function createToken(call: Call): Promise<Reply> {
+  const { replica, clock, datacenter } = call.context;
   const fields = await readAclFields(call.request, true);
-  const accessor = known ?? (fields.text("AccessorID") || crypto.randomUUID());
-  const fresh = fields.text("SecretID") || crypto.randomUUID();
-  const ttlMs = (fields.duration("ExpirationTTL") ?? 0) / NANOSECONDS_PER_MS;
-  const given = fields.text("ExpirationTime");
-  const expiresAt = ttlMs > 0 ? clock.wall() + ttlMs : given === "" || given.startsWith("0001") ? 0 : Date.parse(given);
-  const identities = identityRules(fields, call.context.datacenter);
+  const { accessor, secret, expiresAt, isLocal } = readNewToken(fields, clock.wall());
   await editToken(call, (look) => {
-    const before = known === undefined ? undefined : tokenDetail(look, known);
-    const secret = known === undefined ? fresh : secretOf(look.token(known), before);
-    if (known === undefined && replica.fsm.acl.identify(hashOf(secret)) !== undefined)
-      throw serverError("Invalid Token: SecretID is already in use");
-    const links = linksOf(replica.fsm.acl, look, fields);
-    const isReadOnly = links.some(({ name }) => name === READ_ONLY);
-    return {
-      accessor,
-      ...(known === undefined ? { secretHash: hashOf(secret) } : {}),
-      description: fields.text("Description"),
-      policies: links.map(({ name }) => name).filter((name) => name !== READ_ONLY),
-      expiresAt: Math.floor(expiresAt),
-      detail: {
-        secret,
-        createTime: before?.createTime ?? now(call),
-        isLocal: before?.isLocal ?? fields.boolean("Local"),
-        serviceIdentities: fields.list("ServiceIdentities"),
-        nodeIdentities: fields.list("NodeIdentities"),
-        templatedPolicies: fields.list("TemplatedPolicies"),
-        rules: isReadOnly ? [...identities, READ_ONLY_RULES] : identities,
-        isReadOnly,
-      },
-    };
+    const { acl } = replica.fsm;
+    // An accessor ID is public, so it must not be any token's secret.
+    for (const [name, id] of Object.entries({ AccessorID: accessor, SecretID: secret }))
+      if (acl.token(id) !== undefined || acl.identify(hashOf(id)) !== undefined)
+        throw serverError(`Invalid Token: ${name} is already in use`);
+    const { policies, ...grants } = readGrants(fields, { acl, look, datacenter, before: undefined });
+    const detail = { secret, createTime: now(call), isLocal, ...grants };
+    return { accessor, secretHash: hashOf(secret), description: descriptionIn(fields), policies, expiresAt, detail };
+  });
+  return json(tokenResponse(call, accessor));
+}
+
+async function updateToken(call: Call): Promise<Reply> {
+  const { replica, datacenter } = call.context;
+  const accessor = accessorOf(call.name);
+  const fields = await readAclFields(call.request, true);
+  await editToken(call, (look) => {
+    const [token, before] = [tokenWith(look, accessor), tokenDetail(look, accessor)];
+    if (token === undefined) throw new ConsulError(404, "Cannot find token to update: ACL not found");
+    const [[, row], isLocal] = [token, before?.isLocal ?? false];
+    checkTokenUpdate(fields, token, isLocal);
+    const { policies, ...grants } = readGrants(fields, { acl: replica.fsm.acl, look, datacenter, before });
+    const detail = { secret: secretOf(row, before), createTime: before?.createTime ?? now(call), isLocal, ...grants };
+    return { accessor, description: descriptionIn(fields), policies, expiresAt: row.expiresAt, detail };
   });
   return json(tokenResponse(call, accessor));
 }
@@ -266,14 +248,16 @@ async function putToken(call: Call, known: string | undefined): Promise<Reply> {
 async function cloneToken(call: Call): Promise<Reply> {
   const source = accessorOf(call.name);
   const fields = await readAclFields(call.request, true);
+  fields.rejectUnknown("Description");
   const [accessor, secret] = [crypto.randomUUID(), crypto.randomUUID()];
   await editToken(call, (look) => {
     const row = tokenWith(look, source)?.[1];
-    if (row === undefined) throw new ConsulError(404, "Cannot find token to clone: ACL not found");
+    const isExpired = row !== undefined && row.expiresAt !== 0 && row.expiresAt <= call.context.clock.wall();
+    if (row === undefined || isExpired) throw new ConsulError(404, "Cannot find token to clone: ACL not found");
     return {
       accessor,
       secretHash: hashOf(secret),
-      description: fields.text("Description") || row.description,
+      description: descriptionIn(fields) || row.description,
       policies: row.policies,
       expiresAt: row.expiresAt,
       detail: { ...(tokenDetail(look, source) ?? NEW_TOKEN), secret, createTime: now(call) },

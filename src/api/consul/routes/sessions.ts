@@ -206,7 +206,7 @@ function ttlOf(text: string): number {
   const nanoseconds = text === "" ? 0 : parseGoDuration(text);
   if (nanoseconds === undefined) throw serverError(`Session TTL '${text}' invalid: time: invalid duration "${text}"`);
   const ms = Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
-  if (ms === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
+  if (nanoseconds === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;
   throw serverError(`Invalid Session TTL '${nanoseconds}', must be between [10s=24h0m0s]`);
 }
 

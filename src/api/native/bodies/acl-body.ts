@@ -1,3 +1,4 @@
+import { CHOSEN_SECRET, isChosenSecretValid } from "../../../acl/index.ts";
 import { badRequest, durationOf, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
 import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
 import {
@@ -80,8 +81,8 @@ export async function readBootstrapSecret(request: ApiRequest): Promise<string |
   if (bytes.length === 0) return undefined;
   const { secret } = fieldsOf(bytes, BOOTSTRAP_BODY);
   if (secret === undefined) return undefined;
-  if (typeof secret === "string" && /^[\x21-\x7e]{32,255}$/.test(secret)) return secret;
-  throw badRequest("secret", "must be 32 to 255 visible ASCII characters");
+  if (typeof secret === "string" && isChosenSecretValid(secret)) return secret;
+  throw badRequest("secret", `must be ${CHOSEN_SECRET}`);
 }
 
 /** Validates a policy name or a token's accessor ID. @throws ApiError */

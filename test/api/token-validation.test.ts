@@ -1,0 +1,158 @@
+// Every field of a token or policy is used, or rejected by its name.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { until } from "../until.ts";
+import { startAgent, stopAgents, type TestAgent } from "./agent.ts";
+
+const ROOT = "11111111-2222-4333-8444-555555555555";
+const OTHER = "99999999-2222-4333-8444-555555555555";
+const FUTURE = "2126-01-01T00:00:00Z";
+let agent: TestAgent;
+
+const ask = async (request: string, body?: unknown) => agent.call(request, body, { authorization: `Bearer ${ROOT}` });
+const tokenCount = async () => (await ask("GET /v1/acl/tokens")).body.length;
+
+beforeAll(async () => {
+  agent = await startAgent({ "acl.enabled": true });
+  for (const [body, name] of [
+    [{ BootstrapSecret: "root" }, "BootstrapSecret"],
+    [{ SecretID: ROOT }, "SecretID"],
+  ] as const)
+    expectRejected(await agent.call("PUT /v1/acl/bootstrap", body), name);
+  expect((await agent.call("PUT /v1/acl/bootstrap", { BootstrapSecret: ROOT })).status).toBe(200);
+});
+
+afterAll(stopAgents);
+
+function expectRejected({ status, text }: { status: number; text: string }, name: string) {
+  expect([status >= 400, text]).toEqual([true, expect.stringContaining(name)]);
+  expect(text).not.toContain("Cannot encode");
+}
+
+const service = (identity: object) => ({ ServiceIdentities: [identity] });
+const template = (TemplateName: string, TemplateVariables?: object) => ({
+  TemplatedPolicies: [{ TemplateName, TemplateVariables }],
+});
+
+/** Invalid in a new token and in an update. */
+const INVALID: readonly (readonly [object, string])[] = [
+  [{ ExpirationTTL: "-1h" }, "ExpirationTTL"],
+  [{ ExpirationTTL: -1 }, "ExpirationTTL"],
+  [{ ExpirationTTL: 3600 }, "ExpirationTTL"],
+  [{ ExpirationTTL: 1e30 }, "ExpirationTTL"],
+  [{ ExpirationTTL: "30d" }, "ExpirationTTL"],
+  [{ ExpirationTTL: "1h", ExpirationTime: FUTURE }, "ExpirationTime"],
+  ...[
+    "2020-01-01T00:00:00Z",
+    "1970-01-01T00:00:00Z",
+    "0001-02-03T00:00:00Z",
+    "soon",
+    "2126",
+    "2126-02-30T00:00:00Z",
+  ].map((ExpirationTime) => [{ ExpirationTime }, "ExpirationTime"] as const),
+  [{ ExpirationTime: "2126-01-01T00:00:00" }, "ExpirationTime"],
+  [{ TTL: "1h" }, "TTL"],
+  [{ Rules: 'key "a" { policy = "deny" }' }, "Rules"],
+  [{ AuthMethod: "x" }, "AuthMethod"],
+  [{ Namespace: "team" }, "Namespace"],
+  [{ Roles: [{ Name: "r" }] }, "role"],
+  [{ SecretID: "abc" }, "SecretID"],
+  [{ SecretID: `${"a".repeat(32)} b` }, "SecretID"],
+  [{ SecretID: ROOT }, "SecretID"],
+  [{ SecretID: "00000000-0000-0000-0000-000000000003" }, "SecretID"],
+  [{ AccessorID: "self" }, "AccessorID"],
+  [{ AccessorID: ROOT }, "AccessorID"],
+  [{ AccessorID: OTHER, SecretID: OTHER }, "AccessorID"],
+  [{ Description: "x".repeat(1025) }, "Description"],
+  [{ Policies: [{ Name: "global-management", Datacenters: ["dc2"] }] }, "Datacenters"],
+  [service({}), "ServiceName"],
+  [service({ ServiceName: "Web App" }), "ServiceName"],
+  [service({ ServiceName: "web*" }), "ServiceName"],
+  [service({ ServiceName: "web", Datacenters: [""] }), "Datacenters"],
+  [service({ ServiceName: "web", Datacentre: "dc2" }), "Datacentre"],
+  [{ ServiceIdentities: Array.from({ length: 900 }, (_, n) => ({ ServiceName: `s${n}` })) }, "ServiceIdentities"],
+  [{ NodeIdentities: [{ NodeName: "n" }] }, "Datacenter"],
+  [{ NodeIdentities: [{ Datacenter: "dc1" }] }, "NodeName"],
+  [template(""), "TemplateName"],
+  [template("builtin/service"), "Name"],
+  [template("builtin/node", { Name: "a b" }), "Name"],
+  [template("builtin/dns", { Name: "web" }), "Name"],
+];
+
+test("an invalid token is neither created nor updated", async () => {
+  const { body: token } = await ask("PUT /v1/acl/token", {});
+  const count = await tokenCount();
+  for (const [body, name] of INVALID) {
+    expectRejected(await ask("PUT /v1/acl/token", body), name);
+    expectRejected(await ask(`PUT /v1/acl/token/${token.AccessorID}`, body), name);
+  }
+  expect(await tokenCount()).toBe(count);
+  expect((await ask(`GET /v1/acl/token/${token.AccessorID}`)).body).toEqual(token);
+});
+
+test("an update or a clone cannot change what a token keeps", async () => {
+  const { body: token } = await ask("PUT /v1/acl/token", { ExpirationTime: FUTURE });
+  const path = `/v1/acl/token/${token.AccessorID}`;
+  for (const body of [
+    { ExpirationTTL: "1h" },
+    { ExpirationTime: "2100-01-01T00:00:00Z" },
+    { SecretID: OTHER },
+    { Local: true },
+  ]) {
+    const [name] = Object.keys(body);
+    expectRejected(await ask(`PUT ${path}`, body), name);
+    expectRejected(await ask(`PUT ${path}/clone`, body), name);
+  }
+  const { body: brief } = await ask("PUT /v1/acl/token", { ExpirationTTL: "100ms" });
+  await until("the token has expired", () => Date.now() > Date.parse(brief.ExpirationTime) + 1000);
+  expect((await ask(`PUT /v1/acl/token/${brief.AccessorID}/clone`)).status).toBe(404);
+});
+
+test("zero values are accepted, and any token can be read and written back", async () => {
+  const zero = {
+    CreateIndex: 0,
+    AccessorID: "",
+    SecretID: "",
+    Roles: null,
+    Local: false,
+    ExpirationTTL: 0,
+    Hash: null,
+  };
+  const created = await ask("PUT /v1/acl/token", {
+    ...zero,
+    CreateTime: "0001-01-01T00:00:00Z",
+    ExpirationTime: "0001-01-01T00:00:00Z",
+  });
+  expect([created.status, created.body.ExpirationTime]).toEqual([200, undefined]);
+  const full = await ask("PUT /v1/acl/token", {
+    Local: true,
+    ExpirationTTL: 3600e9,
+    Policies: [{ ID: "", Name: "builtin/global-read-only" }],
+    NodeIdentities: [{ NodeName: "app-1.example.com", Datacenter: "dc1" }],
+    ...service({ ServiceName: "web", Datacenters: null }),
+    ...template("builtin/dns", {}),
+  });
+  expect(full.status).toBe(200);
+  expect((await ask("POST /acl/tokens", { policies: [], ttl: "1h" })).status).toBe(200);
+  for (const { AccessorID } of (await ask("GET /v1/acl/tokens")).body) {
+    const { status, body: read } = await ask(`GET /v1/acl/token/${AccessorID}?expanded`);
+    // An expired token may have been deleted.
+    if (status === 404) continue;
+    const { body: written } = await ask(`PUT /v1/acl/token/${AccessorID}`, { ...read, Description: "back" });
+    expect(written).toMatchObject({ Description: "back", SecretID: read.SecretID, Local: read.Local });
+    expect(written.ExpirationTime).toBe(read.ExpirationTime);
+  }
+});
+
+test("a token that is copied from another cluster keeps a short secret", async () => {
+  const { status, body } = await ask("PUT /v1/acl/token", { SecretID: "legacy", Hash: "aGFzaA==", CreateIndex: 7 });
+  expect([status, body.SecretID]).toEqual([200, "legacy"]);
+});
+
+test("policies, native tokens and sessions reject such values too", async () => {
+  expectRejected(await ask("PUT /v1/acl/policy", { Name: "p", Rule: 'key "a" { policy = "deny" }' }), "Rule");
+  expectRejected(await ask("PUT /v1/session/create", { TTL: "-1us" }), "TTL");
+  for (const ttl of ["-1h", "0s", 0, "", null, "9999999h"])
+    expectRejected(await ask("POST /acl/tokens", { policies: [], ttl }), "ttl");
+  for (const name of ["ttl", "expires_at", "secret"])
+    expectRejected(await ask("PUT /acl/tokens/anonymous", { policies: [], [name]: "1h" }), name);
+});
