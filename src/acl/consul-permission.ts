@@ -13,10 +13,18 @@ export interface ConsulPermission {
   readonly isPrefix?: boolean;
   /** The name comes from the state, not from the request: a denial must not disclose it. */
   readonly isImplied?: boolean;
+  /** It is about an event's payload, which is the users' data: the native rule for monitoring does not cover that. */
+  readonly isOfPayload?: boolean;
 }
 
 /** The same permission in the terms of the native rules. */
-export function toNativePermission({ resource, level, name, isPrefix = false }: ConsulPermission): AclNeed {
+export function toNativePermission({
+  resource,
+  level,
+  name,
+  isPrefix = false,
+  isOfPayload,
+}: ConsulPermission): AclNeed {
   const scope = isPrefix ? { prefix: name } : { exact: name };
   const nameless = { exact: "" };
   switch (resource) {
@@ -32,7 +40,11 @@ export function toNativePermission({ resource, level, name, isPrefix = false }: 
     case "agent":
     case "event":
     case "operator":
-      return { resource: "cluster", capability: level === "write" ? "admin" : "read", scope: nameless };
+      return {
+        resource: "cluster",
+        capability: level === "write" || isOfPayload === true ? "admin" : "read",
+        scope: nameless,
+      };
     default:
       return unreachable(resource);
   }

@@ -78,7 +78,13 @@ async function list(call: ServerCall): Promise<Reply> {
   const consistency = await readUntil(call, { all: "events" }, () => known === 0n || indexOf(find()) !== known);
   const events = find();
   const old = events.findLast((event) => context.events.isOld(event))?.id;
-  return json(events.map(eventFields), {
+  const shown = events.map((event) => {
+    if (access.allows({ resource: "event", level: "read", name: event.name, isOfPayload: true }))
+      return eventFields(event);
+    access.noteFiltered();
+    return { ...eventFields(event), Payload: null };
+  });
+  return json(shown, {
     state: { index: indexOf(events), consistency },
     ...(old === undefined ? {} : { headers: { [LAST_OLD_EVENT]: old } }),
   });
