@@ -33,7 +33,7 @@ export function checkIdempotentReplay({ kind }: FsmResult): void {
   if (kind === "once-done") {
     throw new ApiError(
       "conflict",
-      "This write was already applied under its Idempotency-Key, and is not repeated. Its response was too large to be stored: read the keys again",
+      "This write was already applied under its Idempotency-Key, and is not repeated. Its response was too large to be stored, or had a value that was erased: read the keys again",
     );
   }
 }

@@ -69,7 +69,7 @@ export type * from "./once/once-command.ts";
 export { resultFromText, resultToText } from "./once/result-text.ts";
 export { ENDS_LEASES_SINCE, isOnKey, KEY_VERBS, REGISTRY_VERBS } from "./txn/txn-command.ts";
 export type * from "./txn/txn-command.ts";
-export { readErasure, type Erasure } from "./settings/erasures.ts";
+export { ERASURES_KEPT_MAX, isErasedKey, readErasure, type Erasure } from "./settings/erasures.ts";
 export type * from "./settings/settings-command.ts";
 export type * from "./sessions/session-command.ts";
 export type { SessionEntry, SessionQueries } from "./sessions/session-queries.ts";

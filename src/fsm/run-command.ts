@@ -25,7 +25,7 @@ import { applyRestore } from "./restore/restore-apply.ts";
 import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts";
 import { applySession } from "./sessions/session-apply.ts";
 import { moveSessions } from "./sessions/session-state.ts";
-import { applyErasure, keepingErasures } from "./settings/erasures.ts";
+import { applyErasure, isErasedKey, keepingErasures, type EraseHistory, type Erasure } from "./settings/erasures.ts";
 import { advanceIndex } from "./settings/advance-index.ts";
 import { applySettings } from "./settings/settings-apply.ts";
 import type { RowFollower } from "./state/row-follower.ts";
@@ -36,6 +36,8 @@ import type { Txn, TxnResult } from "./txn/txn-command.ts";
 /** Passes each command to its domain. */
 export class Commands {
   follower: RowFollower | undefined;
+  /** Those of the state, decoded; undefined: they may have changed. */
+  erasures: readonly Erasure[] | undefined;
   readonly #state: StateTables;
   readonly #empty: () => StateTables;
   #isReplaced = false;
@@ -85,12 +87,18 @@ export class Commands {
       const result = state.once.apply(command, time, (inner) => this.run(entry, decodeCommand(inner)));
       return toResult(result);
     }
-    if (command.kind === "history-erase") {
-      state.changes.forget({ table: "kv", prefix: command.key, isWhole: !command.isPrefix });
-      return applyErasure(state.settings, index, command);
-    }
+    if (command.kind === "history-erase" || command.kind === "history-purge") return this.#erase(index, command);
     if (command.kind === "settings-advance-index") return advanceIndex(state, entry.index, command.to);
     return applySettings(state.settings, index, command);
+  }
+
+  #erase(index: LogIndex, command: EraseHistory): FsmResult {
+    const { changes, once, keys, settings } = this.#state;
+    changes.forget({ table: "kv", prefix: command.key, isWhole: !command.isPrefix });
+    if (command.kind === "history-purge")
+      once.dropResults((key, modifyIndex) => isErasedKey(command, key) && keys.get(key)?.modifyIndex !== modifyIndex);
+    this.erasures = undefined;
+    return applyErasure(settings, index, command);
   }
 
   #restore(entry: Moment, command: RestoreCommand): RestoreResult {
@@ -99,6 +107,7 @@ export class Commands {
       const result = tellingReplaced(this.follower, state.followed, () => keepingErasures(state.settings, restore));
       if (result.kind === "restore-done") {
         this.#isReplaced = true;
+        this.erasures = undefined;
         state.forgetTimeOfDay();
       }
       return result;

@@ -70,6 +70,7 @@ function otherCommand(prng, index) {
     { kind: "event-fire", ...texts, payload: EMPTY_BYTES },
     { kind: "registry-convert" },
     { kind: "history-erase", key, isPrefix: prng.chance(0.5) },
+    { kind: "history-purge", key, isPrefix: prng.chance(0.5) },
     { kind: "lease-grant", id: prng.pick(["l1", "l2"]), ttlMs: 1000 },
     { kind: "lease-put", id: prng.pick(["l1", "l2", "l3"]), ttlMs: 1000, key, value: key, flags: 0n },
     { kind: "lease-revoke", ids: ["l1", "l3"] },

@@ -55,6 +55,7 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   txn: ({ operations }, state) => operations.flatMap((one) => ofTxnOperation(one, state)),
   "etcd-txn": ({ success, failure }) => [...success, ...failure].flatMap(ofEtcdOperation),
   "history-erase": ({ key, isPrefix }) => (isPrefix ? ofPrefix(key) : ofKey({ key })),
+  "history-purge": ({ key, isPrefix }) => (isPrefix ? ofPrefix(key) : ofKey({ key })),
   "lease-put": ofKey,
   "lease-grant": ({ id }) => [["leases", id]],
   "lease-revoke": ({ ids }, { leases }) => ids.flatMap((id) => [["leases", id], ...heldKeys(leases.keysOf(id))]),

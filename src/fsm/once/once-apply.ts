@@ -21,12 +21,18 @@ const FORGOTTEN_MAX = 1000;
 const KEPT_BYTES_MAX = 1024 * 1024;
 /** No result is this text. */
 const NOT_KEPT = "";
+/** Every result has the value of a key as `{ key, row }`. */
+const ROW_FIELD = '"row":';
+
+type IsErased = (key: Uint8Array, modifyIndex: unknown) => boolean;
 
 /** Results by idempotency key, and the order in which they get old (derived, so it is in no snapshot). */
 export class OnceResults {
   readonly #rows: StateTable<OnceRow>;
   /** Times by key, oldest first. */
   readonly #ages = new Map<string, number>();
+  /** The keys whose results may hold values, so that an erasure need not read all others. Derived, too. */
+  readonly #withValues = new Set<string>();
 
   constructor(rows: StateTable<OnceRow>) {
     this.#rows = rows;
@@ -35,13 +41,16 @@ export class OnceResults {
   clear(): void {
     this.#rows.clear();
     this.#ages.clear();
+    this.#withValues.clear();
   }
 
   /** The whole state was replaced. */
   *rebuild(): Steps {
     this.#ages.clear();
+    this.#withValues.clear();
     const keysOf = new Map<number, string[]>();
-    for (const [key, { time }] of this.#rows.range({})) {
+    for (const [key, { time, result }] of this.#rows.range({})) {
+      if (result.includes(ROW_FIELD)) this.#withValues.add(fromUtf8(key));
       const keys = keysOf.get(time);
       if (keys === undefined) keysOf.set(time, [fromUtf8(key)]);
       else keys.push(fromUtf8(key));
@@ -63,10 +72,21 @@ export class OnceResults {
     const result = run(command);
     const text = valueBytes(result) > KEPT_BYTES_MAX ? NOT_KEPT : resultToText(result);
     this.#rows.set(utf8(key), { time, digest, result: text });
+    if (text.includes(ROW_FIELD)) this.#withValues.add(key);
     // At the end, also where an old one has the same key.
     this.#ages.delete(key);
     this.#ages.set(key, time);
     return result;
+  }
+
+  /** Drops the results that hold such a version of a key. A repetition is still recognised. */
+  dropResults(isErased: IsErased): void {
+    for (const key of this.#withValues) {
+      const known = this.#rows.get(utf8(key));
+      if (known === undefined || !holdsErased(firstResult(known), isErased)) continue;
+      this.#rows.set(utf8(key), { ...known, result: NOT_KEPT });
+      this.#withValues.delete(key);
+    }
   }
 
   /** With every command: else the last ones would stay for ever. */
@@ -79,6 +99,7 @@ export class OnceResults {
       if (time - at < KEPT_MS || (count >= FORGOTTEN_MAX && at !== last)) return;
       [count, last] = [count + 1, at];
       this.#ages.delete(key);
+      this.#withValues.delete(key);
       this.#rows.delete(utf8(key));
     }
   }
@@ -86,6 +107,14 @@ export class OnceResults {
 
 function firstResult({ result }: OnceRow): unknown {
   return result === NOT_KEPT ? { kind: "once-done" } : resultFromText(result);
+}
+
+function holdsErased(result: unknown, isErased: IsErased): boolean {
+  if (typeof result !== "object" || result === null || result instanceof Uint8Array) return false;
+  if (!("key" in result && result.key instanceof Uint8Array && "row" in result))
+    return Object.values(result).some((part) => holdsErased(part, isErased));
+  const { key, row } = result;
+  return typeof row === "object" && row !== null && "modifyIndex" in row && isErased(key, row.modifyIndex);
 }
 
 function valueBytes(result: unknown): number {

@@ -22,5 +22,5 @@ export type Once = CommandOf<typeof onceCommands>;
 export type OnceResult =
   /** The key was used for another command. */
   | { readonly kind: "once-mismatch" }
-  /** The command was done at its first arrival, but its result was too large to be stored. */
+  /** The command was done at its first arrival, but its result was too large to be stored, or was erased. */
   | { readonly kind: "once-done" };

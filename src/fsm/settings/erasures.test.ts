@@ -10,6 +10,7 @@ const keysOf = (fsm) => fsm.erasures().map(({ key }) => fromUtf8(key));
 
 test("the command keeps its bytes", () => {
   expect(encodeCommand({ kind: "history-erase", key: utf8("a"), isPrefix: true }).toHex()).toBe("01e0010000006101");
+  expect(encodeCommand({ kind: "history-purge", key: utf8("a"), isPrefix: true }).toHex()).toBe("01e1010000006101");
 });
 
 test("the state keeps the last thousand erasures", () => {
