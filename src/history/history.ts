@@ -1,9 +1,10 @@
 import { messageOf, repeat, SteadyTime, type Clock, type LogIndex } from "../base/index.ts";
-import type { KonsulFsm } from "../fsm/index.ts";
+import { KEYS_TABLE, type Erasure, type KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { CurrentTime } from "./entry-dater.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
+import { hideInChange, hideInRow } from "./hide-erased.ts";
 import { HistoryThread } from "./history-thread.ts";
 import type { IndexAt } from "./index-at.ts";
 import { Recorder } from "./recorder.ts";
@@ -50,6 +51,8 @@ export class History {
   #hasDropped = false;
   /** The last index whose changes may have been dropped. */
   #droppedUntil: LogIndex = 0;
+  /** The file is known to lack the values of the erasures up to this index. */
+  #erasedUntil: LogIndex = 0;
   readonly #stops: (() => void)[] = [];
 
   constructor(options: HistoryOptions) {
@@ -126,12 +129,18 @@ export class History {
 
   async changes(query: ChangeQuery): Promise<FoundChanges> {
     await this.#flushed();
-    return this.#thread.call("changes", query);
+    const erasedUntil = this.#erasedUntil;
+    const found = await this.#thread.call("changes", query);
+    const hidden = this.#hidden(erasedUntil);
+    return hidden.length === 0 ? found : { ...found, changes: found.changes.map((one) => hideInChange(one, hidden)) };
   }
 
   async rows(query: OldRowsQuery): Promise<OldRowsPage> {
     await this.#flushed();
-    return this.#thread.call("rows", query);
+    const erasedUntil = this.#erasedUntil;
+    const found = await this.#thread.call("rows", query);
+    const hidden = query.table === KEYS_TABLE ? this.#hidden(erasedUntil) : [];
+    return hidden.length === 0 ? found : { ...found, rows: found.rows.map((one) => hideInRow(one, hidden)) };
   }
 
   async health(query: HealthQuery): Promise<FoundHealth> {
@@ -216,7 +225,14 @@ export class History {
 
   /** Carries out the erasures that were missed or have failed. A later one must wait for the changes before it. */
   async #erase(): Promise<void> {
-    await this.#thread.call("erase", this.#fsm?.erasures().filter(({ index }) => index <= this.#passedUntil) ?? []);
+    const erasures = this.#fsm?.erasures().filter(({ index }) => index <= this.#passedUntil) ?? [];
+    await this.#thread.call("erase", erasures);
+    this.#erasedUntil = erasures.at(-1)?.index ?? 0;
+  }
+
+  /** The erasures whose values a search may have found, if the file lacked those up to this index when it began. */
+  #hidden(erasedUntil: LogIndex): readonly Erasure[] {
+    return this.#fsm?.erasures().filter(({ index }) => index > erasedUntil) ?? [];
   }
 
   #fail(cause: unknown): void {

@@ -44,6 +44,8 @@ export interface OldRowsQuery extends IndexRange {
 export interface OldRow {
   readonly key: Uint8Array;
   readonly row: RowChange["before"];
+  /** The index of the change that replaced the row. */
+  readonly replacedAt: LogIndex;
   /** The TTL that the key had; missing: none, or it is not known. */
   readonly ttlMs?: number | undefined;
   /** Its last change in the range. */
@@ -92,7 +94,7 @@ export function* findOldRows(segments: Segments, query: OldRowsQuery): Generator
 /** The row after one more of its changes. `known`: undefined for the first one. */
 function withChange(known: OldRow | undefined, change: RowChange): OldRow {
   const { key, before, index, time, dating, by, after } = change;
-  return { ...(known ?? { key, row: before }), last: { index, time, dating, by, after } };
+  return { ...(known ?? { key, row: before, replacedAt: index }), last: { index, time, dating, by, after } };
 }
 
 type PageLimits = Pick<OldRowsQuery, "limit" | "bytesMax">;
