@@ -56,6 +56,7 @@ const DISK_FAULTS = "test/e2e/disk-faults";
 const SLOW = [
   "test/api/every-api.test.ts",
   "test/api/leaks.test.ts",
+  "test/api/leaks-lasting.test.ts",
   "test/api/machine-services.test.ts",
   "test/api/removed-node.test.ts",
   "test/api/shared-lists.test.ts",

@@ -10,7 +10,7 @@ import {
   type KonsulFsm,
 } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
-import { ApiError, isDenial } from "./errors.ts";
+import { ApiError, Failure, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
 
 export interface AclOptions {
@@ -25,6 +25,8 @@ export interface AclOptions {
   readonly isMetricsPublic: boolean;
   /** Not empty: the first leader creates a token with this secret. */
   readonly initialManagementToken: string;
+  /** On a client agent: fetches a token's permissions if they may have changed. Empty: the anonymous token. */
+  readonly refresh?: (secretHash: string) => Promise<unknown>;
 }
 
 export interface CallerContext {
@@ -68,6 +70,8 @@ export class Caller {
   /** This node does not know the present permissions, and no leader could tell it. */
   #unheard: ApiError | undefined;
   #isDecided = false;
+  /** Its token has mattered for a decision. */
+  #wasJudged = false;
   /** Who looks at what this token sees; undefined: the request is the token's own. */
   #viewer: Caller | undefined;
 
@@ -274,6 +278,11 @@ export class Caller {
     this.#version = version;
   }
 
+  /** Brings a client agent's cached permissions of this token up to date. A server's are its own state. */
+  async refresh(): Promise<void> {
+    if (!this.isOff) await this.#context.access.refresh?.(this.#secretHash ?? "");
+  }
+
   /** Why a stream must end; undefined: its permissions still hold. */
   denial(): ApiError | undefined {
     // A snapshot is replacing the state. Streams send nothing meanwhile.
@@ -288,12 +297,30 @@ export class Caller {
   }
 
   /**
+   * Why a request that lasts must end, in any API; undefined: it may continue. Unlike `denial`, it also needs a valid
+   * token for a response that is only filtered.
+   */
+  rejection(): Failure | undefined {
+    if (this.isOff || this.#context.replica.fsm.stateIndex === 0) return undefined;
+    try {
+      this.confirm();
+      const isOpen = this.#isDecided && !this.#wasJudged;
+      if (!isOpen) this.judged(true);
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof Failure) return cause;
+      throw cause;
+    }
+  }
+
+  /**
    * The identity by which permissions are decided. Without a leader, requests about the cluster continue, and so does
    * the token that may do everything: they show what is wrong, and save the data. @throws ApiError if the token counts
    * for nothing now
    */
   judged(isOfCluster = false): AclIdentity {
     const { identity } = this;
+    this.#wasJudged = true;
     if (identity === undefined) {
       throw new ApiError("unauthenticated", "The token is not known: it was deleted, or is mistyped");
     }

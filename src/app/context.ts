@@ -1,4 +1,4 @@
-import type { Clock, MemberKey } from "../base/index.ts";
+import type { Clock, LogIndex, MemberKey } from "../base/index.ts";
 import type {
   AutopilotSettings,
   AutopilotView,
@@ -144,6 +144,8 @@ export interface ServerContext extends Context {
   readonly kvCounters: KvCounters;
   /** Other servers request them, too, and they survive a reload. */
   readonly pagingSnapshots: PagingSnapshots;
+  /** Waits until the other servers have applied the erasure at this index. Returns the IDs of those that have not. */
+  readonly confirmErasure: (index: LogIndex) => Promise<readonly string[]>;
   /** The events that this server received for its node, oldest first. */
   readonly events: { readonly list: () => readonly UserEvent[]; readonly isOld: (event: UserEvent) => boolean };
   readonly invite?: Invite;

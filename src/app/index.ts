@@ -124,7 +124,8 @@ export {
   unknownField,
   type ObjectSchema,
 } from "./schema.ts";
-export { untilReadable } from "./until-readable.ts";
+export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";
+export { untilReadable, untilReadableBy } from "./until-readable.ts";
 export {
   forwardsWrites,
   resultOf,

@@ -750,6 +750,8 @@ export interface HistoryErased {
   readonly modify_index: number;
   /** A current value still exists; it was not erased. */
   readonly current: boolean;
+  /** The IDs of the servers that did not confirm the erasure, and may return the values until they catch up. */
+  readonly unconfirmed?: ReadonlyArray<string>;
 }
 
 /** Failing instances with a common cause. */

@@ -20,6 +20,8 @@ export interface PageQuery extends Pick<AgentRequest, "signal" | "shouldRetry"> 
   /** Of all pages together. */
   readonly limit?: number | undefined;
   readonly keepMs?: number;
+  /** A value that is erased during the list stays an erased entry. Default: the key is read again. */
+  readonly isStrict?: boolean;
 }
 
 /** The pages of a list of keys, all of one point in time. @throws KonsulError */
@@ -39,7 +41,8 @@ export async function* keyPages(transport: Transport, query: PageQuery): AsyncGe
     const needsKeeping = after !== undefined && at !== undefined && query.at === undefined;
     const stop = needsKeeping ? keep(transport, { path: pathOf({ limit: 1, at }), signal }, keepMs) : undefined;
     try {
-      yield page;
+      const isOfNow = query.at === undefined && query.isStrict !== true;
+      yield isOfNow ? await withoutErased(transport, page, { signal, shouldRetry }) : page;
     } finally {
       stop?.();
     }
@@ -58,7 +61,7 @@ export function followPrefix(
     if (next === undefined) return { state: entries.map(unerased) };
     if (hasTimedOut) return undefined;
     const parameters = { prefix, min_index: reply.headers.get("x-konsul-index") ?? undefined };
-    return readAll(transport, { parameters, signal: settings.signal });
+    return readAll(transport, { parameters, signal: settings.signal, isStrict: true });
   };
   return follow(transport, { ...settings, path: withQuery("/kv/", { prefix, limit: PAGE_SIZE }), read });
 }
@@ -85,6 +88,25 @@ async function readAll(transport: Transport, query: PageQuery): Promise<Reading<
     throw new KonsulError("stale", cause.message, { status: 503, requestId: cause.requestId, cause });
   }
   return { state, index };
+}
+
+/** Replaces the values that were erased since the first page by the current ones. */
+async function withoutErased(
+  transport: Transport,
+  page: Page,
+  options: Pick<AgentRequest, "signal" | "shouldRetry">,
+): Promise<Page> {
+  if (page.entries?.some((entry) => "erased" in entry) !== true) return page;
+  const entries: KeyEntry[] = [];
+  for (const entry of page.entries) {
+    if (!("erased" in entry)) entries.push(entry);
+    else {
+      const path = withQuery("/kv", { key: entry.key });
+      const reply = await transport.request({ ...options, path });
+      if (reply.status !== 404) entries.push(bodyOf<KeyEntry>(reply));
+    }
+  }
+  return { ...page, entries };
 }
 
 function pageOf(reply: Reply): Page {

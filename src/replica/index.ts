@@ -24,7 +24,7 @@ export { Replica } from "./replica.ts";
 export { RestoreKeeper } from "./restore-keeper.ts";
 export { NEW_LEADER_CONTACT_MS } from "./retry-membership-change.ts";
 export { serverNodeNames, ServerNodes } from "./server-nodes.ts";
-export { cacheKeyOf, SharedLists, type FoundList } from "./shared-lists.ts";
+export { cacheKeyOf, keysOf, SharedLists, type FoundList } from "./shared-lists.ts";
 export { StepQueue } from "./step-queue.ts";
 export { TimeKeeper } from "./time-keeper.ts";
 export { TokenKeeper } from "./token-keeper.ts";

@@ -5,6 +5,7 @@ import { FreshnessTracker, type Freshness } from "./freshness.ts";
 import type { MembershipOutcome, ReadFailure, WriteOutcome, WriteRefusal } from "./outcome.ts";
 import { Reads, type ReadOptions } from "./reads.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
+import { Retractions } from "./retractions.ts";
 import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
 import { Writes, type WriteOptions } from "./writes.ts";
@@ -16,6 +17,8 @@ export class Replica {
   readonly fsm: KonsulFsm;
   /** List responses that are built once for all their readers. */
   readonly lists: SharedLists;
+  /** Erasures and revocations, for whatever keeps values or waits. */
+  readonly retractions: Retractions;
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
   readonly #reads: Reads;
@@ -25,7 +28,8 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     this.#options = options;
     this.fsm = options.fsm;
-    this.lists = new SharedLists(options.fsm, options.clock);
+    this.retractions = new Retractions(options.fsm, options.clock);
+    this.lists = new SharedLists(options.fsm, options.clock, this.retractions);
     this.#freshness = new FreshnessTracker(options.node, options.clock, options.lineage);
     this.#reads = new Reads(options, this.#freshness);
     this.#writes = new Writes(options);

@@ -3,10 +3,14 @@ import { cacheKeyOf, SharedLists } from "./shared-lists.ts";
 
 /** A state with one number, and lists that take several steps to write it. */
 function given() {
-  const fsm = { stateIndex: 1, hasChangedSince: ({ all }, index) => all === "acl" && fsm.stateIndex > index };
+  const fsm = {
+    stateIndex: 1,
+    erasedAt: 0,
+    hasChangedSince: ({ all }, index) => all === "acl" && fsm.stateIndex > index,
+  };
   const turns: (() => void)[] = [];
   const clock = { at: 0, now: () => clock.at, defer: (task) => turns.push(task) };
-  const lists = new SharedLists(fsm, clock);
+  const lists = new SharedLists(fsm, clock, { hasErasure: (index) => fsm.erasedAt > index });
   let built = 0;
   const get = async (key = "list", { steps = 1000, ...more } = {}) => {
     const found = await lists.get({
@@ -104,6 +108,19 @@ test("a list that is 2 s old is served only to readers that accept stale data, w
     expect(await afterChange({ ...slow, atMs: 2100, ageMsMax: 30_000 })).toEqual(now);
     // It is short: the server was busy with something else.
     expect(await afterChange({ ...slow, steps: 900, ageMsMax: 30_000 })).toEqual(now);
+  }
+});
+
+test("after an erasure, no reader gets an earlier list of keys, whether it is cached or still being built", async () => {
+  for (const isBuilt of [true, false]) {
+    const { fsm, get, run } = given();
+    const terms = { scopes: [{ prefix: new Uint8Array() }], ageMsMax: 30_000 };
+    const first = get("list", terms);
+    if (isBuilt) await run();
+    fsm.stateIndex = fsm.erasedAt = 2;
+    const second = get("list", terms);
+    await run();
+    expect([(await first)[0], (await second)[0]]).toEqual(["list at 1", "list at 2"]);
   }
 });
 

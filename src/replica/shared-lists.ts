@@ -1,5 +1,6 @@
-import { utf8, type Clock, type LogIndex, type Texts } from "../base/index.ts";
+import { utf8, type Clock, type KeyRange, type LogIndex, type Texts } from "../base/index.ts";
 import type { KonsulFsm, StateScope } from "../fsm/index.ts";
+import { keysUnder, type Retractions } from "./retractions.ts";
 import { SerializedList, type ListMetadata } from "./serialized-list.ts";
 import { StepQueue } from "./step-queue.ts";
 
@@ -55,6 +56,14 @@ export function cacheKeyOf({ url }: Pick<Request, "url">): string {
   return `${path}?${asked.join("&")}`;
 }
 
+/** The keys whose values a list of these scopes may have; undefined: none. */
+export function keysOf(scopes: readonly StateScope[]): KeyRange | undefined {
+  const [first, second] = scopes.flatMap((scope) =>
+    "prefix" in scope ? [scope.prefix] : "key" in scope ? [scope.key] : [],
+  );
+  return first && (second === undefined ? keysUnder(first) : {});
+}
+
 interface Running {
   /** The index at which the list is read; undefined: it has not begun. */
   stateIndex: LogIndex | undefined;
@@ -76,13 +85,19 @@ interface Cached {
 export class SharedLists {
   readonly #fsm: Pick<KonsulFsm, "stateIndex" | "hasChangedSince">;
   readonly #clock: Pick<Clock, "now">;
+  readonly #retractions: Pick<Retractions, "hasErasure">;
   readonly #queue: StepQueue;
   readonly #running = new Map<string, Running>();
   /** In LRU order. */
   readonly #cached = new Map<string, Cached>();
   #cachedBytes = 0;
 
-  constructor(fsm: Pick<KonsulFsm, "stateIndex" | "hasChangedSince">, clock: Pick<Clock, "now" | "defer">) {
+  constructor(
+    fsm: Pick<KonsulFsm, "stateIndex" | "hasChangedSince">,
+    clock: Pick<Clock, "now" | "defer">,
+    retractions: Pick<Retractions, "hasErasure">,
+  ) {
+    this.#retractions = retractions;
     this.#fsm = fsm;
     this.#clock = clock;
     this.#queue = new StepQueue(clock);
@@ -98,7 +113,8 @@ export class SharedLists {
       await running.text.catch(() => undefined);
     }
     const cached = this.#cached.get(request.key);
-    if (cached === undefined) return this.#found(this.#make(request));
+    if (cached === undefined || this.#isErased(request, cached.text.stateIndex))
+      return this.#found(this.#make(request));
     const { text } = cached;
     const isCurrent = !cached.isOfNow && this.#isCurrent(request, text.stateIndex);
     if (!isCurrent && !this.#isYoung(request, cached)) return this.#found(this.#make(request));
@@ -125,8 +141,15 @@ export class SharedLists {
     return { text, stateIndex: Math.max(stateIndex, text.stateIndex) };
   }
 
-  #isCurrent({ scopes }: ListRequest, index: LogIndex | undefined): boolean {
-    return index === undefined || !scopes.some((scope) => this.#fsm.hasChangedSince(scope, index));
+  #isCurrent(request: ListRequest, index: LogIndex | undefined): boolean {
+    if (index === undefined) return true;
+    return !this.#isErased(request, index) && !request.scopes.some((scope) => this.#fsm.hasChangedSince(scope, index));
+  }
+
+  /** An erasure changes no key, but a stale list or a page of a snapshot may have the value. */
+  #isErased({ scopes }: ListRequest, index: LogIndex): boolean {
+    const keys = keysOf(scopes);
+    return keys !== undefined && this.#retractions.hasErasure(index, keys);
   }
 
   #isYoung({ ageMsMax }: ListRequest, { begunAt, reusableUntil }: Cached): boolean {

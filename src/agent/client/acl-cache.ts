@@ -9,6 +9,8 @@ const RESPONSE_MS_MAX = 2_000;
 const CACHED_MAX = 1_000;
 /** How many of them are persisted, for a restart without servers. */
 const PERSISTED_MAX = 100;
+/** How many are fetched at a time without a request that needs them. Thousands of agents do that. */
+const REFRESHED_MAX = 4;
 
 export interface AclCacheOptions {
   /** Every state machine that authorises requests. */
@@ -27,6 +29,8 @@ export class AclCache {
   readonly #responses = new Map<string, Uint8Array>();
   /** The requests in flight whose responses may still be used, oldest first. */
   readonly #fetches = new Set<{ readonly secretHash: string }>();
+  /** Those that began after the last change, by secret hash. One change wakes many queries of the same token. */
+  #running = new Map<string, Promise<boolean>>();
 
   constructor(options: AclCacheOptions) {
     this.#options = options;
@@ -46,6 +50,7 @@ export class AclCache {
 
   /** Call this when tokens or policies have changed. Without a server, the cached permissions stay valid. */
   invalidate(): void {
+    this.#running = new Map();
     this.#known = new Map(Array.from(this.#known.keys(), (secretHash) => [secretHash, false]));
   }
 
@@ -54,9 +59,25 @@ export class AclCache {
     return this.#responses.has("");
   }
 
+  /**
+   * Fetches a few of the tokens that may have changed. Otherwise a revoked token that nobody has used since would be
+   * accepted again when the servers become unreachable.
+   */
+  refreshSome(): void {
+    const outdated = this.#known.keys().filter((secretHash) => this.#known.get(secretHash) === false);
+    for (const secretHash of outdated.take(REFRESHED_MAX).toArray()) void this.resolve(secretHash);
+  }
+
   /** Fetches a token's permissions if necessary, and returns whether they are known. Empty: the anonymous token. */
   async resolve(secretHash: string): Promise<boolean> {
     if (this.#known.get(secretHash) === true) return true;
+    const running = this.#running;
+    const fetched = running.get(secretHash) ?? this.#fetch(secretHash).finally(() => running.delete(secretHash));
+    running.set(secretHash, fetched);
+    return fetched;
+  }
+
+  async #fetch(secretHash: string): Promise<boolean> {
     const { link } = this.#options;
     const body = secretHash === "" ? EMPTY_BYTES : utf8(secretHash);
     const known = this.#known;

@@ -4,6 +4,7 @@ import { redact } from "../../config/index.ts";
 import type { Replica } from "../../replica/index.ts";
 import type { Metrics } from "../../telemetry/index.ts";
 import type { StartOptions } from "../start-options.ts";
+import type { AclCache } from "./acl-cache.ts";
 import type { ClusterInfo } from "./cluster-info.ts";
 import type { ServiceHost } from "./service-host.ts";
 
@@ -13,13 +14,14 @@ export interface ClientParts {
   /** Holds the registry cache. */
   readonly replica: Replica;
   readonly services: Pick<ServiceHost, "parts">;
+  readonly acl: Pick<AclCache, "resolve">;
   readonly stopNode: () => void;
   readonly clientAgent: ClientAgentParts;
 }
 
 /** The context of the routes that a client agent handles itself. */
 export function clientContext(
-  { options, metrics, replica, services, stopNode, clientAgent }: ClientParts,
+  { options, metrics, replica, services, acl, stopNode, clientAgent }: ClientParts,
   { access, clusterId, epoch, datacenter }: ClusterInfo,
 ): Context {
   const { config, clock, logger, recentLines, reloadSettings } = options;
@@ -29,7 +31,13 @@ export function clientContext(
     ...services.parts,
     replica,
     // The cached permissions stay valid while no server can be reached. Only servers create the initial token.
-    access: { ...config.acl, ...access, staleMsMax: Infinity, initialManagementToken: "" },
+    access: {
+      ...config.acl,
+      ...access,
+      staleMsMax: Infinity,
+      initialManagementToken: "",
+      refresh: async (secretHash) => acl.resolve(secretHash),
+    },
     reload: reloadSettings,
     metrics,
     logger,

@@ -237,7 +237,7 @@ class ClientAgent implements Agent {
       join: async (address) => this.#join(address),
     };
     const { metrics } = this.#files;
-    const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services };
+    const parts = { options: this.#options, metrics, replica: this.#replica, services: this.#services, acl: this.#acl };
     const context = clientContext({ ...parts, stopNode, clientAgent }, this.#cluster);
     const apis = apisOf(config);
     const app = createApp(context, {
@@ -297,6 +297,7 @@ class ClientAgent implements Agent {
     this.#heardAt = Math.max(this.#heardAt, this.#options.clock.now() - silenceMs);
     // A busy server may have left the last request without a response.
     this.#resolveAnonymous();
+    if (this.#cluster.access.isEnabled) this.#acl.refreshSome();
   }
 
   #onListed({ refusal }: MessageOf<"listed">): void {

@@ -28,6 +28,7 @@ import { agreeOnTime } from "./agreed-time.ts";
 import { backfillHistory, serveBackfill } from "./backfill-history.ts";
 import { acceptClientAgents, type ClientAgents } from "./client-agents/accept.ts";
 import { composeHttp } from "./compose-app.ts";
+import { confirmErasures } from "./confirm-erasure.ts";
 import {
   exhaustedDiskCondition,
   formingCondition,
@@ -228,12 +229,12 @@ function observeInsight(metrics: Metrics, insight: Insight, replica: Replica): (
   };
 }
 
-type Remembered = Pick<ServerContext, "machines" | "pagingSnapshots" | "events" | "ownNodeName">;
+type Remembered = Pick<ServerContext, "machines" | "pagingSnapshots" | "events" | "ownNodeName" | "confirmErasure">;
 /** The parts that survive a reload of the configuration. */
 type Lasting = Remembered & Pick<ServerContext, "startedAtMs" | "insight" | "stopNode" | "clocks" | "fullDisks">;
 
 function rememberForClients(
-  { options: { clock, config }, replica }: ApplicationParts,
+  { options: { clock, config }, replica, peers }: ApplicationParts,
   { keeper }: ClientAgents,
 ): Remembered {
   const ownNodeName = (): string => {
@@ -243,6 +244,7 @@ function rememberForClients(
   return {
     machines: keeper,
     pagingSnapshots: new PagingSnapshots(clock),
+    confirmErasure: confirmErasures(replica, peers),
     events: new ReceivedEvents(replica, ownNodeName),
     ownNodeName,
   };

@@ -1,5 +1,5 @@
 import type { ConsulPermission } from "../../acl/index.ts";
-import type { Permissions } from "../../app/index.ts";
+import { rechecked, recheckOfList, type Permissions } from "../../app/index.ts";
 import { indented, listText, type LogIndex, type Rows, type Texts } from "../../base/index.ts";
 import { registryScope, type AclRows, type OutputGate, type StateScope } from "../../fsm/index.ts";
 import { cacheKeyOf, type FoundList, type ListMetadata } from "../../replica/index.ts";
@@ -82,9 +82,10 @@ async function listReply(call: Call, query: ListQuery): Promise<ListReply> {
   const { none, type = "application/json" } = query;
   const state = { index, stateIndex };
   if (isEmpty === true && none !== undefined) return { reply: none, ...state };
+  const recheck = recheckOfList(context.replica, caller, text.stateIndex, [query.scope]);
   if (text.sizeBytes < GZIP_BYTES_MIN || !acceptsGzip(request))
-    return { reply: { status, body: { bytes: text.body(), type } }, ...state };
-  const bytes = await text.zippedBody();
+    return { reply: { status, body: { bytes: rechecked(text.body(), recheck), type } }, ...state };
+  const bytes = rechecked(await text.zippedBody(), recheck);
   return { reply: { status, body: { bytes, type }, headers: { "Content-Encoding": "gzip" } }, ...state };
 }
 

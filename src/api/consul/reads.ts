@@ -1,4 +1,4 @@
-import { retryWithoutLeader, untilReadable } from "../../app/index.ts";
+import { retryWithoutLeader, untilReadable, untilReadableBy } from "../../app/index.ts";
 import { NANOSECONDS_PER_MS, parseGoDuration, type LogIndex } from "../../base/index.ts";
 import type { MarkedScope, StateScope } from "../../fsm/index.ts";
 import type { Reply, QueryMeta } from "./reply.ts";
@@ -92,7 +92,7 @@ export async function waitForChange(call: Call, scope: StateScope, end: number):
   const { replica, clock } = call.context;
   const { signal } = call.request;
   const blocking = { scope, index: replica.fsm.stateIndex, waitMs: end - clock.now() };
-  await untilReadable(replica, { isConsistent: false, signal, blocking });
+  await untilReadableBy(replica, call.caller, { isConsistent: false, signal, blocking });
   await awaitConsistency(call);
 }
 

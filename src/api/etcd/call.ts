@@ -5,12 +5,14 @@ import {
   uncancellable,
   untilReadable,
   withoutIdempotency,
+  type ApiError,
   type Caller,
+  type Failure,
   type ServerContext,
   type RequestContext,
   type ApiRequest,
 } from "../../app/index.ts";
-import type { LogIndex } from "../../base/index.ts";
+import type { KeyRange, LogIndex } from "../../base/index.ts";
 import {
   HELD_KEYS_MAX,
   type AclNeed,
@@ -32,6 +34,10 @@ export interface ApiOptions {
 /** Clients that require a leader get an error when there has been none for so long. */
 const LEADERLESS_MS = 3000;
 
+const ALL_KEYS: KeyRange = {};
+/** Clients retry with this code, and resume their watches. */
+const ERASED = new EtcdError(CODE.unavailable, "a value was erased while responses waited for the client");
+
 /** One call of a client, by gRPC or JSON. */
 export class Call {
   readonly context: ServerContext;
@@ -39,6 +45,8 @@ export class Call {
   readonly caller: Caller;
   readonly request: ApiRequest;
   readonly requestId: string;
+  /** The keys of which its responses may have values; undefined: none. */
+  keys: KeyRange | undefined;
   readonly #options: ApiOptions;
   #hasDemanded = false;
   #demanded: Set<string> | undefined;
@@ -52,6 +60,7 @@ export class Call {
     this.request = request;
     this.requestId = requestId;
     this.caller = caller;
+    this.keys = incoming.effect === "heartbeat" ? undefined : ALL_KEYS;
   }
 
   /** The header of a response. `revision` defaults to the current one. */
@@ -97,6 +106,18 @@ export class Call {
   async readable(isConsistent: boolean): Promise<void> {
     await this.retryWithoutLeader(() => untilReadable(this.context.replica, { isConsistent }));
     this.caller.confirm();
+  }
+
+  /** Why the caller of an open stream must be rejected; undefined: its permissions still hold. */
+  denial(): ApiError | undefined {
+    return this.caller.denial();
+  }
+
+  /** For responses that wait for a slow client from now on. The function says why they may no longer be sent. */
+  recheckOfQueue(): () => Failure | undefined {
+    const { fsm, retractions } = this.context.replica;
+    const index = fsm.stateIndex;
+    return () => this.denial() ?? (this.keys && retractions.hasErasure(index, this.keys) ? ERASED : undefined);
   }
 
   /** Further writes complete or undo what the call has done, so they are proposed even if the client has disconnected. */

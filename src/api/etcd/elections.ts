@@ -1,6 +1,6 @@
 // The Lock and Election services. They use the same keys as the recipes of client libraries: each candidate has a key
 // under the name, and the oldest one is the leader.
-import { untilReadable } from "../../app/index.ts";
+import { untilReadableBy } from "../../app/index.ts";
 import { compareBytes, utf8, type LogIndex } from "../../base/index.ts";
 import { prefixEnd, type EtcdBranches, type KvPair, type StateScope } from "../../fsm/index.ts";
 import { toKeyValue } from "./responses.ts";
@@ -188,7 +188,11 @@ async function untilChanged(
   since: { readonly scope: StateScope; readonly index: LogIndex },
   signal = call.request.signal,
 ): Promise<void> {
-  await untilReadable(call.context.replica, { isConsistent: false, blocking: { ...since, waitMs: WAIT_MS }, signal });
+  await untilReadableBy(call.context.replica, call.caller, {
+    isConsistent: false,
+    blocking: { ...since, waitMs: WAIT_MS },
+    signal,
+  });
 }
 
 /** A transaction that runs the operation if the leader still has the key with which it won. */

@@ -17,6 +17,8 @@ const TOO_SLOW = new EtcdError(CODE.unavailable, "the client reads its responses
 export interface OutputListener {
   /** Called every second. If it throws, the stream fails. */
   readonly onTick: () => void;
+  /** Responses begin to wait. The returned function says why they may no longer be sent. */
+  readonly onQueue?: () => () => Failure | undefined;
   /** Nothing more can be sent. */
   readonly onEnd: () => void;
 }
@@ -37,6 +39,8 @@ export class Output<Value, Given> {
   #queuedBytes = 0;
   /** Set while the transport waits for a chunk. */
   #reader: ReadableStreamDefaultController<Uint8Array> | undefined;
+  /** Of the queued responses; undefined: they need none. */
+  #recheck: (() => Failure | undefined) | undefined;
   #unreadTicks = 0;
   #room: PromiseWithResolvers<void> | undefined;
   /** How the body ends, once the queue is empty. */
@@ -71,6 +75,7 @@ export class Output<Value, Given> {
   /** Sends one response whose fields are already encoded. They are not copied until the client reads them. */
   sendParts(parts: readonly Uint8Array[]): void {
     if (this.isEnded) return;
+    if (this.#queuedBytes === 0) this.#recheck = this.#listener.onQueue?.();
     if (!this.#isGrpc) return this.#pushLine({ result: toJson(this.#type, decode(this.#type, Buffer.concat(parts))) });
     this.#push(headOf(parts.reduce((sum, { length }) => sum + length, 0)));
     for (const part of parts) this.#push(part);
@@ -96,6 +101,7 @@ export class Output<Value, Given> {
     const failure = cause instanceof Failure ? cause : new EtcdError(CODE.internal, String(cause));
     const error = toEtcdError(failure, this.#request);
     if (this.#isGrpc) return this.#endWith(error);
+    if (this.#queuedBytes === 0) this.#recheck = undefined;
     this.#pushLine({ error: { grpc_code: error.code, http_code: error.status, message: error.message } });
     this.end();
   }
@@ -147,6 +153,8 @@ export class Output<Value, Given> {
   }
 
   #deliver(): void {
+    const failure = this.#reader !== undefined && this.#queuedBytes > 0 ? this.#recheck?.() : undefined;
+    if (failure !== undefined) this.abort(this.#isGrpc ? toEtcdError(failure, this.#request) : "close");
     const reader = this.#reader;
     if (reader === undefined || (this.#queuedBytes === 0 && !this.isEnded)) return;
     this.#reader = undefined;

@@ -1,3 +1,4 @@
+import { erasedMeanwhile } from "../../app/index.ts";
 import { EMPTY_BYTES } from "../../base/index.ts";
 import { findKeys, rangeOf, type KeyRead, type KeySource, type OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
@@ -40,13 +41,20 @@ export async function rangeStream(
   const { replica, kvCounters } = call.context;
   kvCounters[request.range_end.length === 0 ? "get" : "list"].increase();
   const header = call.header();
+  const index = replica.fsm.stateIndex;
+  call.keys = rangeOf(read);
   const source = await keysAt(call.context, request.revision, read);
   const limit = read.isCount ? 0 : read.limit || Infinity;
   for (let [from, count] = [read.from, 0]; !out.isEnded; await out.untilRoom()) {
-    call.caller.confirm();
+    const denial = call.denial();
+    if (denial !== undefined) throw denial;
     const { kvs, next } = await replica.lists.run(
       readPart(source, { ...read, from, limit: limit - count }, call.caller.gate),
     );
+    const unsent = rangeOf({ ...read, from });
+    const { retractions } = replica;
+    if (request.revision > 0 ? retractions.hasErasure(index, unsent) : retractions.affectsState(index, unsent))
+      throw erasedMeanwhile();
     count += kvs.length;
     if (next === undefined || count === limit) {
       const rest = next && (await replica.lists.run(findKeys(source, { ...read, from: next, isCount: true })));

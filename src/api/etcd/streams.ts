@@ -69,13 +69,14 @@ function stream<Q, QG, R, RG>(
     call.caller.open();
     call.checkLeader();
     const onTick = (): void => {
-      const denial = call.caller.denial();
+      const denial = call.denial();
       if (denial !== undefined) throw denial;
       call.checkLeader();
       running.tick?.();
     };
     const out = new Output(incoming.request, response, openStreamsOf(context), {
       onTick,
+      onQueue: () => call.recheckOfQueue(),
       onEnd: () => running.stop?.(),
     });
     const running: Running<ValueOf<Message<Q, QG>>> = start(call, out);

@@ -17,14 +17,18 @@ function world() {
   const call = {
     context: {
       clock: { now: () => 0, at: () => ({ cancel: () => undefined }), defer: (task) => void turn().then(task) },
-      replica: { fsm, watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined } },
+      replica: {
+        fsm,
+        retractions: { hasErasure: () => false },
+        watchSlots: { reserveWatch: () => true, releaseWatch: () => undefined },
+      },
     },
     caller: {
-      denial: () => undefined,
       gate: OutputGate.OPEN,
       demand: async () => state.permissions,
       release: () => undefined,
     },
+    denial: () => undefined,
     readable: async () => undefined,
     header: (revision = fsm.keysChangedAt) => ({ revision }),
   };

@@ -183,7 +183,7 @@ export class WatchStream {
   /** Undefined: the client has lost its permissions, and the stream has ended. */
   #beginTurn(revision?: LogIndex): Turn | undefined {
     const { caller } = this.#call;
-    const denial = caller.denial();
+    const denial = this.#call.denial();
     if (denial === undefined) return { header: this.#headerField(revision), gate: caller.gate };
     this.#out.fail(denial);
     return undefined;
@@ -257,6 +257,7 @@ export class WatchStream {
     // False: it was cancelled meanwhile.
     if (!this.#behind.delete(watcher)) return;
     if (page === undefined) return this.#cancelAsCompacted(watcher);
+    if (context.replica.retractions.hasErasure(until, bounds)) return this.#fallBehind(watcher, from);
     this.#sendPage(watcher, page, until);
   }
 

@@ -24,7 +24,7 @@ test("permissions that a token gains while its list is built leak to no other to
     apply({ kind: "acl-token-create", accessor, ...token, secretHash: hashSecret(accessor), expiresAt: 0 });
 
   const clock = { now: () => 0, defer: setImmediate };
-  const replica = { fsm, lists: new SharedLists(fsm, clock) };
+  const replica = { fsm, lists: new SharedLists(fsm, clock, { hasErasure: () => false }) };
   const access = { isEnabled: true, isAllowedByDefault: false };
   const url = "http://localhost/kv/?readable&rows";
   const respond = { bytes: (body) => new Response(body) };

@@ -1,5 +1,5 @@
 import type { TokenScope } from "../../acl/index.ts";
-import { badRequest, DURATION, type Context } from "../../app/index.ts";
+import { badRequest, DURATION, rechecked, recheckOfList, type Context } from "../../app/index.ts";
 import { objectText, type Rows } from "../../base/index.ts";
 import { registryScope, type OutputGate, type StateScope } from "../../fsm/index.ts";
 import { cacheKeyOf, type FoundList } from "../../replica/index.ts";
@@ -68,7 +68,7 @@ export async function listResponse(
     });
   }
   const { text, stateIndex } = found;
-  return respond.bytes(text.body(), {
+  return respond.bytes(rechecked(text.body(), recheckOfList(replica, caller, text.stateIndex, list.scopes)), {
     type: "application/json",
     headers: { "X-Konsul-Index": String(stateIndex) },
   });

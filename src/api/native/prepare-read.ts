@@ -1,4 +1,4 @@
-import { untilReadable, type ApiRequest } from "../../app/index.ts";
+import { untilReadableBy, type ApiRequest, type Caller } from "../../app/index.ts";
 import { utf8 } from "../../base/index.ts";
 import type { StateScope } from "../../fsm/index.ts";
 import type { Replica } from "../../replica/index.ts";
@@ -13,9 +13,9 @@ const EVERYTHING: StateScope = { prefix: utf8("") };
  */
 export function prepareRead(
   { replica }: { readonly replica: Replica },
-  { request }: { readonly request: ApiRequest },
+  { request, caller }: { readonly request: ApiRequest; readonly caller: Caller },
   query: Query,
   scope = EVERYTHING,
 ): undefined | Promise<undefined> {
-  return untilReadable(replica, query.readOptions(scope, request));
+  return untilReadableBy(replica, caller, query.readOptions(scope, request));
 }

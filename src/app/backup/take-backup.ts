@@ -1,13 +1,19 @@
 import type { Caller } from "../caller.ts";
 import type { ServerContext } from "../context.ts";
 import { recordBackup } from "../insight/backup-records.ts";
+import { rechecked, recheckOfState } from "../retracted.ts";
 import { writeBackup } from "./write-backup.ts";
 
-/** The whole state at this index as a stream, and the index of the state. */
+/**
+ * The whole state at this index as a stream, and the index of the state. `wrap` converts the stream to another format.
+ * It breaks off if the caller loses the permission, or one of its values is erased.
+ */
 export function takeBackup(
   context: ServerContext,
-  { actor, accessor }: Pick<Caller, "actor" | "accessor">,
-): { readonly stream: ReadableStream<Uint8Array>; readonly index: number } {
+  caller: Caller,
+  wrap = (backup: ReadableStream<Uint8Array>, _index: number): ReadableStream<Uint8Array> => backup,
+): { readonly stream: Uint8Array | ReadableStream<Uint8Array>; readonly index: number } {
+  const { actor, accessor } = caller;
   const { replica, clock, clusterId, version } = context;
   const { fsm } = replica;
   const index = fsm.stateIndex;
@@ -19,5 +25,5 @@ export function takeBackup(
     clock,
     (sizeBytes) => void recordBackup(context, { at: clock.wall(), index, sizeBytes, actor }, accessor),
   );
-  return { stream, index };
+  return { stream: rechecked(wrap(stream, index), recheckOfState(replica, caller, index)), index };
 }

@@ -30,6 +30,13 @@ export async function erase(args: ParsedArgs): Promise<number> {
   if (toRecord(response.bytes)["current"] === true)
     notes.push("A current value remains. If it is the secret, overwrite or delete it, then erase again");
   else if (await hasNoChanges(client, scope)) notes.push("No such key exists or is in the history: check the name");
+  const { unconfirmed } = toRecord(response.bytes);
+  if (Array.isArray(unconfirmed) && unconfirmed.length > 0)
+    notes.push(
+      printable(
+        `Not confirmed by ${unconfirmed.join(", ")}. A server that is unreachable, behind or older than 0.5.0 may still return the values`,
+      ),
+    );
   if (!isPrefix && name.endsWith("/"))
     notes.push(printable(`The keys under it keep their history: ${commandText(args, "history", { prefix: name })}`));
   return printResult(args, response.bytes, { note: notes });

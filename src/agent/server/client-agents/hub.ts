@@ -107,12 +107,15 @@ export class ClientAgentHub {
     this.#feed = new RegistryFeed({
       clock,
       fsm: replica.fsm,
-      send: (frame, since) =>
+      send: (frame, since) => {
+        // A client agent must learn of a revocation before the changes that follow it.
+        if (this.#aclTimer !== undefined) this.#tellAclChange();
         this.#sendToAll(
           frame,
           ({ isLive }) => isLive,
           () => options.onDelay?.(Math.max(0, clock.wall() - since) / 1000),
-        ),
+        );
+      },
       onReset: () => this.#resyncAll(),
     });
     node.observe({
@@ -329,10 +332,13 @@ export class ClientAgentHub {
   /** One entry may change many tokens. */
   #onAclChange(): void {
     const { clock } = this.#options;
-    this.#aclTimer ??= clock.at(clock.now() + ACL_MS, () => {
-      this.#aclTimer = undefined;
-      this.#broadcast({ kind: "rights" });
-    });
+    this.#aclTimer ??= clock.at(clock.now() + ACL_MS, () => this.#tellAclChange());
+  }
+
+  #tellAclChange(): void {
+    this.#aclTimer?.cancel();
+    this.#aclTimer = undefined;
+    this.#broadcast({ kind: "rights" });
   }
 
   #broadcastMembers(): void {

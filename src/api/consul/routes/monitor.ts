@@ -1,4 +1,4 @@
-import { isDenial } from "../../../app/index.ts";
+import { Failure, whileAllowed } from "../../../app/index.ts";
 import { utf8 } from "../../../base/index.ts";
 import type { LogFields, LogReader } from "../../../telemetry/index.ts";
 import type { Reply } from "../reply.ts";
@@ -58,14 +58,14 @@ function monitor(call: Call): Reply {
   };
 }
 
-/** The permission to read the log may be revoked during the stream. */
-function isDenied({ caller }: Call): boolean {
-  try {
-    return caller.denial() !== undefined;
-  } catch (cause) {
-    if (isDenial(cause)) return true;
+/** Waits for the next line. False: the stream must end. */
+async function untilLogged({ context: { replica }, caller }: Call, logged: AbortSignal): Promise<boolean> {
+  const sleep = async (signal = logged): Promise<boolean> =>
+    (await replica.sleep(SILENCE_MS_MAX, signal)) === undefined;
+  return whileAllowed(replica, { caller, signal: logged }, sleep).catch((cause: unknown) => {
+    if (cause instanceof Failure) return false;
     throw cause;
-  }
+  });
 }
 
 function readsAllData({ caller }: Call): boolean {
@@ -102,7 +102,8 @@ async function* linesOf(
     // Clients wait for the response headers, which are sent with the first byte.
     say("The lines of the log follow");
     while (!request.signal.aborted) {
-      if (isDenied(call)) return;
+      await call.caller.refresh();
+      if (call.caller.rejection() !== undefined) return;
       showsData = readsAllData(call);
       if (lines.length > 0) {
         yield utf8(lines.splice(0).join(""));
@@ -110,7 +111,7 @@ async function* linesOf(
       }
       waiting = new AbortController();
       const signal = AbortSignal.any([request.signal, waiting.signal]);
-      if ((await context.replica.sleep(SILENCE_MS_MAX, signal)) !== undefined) return;
+      if (!(await untilLogged(call, signal))) return;
       if (lines.length === 0) say("Nothing was logged for a minute");
     }
   } finally {

@@ -32,10 +32,11 @@ async function save(call: ServerCall): Promise<Reply> {
   const { replica, clock } = call.context;
   const consistency = consistencyOf(call);
   await awaitConsistency(call, consistency === "stale" ? "stale" : "consistent");
-  const { stream, index } = takeBackup(call.context, call.caller);
-  const summary = { index, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 };
+  const { stream, index } = takeBackup(call.context, call.caller, (backup, at) =>
+    toSnapshotArchive(backup, { index: at, term: replica.status().core.term, timeSeconds: clock.wall() / 1000 }),
+  );
   return {
-    body: { bytes: toSnapshotArchive(stream, summary), type: "application/x-gzip" },
+    body: { bytes: stream, type: "application/x-gzip" },
     state: { index, consistency },
   };
 }

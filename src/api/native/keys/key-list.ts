@@ -5,7 +5,7 @@ import type { KonsulFsm, KvPair, KvRange, OutputGate } from "../../../fsm/index.
 import { ageMsMaxOf, type IncrementalFields, type List } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ReadableNames } from "../readable.ts";
-import { expiryFields, keyFields, type KeyFields } from "./key-fields.ts";
+import { expiryFields, keyFields, pastFields, type KeyFields } from "./key-fields.ts";
 import { expiringKeys, previews, search, treeLevel } from "./kv-browse.ts";
 import { visibleKeys, type VisibleKeys } from "./visible-keys.ts";
 
@@ -93,7 +93,7 @@ function* pageOf(
   { hasValues, at, ...range }: Page,
   gate: OutputGate,
 ): IncrementalFields {
-  const { fsm } = replica;
+  const { fsm, retractions } = replica;
   const index = at === 0 ? fsm.stateIndex : at;
   const snapshot = at === undefined || at === 0 ? fsm.kv.moment() : pagingSnapshots.at(at);
   let next: Uint8Array | undefined;
@@ -102,7 +102,10 @@ function* pageOf(
     let step = page.next();
     for (; step.done !== true; step = page.next()) {
       const { value } = step;
-      yield value instanceof Uint8Array ? gate.keyName(value) : entryFields(fsm, value, gate);
+      if (value instanceof Uint8Array) yield gate.keyName(value);
+      else if (at !== undefined && at > 0 && retractions.affectsRow(at, value))
+        yield pastFields(fromUtf8(value.key), "erased", gate);
+      else yield entryFields(fsm, value, gate);
     }
     next = step.value;
   };

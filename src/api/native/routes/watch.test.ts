@@ -17,8 +17,6 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   readonly changeAcl: () => void;
   /** The waits that ended without a change. */
   readonly woken: () => number;
-  /** The number of permission checks. */
-  readonly checkCount: () => number;
   /** From now on this node has no contact with a leader. */
   readonly cutOff: () => void;
   /** Starts to install a snapshot; the returned function completes that. */
@@ -32,7 +30,7 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   };
   put("first");
   let denial: ApiError | undefined;
-  let [woken, checkCount] = [0, 0];
+  let woken = 0;
   let freshness = { hasLeader: true, lastContactMs: 0, lineage: "c1.1" };
   let endWait = (): void => undefined;
   const prepareRead = async ({ blocking, signal }: ReadOptions): Promise<undefined> => {
@@ -49,15 +47,19 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
   const context = {
     clock: { defer: setImmediate },
     limits: { watchersMax: 1 },
-    replica: { fsm, watcherCount: 0, prepareRead, freshness: () => freshness, clusterVersion: () => version },
+    replica: {
+      fsm,
+      retractions: { onRevocation: (check) => fsm.acl.onChange(check) },
+      watcherCount: 0,
+      prepareRead,
+      freshness: () => freshness,
+      clusterVersion: () => version,
+    },
   };
   const request = new Request(HREF, { headers: lastId === "" ? {} : { "Last-Event-ID": lastId } });
   const caller = {
     gate: OutputGate.OPEN,
-    denial: () => {
-      checkCount += 1;
-      return denial;
-    },
+    denial: () => denial,
   };
   const response = await watch(context, { request, respond, caller }, new Query(new URL(HREF)));
   const reader = response.body?.getReader();
@@ -70,7 +72,6 @@ async function watching({ version = 1, lastId = "" } = {}): Promise<{
       fsm.apply({ kind: "command", index, time: 0, data });
     },
     woken: () => woken,
-    checkCount: () => checkCount,
     cutOff: () => {
       freshness = { ...freshness, hasLeader: false, lastContactMs: 20_000 };
       endWait();
@@ -115,14 +116,13 @@ test("a watch that ends on revocation reports the position of the last event sen
 });
 
 test("an ACL change wakes a waiting watch only if it lost its permission", async () => {
-  const { deny, changeAcl, woken, checkCount, read } = await watching();
+  const { deny, changeAcl, woken, read } = await watching();
   await read();
   const next = read();
   await Bun.sleep(0);
-  const before = checkCount();
   for (let change = 0; change < 100; change += 1) changeAcl();
   await Bun.sleep(0);
-  expect([woken(), checkCount() - before]).toEqual([0, 1]);
+  expect(woken()).toBe(0);
   deny();
   changeAcl();
   await Bun.sleep(0);

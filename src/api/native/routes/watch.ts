@@ -182,18 +182,11 @@ class WatchStream {
 
   async #wait(): Promise<{ readonly events: string; readonly isLast: boolean }> {
     const { index } = this.#position;
-    const { replica, clock } = this.#context;
+    const { replica } = this.#context;
     const revoked = new AbortController();
-    let isScheduled = false;
-    // Thousands of streams may wait. So only those that lost their permission are woken, and a burst of ACL changes
-    // causes one check.
-    const unsubscribe = replica.fsm.acl.onChange(() => {
-      if (isScheduled) return;
-      isScheduled = true;
-      clock.defer(() => {
-        isScheduled = false;
-        if (this.#caller.denial() !== undefined) revoked.abort();
-      });
+    // Thousands of streams may wait, so only those that lost their permission are woken.
+    const unsubscribe = replica.retractions.onRevocation(() => {
+      if (this.#caller.denial() !== undefined) revoked.abort();
     });
     // The permission may have been revoked between the last event and the subscription.
     if (this.#caller.denial() !== undefined) revoked.abort();

@@ -111,4 +111,8 @@ export const HISTORY_ERASED = model("HistoryErased", "with `history`: the past v
   key: string("the key or prefix"),
   modify_index: WRITE_INDEX,
   current: boolean("a current value still exists; it was not erased"),
+  "unconfirmed?": array(
+    STRING,
+    "the IDs of the servers that did not confirm the erasure, and may return the values until they catch up",
+  ),
 });

@@ -77,7 +77,7 @@ const PAGE_FIELDS = {
 };
 
 export const KEY_PAGE = model("KeyPage", "a page of keys with their values", {
-  entries: array(anyOf([KEY_ENTRY, ERASED_KEY], "only a past page has erased keys"), "in byte order of the keys"),
+  entries: array(anyOf([KEY_ENTRY, ERASED_KEY], "only a page with `at` has erased keys"), "in byte order of the keys"),
   ...PAGE_FIELDS,
 });
 
