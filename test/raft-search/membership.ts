@@ -2,6 +2,7 @@ import { createCluster, joinCluster } from "../../src/agent/identity.ts";
 import { CLUSTER_VERSION_MAX, type Clock } from "../../src/base/index.ts";
 import { admit } from "../../src/cluster/admission.ts";
 import { Autopilot, type AutopilotSettings } from "../../src/cluster/index.ts";
+import { WAS_REMOVED } from "../../src/cluster/join-wire.ts";
 import type { StoredState } from "../../src/node/index.ts";
 import { EMPTY_MEMBERSHIP, type MembershipChange, type RequestOutcome } from "../../src/raft/index.ts";
 import { bootstrappedDisk, CLUSTER_ID, EPOCH, type Disk } from "../../src/raft/testing/fixtures.ts";
@@ -81,7 +82,10 @@ export function askForAdmission(world: World, server: Server, leader: Server): v
   const options = { node, identity: history.cluster, clock: { now: () => world.now } } as Parameters<typeof admit>[0];
   admit(options, { member, formerCluster: "" }, (answer) => {
     const isWaiting = server.directory === undefined && server.incarnation === member.incarnation;
-    if (answer.kind !== "admitted" || !isWaiting || world.isCut(server, leader)) return;
+    if (!isWaiting || world.isCut(server, leader)) return;
+    // The agent exits, and has a new incarnation after its restart.
+    if (answer.kind === "refused" && answer.code === WAS_REMOVED) world.wipe(server);
+    if (answer.kind !== "admitted") return;
     server.directory = { history, disk: diskOf(joinCluster(member, answer, "").first), copies: [] };
     world.start(server);
   });
