@@ -282,7 +282,14 @@ export class Process implements Running {
   #onRefused({ kind, message }: NodeRefusal): void {
     if (this.host.log.isFull) this.host.kill(500, false);
     else if (kind === "damaged" && this.host.isMarred) this.host.onNothingToRestore();
+    else if (this.host.log.isBroken) this.#onSyncFailed(message);
     else this.#world.fail("boots from what is durable", `${this.key} does not start: ${message}`);
+  }
+
+  /** While it finished the installation of a snapshot. The process ends, and its directory is marked. */
+  #onSyncFailed(reason: string): void {
+    this.host.onUntrusted(reason);
+    this.host.kill(500, false);
   }
 
   #onNote(message: string): void {
