@@ -79,6 +79,8 @@ export interface Context {
     readonly requestTimeoutMs: number;
   };
   readonly access: AclOptions;
+  /** `exclude`: the prefixes whose past values are not retained. Missing on a client agent. */
+  readonly retention?: { readonly exclude: readonly string[] };
   /** For support bundles. */
   readonly debug: {
     readonly settings: unknown;

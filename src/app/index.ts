@@ -124,6 +124,7 @@ export {
   unknownField,
   type ObjectSchema,
 } from "./schema.ts";
+export { isExcluded, replaysExcluded } from "./past/excluded.ts";
 export { erasedMeanwhile, rechecked, recheckOfList, recheckOfState, whileAllowed, type Recheck } from "./retracted.ts";
 export { untilReadable, untilReadableBy } from "./until-readable.ts";
 export {

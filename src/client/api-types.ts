@@ -1105,6 +1105,8 @@ export interface KeyVersions {
   readonly more: boolean;
   /** False: the key may have had versions that the history does not retain. */
   readonly complete: boolean;
+  /** `history.exclude` covers the key, so its past versions count as erased. */
+  readonly excluded?: boolean;
 }
 
 /** The value was stored. */
@@ -1547,8 +1549,8 @@ export interface PrefixReverted {
   readonly skipped: ReadonlyArray<{
     /** The key. */
     readonly key: string;
-    /** A lock is involved, the version's lease has expired, the key changed meanwhile, or the version was erased. */
-    readonly reason: "locked" | "leased" | "changed" | "erased";
+    /** A lock is involved, the version's lease has expired, the key changed meanwhile, the version was erased, or `history.exclude` covers the key. */
+    readonly reason: "locked" | "leased" | "changed" | "erased" | "excluded";
   }>;
   /** The keys of `skipped`. */
   readonly left: ReadonlyArray<string>;

@@ -69,7 +69,7 @@ export function followPrefix(
 /** A list of the past can name a key whose value was erased. @throws KonsulError, as a read of that key does */
 export function unerased(entry: KeyEntry | ErasedKey): KeyEntry {
   if (!("erased" in entry)) return entry;
-  const message = `That version of ${entry.key} was erased from the history`;
+  const message = `That version of ${entry.key} was erased from the history, or history.exclude covers the key`;
   throw new KonsulError("forgotten", message, { status: 410, details: { key: entry.key } });
 }
 

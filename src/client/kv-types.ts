@@ -109,6 +109,6 @@ export interface RevertResult {
   readonly created: number;
   readonly changed: number;
   readonly deleted: number;
-  /** Keys under a prefix that were left as they are, with the reason: `locked`, `leased`, `changed` or `erased`. */
+  /** Keys under a prefix that were left as they are, with the reason: `locked`, `leased`, `changed`, `erased` or `excluded`. */
   readonly skipped: readonly { readonly key: string; readonly reason: string }[];
 }

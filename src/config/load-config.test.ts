@@ -110,6 +110,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "health.recent_elections": "1",
   "history.keep": "1h",
   "history.max_bytes": "100MiB",
+  "history.exclude": "vault/",
   "autopilot.cleanup_dead_servers": "false",
   "autopilot.last_contact_threshold": "1s",
   "autopilot.max_trailing_logs": "1",

@@ -242,6 +242,12 @@ export const SETTING_TREE = {
       max: 2 ** 45,
       help: "maximum size of the history file; the oldest changes are deleted first",
     }),
+    exclude: list({
+      key: "history.exclude",
+      isReloadable: true,
+      default: "",
+      help: "key prefixes whose past values this server does not retain, such as vault/; adding one erases those that it has",
+    }),
   },
   health: {
     lagEntriesMax: integer({

@@ -3,6 +3,7 @@ import { KEYS_TABLE, type Erasure, type KonsulFsm } from "../fsm/index.ts";
 import type { Batch } from "./batch.ts";
 import type { ChangeCount } from "./change-counts.ts";
 import type { CurrentTime } from "./entry-dater.ts";
+import { exclusionsOf } from "./exclusions.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { hideInChange, hideInRow } from "./hide-erased.ts";
 import { HistoryThread } from "./history-thread.ts";
@@ -17,6 +18,8 @@ export interface HistoryOptions extends HistoryLimits {
   /** The cluster and its epoch. A recovery may lose changes that this server has seen. */
   readonly lineage: string;
   readonly clock: Clock;
+  /** The prefixes whose values are not retained. After a change, call `finishErasures`. */
+  readonly excluded?: () => readonly string[];
   /** The disk is nearly full, so recording pauses. */
   readonly isShortOfSpace: () => boolean;
   /** Reports a problem with the file. The server works without it. */
@@ -63,7 +66,13 @@ export class History {
   /** Opens the file and follows the state, which must not have applied anything yet. */
   async open(fsm: FollowedState): Promise<void> {
     const { path, lineage, keptMs, bytesMax, clock, warn } = this.#options;
-    const { until, latestTime, note } = await this.#thread.call("open", { path, lineage, keptMs, bytesMax });
+    const { until, latestTime, note } = await this.#thread.call("open", {
+      path,
+      lineage,
+      keptMs,
+      bytesMax,
+      excluded: this.#excluded(),
+    });
     if (note !== undefined) warn(note);
     const recorder = new Recorder({
       clock: { now: () => clock.now(), defer: (task) => clock.defer(task), wall: () => this.#time.wall() },
@@ -226,13 +235,18 @@ export class History {
   /** Carries out the erasures that were missed or have failed. A later one must wait for the changes before it. */
   async #erase(): Promise<void> {
     const erasures = this.#fsm?.erasures().filter(({ index }) => index <= this.#passedUntil) ?? [];
-    await this.#thread.call("erase", erasures);
+    await this.#thread.call("erase", { erasures, excluded: this.#excluded() });
     this.#erasedUntil = erasures.at(-1)?.index ?? 0;
   }
 
   /** The erasures whose values a search may have found, if the file lacked those up to this index when it began. */
   #hidden(erasedUntil: LogIndex): readonly Erasure[] {
-    return this.#fsm?.erasures().filter(({ index }) => index > erasedUntil) ?? [];
+    const recent = this.#fsm?.erasures().filter(({ index }) => index > erasedUntil) ?? [];
+    return [...recent, ...exclusionsOf(this.#excluded())];
+  }
+
+  #excluded(): readonly string[] {
+    return this.#options.excluded?.() ?? [];
   }
 
   #fail(cause: unknown): void {

@@ -24,16 +24,20 @@ const SLICE_MS = 20;
 let opened: RetainedHistory | undefined;
 
 const handlers: Handlers = {
-  open: ({ path, lineage, ...limits }) => {
+  open: ({ path, lineage, excluded, ...limits }) => {
     goBehindOtherThreads();
     const { segments, note } = openFile(path, lineage);
     opened = new RetainedHistory(segments, limits);
+    opened.exclude(excluded);
     return { until: segments.until, latestTime: opened.latestTime, note };
   },
   append: (request) => file().append(request),
   skip: (until) => file().segments.skip(until),
   backfill: (request) => file().backfill(request),
-  erase: (erasures) => file().catchUp(erasures),
+  erase: ({ erasures, excluded }) => {
+    file().exclude(excluded);
+    file().catchUp(erasures);
+  },
   trim: ({ isClockSure }, now) => fileAt(now).trim(isClockSure),
   sync: () => file().segments.sync(),
   shrink: () => file().segments.shrink(),

@@ -4,3 +4,4 @@ export type { HealthChange } from "./health-change.ts";
 export { History, type HistoryOptions } from "./history.ts";
 export type { OldRow } from "./scan.ts";
 export type { HistoryState } from "./worker-protocol.ts";
+export { exclusionsOf } from "./exclusions.ts";

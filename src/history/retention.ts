@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, fromUtf8, utf8, type LogIndex } from "../base/index.ts";
 import { readErasure, readRecorded, RECORDED_TABLES, TIME_OF_DAY, type Erasure } from "../fsm/index.ts";
 import { eachChange, readBatch, withoutErased, type Batch, type IndexRange } from "./batch.ts";
+import { exclusionsOf } from "./exclusions.ts";
 import type { FoundHealth, HealthQuery } from "./health-table.ts";
 import { indexAt, type IndexAt } from "./index-at.ts";
 import { RowPages } from "./row-pages.ts";
@@ -21,6 +22,8 @@ export class RetainedHistory {
   readonly #pages: RowPages;
   /** Erasures that were carried out since startup, and are not yet recorded in the file. */
   readonly #erased = new Set<LogIndex>();
+  /** The prefixes whose values are not stored. */
+  #excluded: readonly string[] = [];
   /** The newest expired change, and the cutoff time for which it was found. */
   #expired: (IndexAt & { readonly cutoff: number }) | undefined;
 
@@ -67,23 +70,35 @@ export class RetainedHistory {
       this.#note(readings);
       this.#erase(erasures);
     } finally {
-      this.segments.append(batch && clean(batch, erasures), until, time);
+      this.segments.append(batch && clean(batch, [...erasures, ...exclusionsOf(this.#excluded)]), until, time);
     }
   }
 
   /** `erasures`: the other server may not have applied them yet. */
   backfill({ gap, batches, afterIndex, erasures }: WorkerCalls["backfill"]["request"]): void {
     this.#note(batches.flatMap(({ bytes }) => readingsAndErasuresIn(bytes).readings));
-    const cleaned = batches.map((batch) => clean(batch, erasures));
+    const cleaned = batches.map((batch) => clean(batch, [...erasures, ...exclusionsOf(this.#excluded)]));
     this.segments.backfill(gap, cleaned, afterIndex);
     this.#changed();
   }
 
-  /** Carries out those erasures of the state that were missed or have failed. `erasures`: oldest first. */
+  /** Stores no more values under these prefixes. `catchUp` erases the stored ones. */
+  exclude(prefixes: readonly string[]): void {
+    // A prefix that was removed gets values again, so it must be erased again if it returns.
+    const cleaned = this.#cleaned();
+    const still = cleaned.filter((prefix) => prefixes.includes(prefix));
+    if (still.length < cleaned.length) this.segments.file.setFact("excluded", JSON.stringify(still));
+    this.#excluded = prefixes;
+  }
+
+  /** Carries out those erasures of the state that were missed or have failed, and new exclusions. `erasures`: oldest first. */
   catchUp(erasures: readonly Erasure[]): void {
     const done = Number(this.segments.file.fact("erased_until") ?? 0);
     const open = erasures.filter(({ index }) => index > done && !this.#erased.has(index));
-    this.#erase(open);
+    const cleaned = this.#cleaned();
+    const added = this.#excluded.filter((prefix) => !cleaned.includes(prefix));
+    this.#erase([...open, ...exclusionsOf(added)]);
+    if (added.length > 0) this.segments.file.setFact("excluded", JSON.stringify(this.#excluded));
     // Changes that the file lacks may come again after a restart, and their erasure must then be repeated.
     const newest = erasures.findLast(({ index }) => index <= this.segments.until)?.index ?? 0;
     for (const index of this.#erased) if (index <= newest) this.#erased.delete(index);
@@ -129,6 +144,13 @@ export class RetainedHistory {
 
   get #floor(): LogIndex {
     return Math.max(this.segments.floor, this.#expired?.index ?? 0);
+  }
+
+  /** The prefixes of which the file has no values. */
+  #cleaned(): readonly string[] {
+    const stored = this.segments.file.fact("excluded");
+    const prefixes: unknown = typeof stored === "string" ? JSON.parse(stored) : [];
+    return Array.isArray(prefixes) ? prefixes.map(String) : [];
   }
 
   #begun(): number | undefined {

@@ -36,7 +36,11 @@ export interface Backfill {
 export interface WorkerCalls {
   /** `lineage`: the cluster and its epoch. The history of another lineage is deleted. */
   open: {
-    readonly request: HistoryLimits & { readonly path: string; readonly lineage: string };
+    readonly request: HistoryLimits & {
+      readonly path: string;
+      readonly lineage: string;
+      readonly excluded: readonly string[];
+    };
     readonly response: { readonly until: LogIndex; readonly latestTime: number; readonly note: string | undefined };
   };
   /** New changes. Without a batch: nothing else changed up to `until`. */
@@ -50,8 +54,11 @@ export interface WorkerCalls {
     readonly request: Backfill & { readonly erasures: readonly Erasure[] };
     readonly response: void;
   };
-  /** The erasures of the state, of which this server may have missed some. */
-  erase: { readonly request: readonly Erasure[]; readonly response: void };
+  /** The erasures of the state, of which this server may have missed some, and the excluded prefixes. */
+  erase: {
+    readonly request: { readonly erasures: readonly Erasure[]; readonly excluded: readonly string[] };
+    readonly response: void;
+  };
   /** Deletes what exceeds the limits. */
   trim: { readonly request: { readonly isClockSure: boolean }; readonly response: void };
   /** Makes all changes so far durable. */

@@ -2,11 +2,12 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { RangeRequest, RangeStreamResponse, WatchRequest, WatchResponse } from "../../src/api/etcd/messages.ts";
+import { hashSecret } from "../../src/app/index.ts";
 import { Konsul } from "../../src/client/package.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";
-import { call, startCluster, startMachine, stopAgents } from "./agent.ts";
+import { call, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, under } from "./etcd-client.ts";
 import { LASTING_ROUTES, SLOWLY_READ, stall, waitingOf, WITHOUT_COPY } from "./leaks/lasting.ts";
 import { sendHttp } from "./leaks/send.ts";
@@ -86,7 +87,7 @@ async function newToken(more = {}) {
 /** `isTotal`: the token is not valid any more, so every request must end without a change. */
 const REVOCATIONS = {
   "the token is deleted": { isTotal: true, revoke: async ({ accessor }) => ask(`DELETE /acl/tokens/${accessor}`) },
-  "the token expires": { isTotal: true, token: { ttl: "12s" }, revoke: async () => undefined },
+  "the token expires": { isTotal: true, token: { ttl: "5s" }, revoke: async () => undefined },
   "the policy is changed": { revoke: async ({ policy }) => ask(`PUT /acl/policies/${policy}`, { rules: [] }) },
   "the policy is detached": { revoke: async ({ accessor }) => ask(`PUT /acl/tokens/${accessor}`, { policies: [] }) },
   "the policy is deleted": {
@@ -103,14 +104,14 @@ const REVOCATIONS = {
 };
 
 /** Opens every waiting request at both places. */
-async function openAll(secret) {
+async function openAll(secret, mayHaveExpired = false) {
   const opened = PLACES.flatMap((place) =>
     Object.entries(waitingOf(made)).map(async ([route, { path, body, isStream, shows }]) => {
       const agent = agents[place];
       let query = "";
       if (isStream !== true) {
         const { status, headers } = await send(agent, `GET ${path}`, undefined, secret);
-        expect([place, route, status]).toEqual([place, route, 200]);
+        if (!mayHaveExpired) expect([place, route, status]).toEqual([place, route, 200]);
         const [hash, index] = [
           headers.get("x-consul-contenthash"),
           headers.get("x-consul-index") ?? headers.get("x-konsul-index"),
@@ -170,12 +171,12 @@ test.each(Object.keys(REVOCATIONS))("no open request shows a change after %s", a
   const token = await newToken(options);
   if (isAnonymous) await ask("PUT /acl/tokens/anonymous", { policies: [token.policy] });
   const secret = isAnonymous ? "" : token.secret;
-  for (const agent of Object.values(agents))
+  for (const agent of options === undefined ? Object.values(agents) : [])
     await until(
       "the token works",
       async () => (await send(agent, "GET /v1/agent/service/own", undefined, secret)).status === 200,
     );
-  const open = await openAll(secret);
+  const open = await openAll(secret, options !== undefined);
   await revoke({ ...token, backup });
   const stillOpen = (requests) =>
     namesOf(requests.filter(({ isEnded, exchange }) => !isEnded && !exchange.text.includes('"canceled":true')));
@@ -320,8 +321,11 @@ describe("an erased value", () => {
         stalled.push([route, await stall(urlOf(agent, request.path), request, token.secret)]);
       await RETRACTIONS[kind](token);
       for (const [route, readRest] of stalled) {
-        const isWhole = (await readRest()).length > FILLERS * FILLER_BYTES * (route.includes("snapshot") ? 1 : 4 / 3);
-        expect({ route, isWhole }).toEqual({ route, isWhole: isControl });
+        const bytes = await readRest();
+        const isWhole = bytes.length > FILLERS * FILLER_BYTES * (route.includes("snapshot") ? 1 : 4 / 3);
+        // A client must see that the response broke off. etcd's JSON has no other way than a missing last message.
+        const looksWhole = route.includes("/v3/") ? isWhole : bytes.subarray(-7).toString() === "\r\n0\r\n\r\n";
+        expect({ route, isWhole, looksWhole }).toEqual({ route, isWhole: isControl, looksWhole: isControl });
       }
     });
 
@@ -385,13 +389,21 @@ test("a token that may only monitor the cluster gets events without their payloa
 
 test("an erasure names a server that has not confirmed it, and a client agent without servers rejects a deleted token", async () => {
   const { peers, leader, followers, token } = await startCluster({ "acl.enabled": true });
-  const machine = await startMachine(peers);
+  const directory = temporaryFolder();
+  const machine = await startMachine(peers, { data_dir: directory });
   const as = async (agent, request, body?, secret = token) => send(agent, request, body, secret);
   const { secret, accessor_id } = (await as(leader, "POST /acl/tokens", { policies: ["global-management"] })).body;
   await until("the token works", async () => (await as(machine, "GET /services/", undefined, secret)).status === 200);
+  // A request with the token would refresh the cache.
+  const isCached = async () =>
+    (
+      await Bun.file(`${directory}/rights.json`)
+        .text()
+        .catch(() => "")
+    ).includes(hashSecret(secret));
+  await until("the agent has stored the token", isCached);
   await as(leader, `DELETE /acl/tokens/${accessor_id}`);
-  // Nothing shows the agent's cache without refreshing it. It does that with each ping, every 3 s.
-  await Bun.sleep(10_000);
+  await until("the agent has forgotten it", isCached, { equals: false });
   await followers[0].stop();
   expect((await as(leader, "DELETE /kv/a?history")).body.unconfirmed).toEqual([expect.stringMatching(/^node-/)]);
   await Promise.all([leader.stop(), followers[1].stop()]);

@@ -23,7 +23,8 @@ export async function openHistory(
     return undefined;
   }
   const warn = (message: string): void => logger.warn(message);
-  const history = new History({ path, keptMs, bytesMax, lineage, clock, isShortOfSpace, warn });
+  const excluded = (): readonly string[] => config.history.exclude;
+  const history = new History({ path, keptMs, bytesMax, excluded, lineage, clock, isShortOfSpace, warn });
   try {
     await history.open(fsm);
     return history;

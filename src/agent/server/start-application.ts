@@ -133,6 +133,8 @@ export function startApplication(given: ApplicationParts): NodeAgent {
     notReady: () => notReady({ replica, health: config.health }),
     reload: () => {
       keepers.reload();
+      // The history retries by itself.
+      history?.finishErasures().catch(() => undefined);
       serve();
     },
     release: () => {
@@ -283,6 +285,7 @@ function serverContext(
     clock,
     limits: config.limits,
     health: config.health,
+    retention: config.history,
     hasFullDisk,
     debug: { settings: redact(config), recentLines, collect: collectGarbage },
     version: VERSION,

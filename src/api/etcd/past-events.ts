@@ -1,4 +1,13 @@
-import { ApiError, historyOf, rejectErased, rowAfter, rowOf, whileKnown, type ServerContext } from "../../app/index.ts";
+import {
+  ApiError,
+  historyOf,
+  rejectErased,
+  replaysExcluded,
+  rowAfter,
+  rowOf,
+  whileKnown,
+  type ServerContext,
+} from "../../app/index.ts";
 import { byteText, type LogIndex } from "../../base/index.ts";
 import { KEYS_TABLE, type CoveredKeys, type KvRow } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
@@ -21,6 +30,8 @@ export interface EventQuery {
   readonly from: LogIndex;
   readonly until: LogIndex;
   readonly wantsBefore: boolean;
+  /** The index at which the watch was created. */
+  readonly begunAt: LogIndex;
 }
 
 export interface EventPage {
@@ -55,9 +66,9 @@ export function sizeOf({ key, row, before }: KeyEvent): number {
   return key.length + (row?.value.length ?? 0) + (before?.value.length ?? 0);
 }
 
-/** Undefined: the change feed does not reach back that far. */
-function fromFeed({ replica }: ServerContext, { bounds, from, until }: EventQuery): EventPage | undefined {
-  const { changes: feed } = replica.fsm;
+/** Undefined: the change feed does not reach back that far, or may not replay these changes. */
+function fromFeed(context: ServerContext, { bounds, from, until, begunAt }: EventQuery): EventPage | undefined {
+  const { changes: feed } = context.replica.fsm;
   const covered: CoveredKeys = { table: "kv", prefix: commonPrefix(bounds), isWhole: isOneKey(bounds) };
   const first = feed.changesSince({ index: from - 1 }, PAGE, covered);
   if (first.kind === "compacted") return undefined;
@@ -70,7 +81,8 @@ function fromFeed({ replica }: ServerContext, { bounds, from, until }: EventQuer
     for (const change of more.changes) if (change.index === end) changes.push(change);
     last = more.changes.at(-1);
   }
-  return { events: changes.filter(({ key }) => isWithin(key, bounds)), until: end ?? until };
+  const events = changes.filter(({ key }) => isWithin(key, bounds));
+  return replaysExcluded(context, events, begunAt) ? undefined : { events, until: end ?? until };
 }
 
 /**

@@ -116,6 +116,7 @@ export class WatchStream {
     while (request.watch_id === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
     const watcher = new Watcher(request.watch_id === 0 ? this.#nextId++ : request.watch_id, request, this.#listener);
     watcher.needs = needs;
+    watcher.begunAt = replica.fsm.stateIndex;
     this.#watchers.set(watcher.id, watcher);
     this.#out.send({ header, watch_id: watcher.id, created: true });
     const { from } = watcher;
@@ -245,12 +246,12 @@ export class WatchStream {
   async #readPage(watcher: Watcher): Promise<void> {
     const { context } = this.#call;
     const { fsm } = context.replica;
-    const { bounds, wantsBefore, from } = watcher;
+    const { bounds, wantsBefore, from, begunAt } = watcher;
     if (from < watchableFrom(fsm)) return this.#cancelAsCompacted(watcher, watchableFrom(fsm));
     const until = fsm.stateIndex;
     // What changes while the page is read follows it.
     watcher.unsubscribe = liveEventsOf(context).subscribe(watcher);
-    const page = await pastEvents(context, { bounds, wantsBefore, from, until }).catch((cause: unknown) => {
+    const page = await pastEvents(context, { bounds, wantsBefore, from, until, begunAt }).catch((cause: unknown) => {
       if (cause instanceof ApiError && cause.code === "forgotten") return undefined;
       throw cause;
     });

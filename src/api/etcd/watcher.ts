@@ -30,6 +30,8 @@ export class Watcher implements Subscriber {
   /** A large revision may be split into several responses. */
   readonly wantsFragments: boolean;
   readonly startRevision: LogIndex;
+  /** The index at which it was created. */
+  begunAt: LogIndex = 0;
   /** Older events are not wanted, or were sent. */
   from: LogIndex;
   /** It has sent events since the last round of progress notifications. */

@@ -2,7 +2,7 @@ import { readKvRow, type KvRow } from "../../fsm/index.ts";
 import type { RowChange } from "../../history/index.ts";
 import { ApiError } from "../errors.ts";
 
-/** A key as it was. `erased`: it existed, but its value was erased; undefined: it did not exist. */
+/** A key as it was. `erased`: it existed, but its value was erased or excluded; undefined: it did not exist. */
 export type PastRow = KvRow | "erased" | undefined;
 
 export function rowOf(row: RowChange["before"]): PastRow {
@@ -11,7 +11,11 @@ export function rowOf(row: RowChange["before"]): PastRow {
 
 /** For readers that need the value. @throws ApiError */
 export function rejectErased(row: PastRow): KvRow | undefined {
-  if (row === "erased") throw new ApiError("forgotten", "That version of the key was erased from the history");
+  if (row === "erased")
+    throw new ApiError(
+      "forgotten",
+      "That version of the key was erased from the history, or history.exclude covers the key",
+    );
   return row;
 }
 

@@ -1,11 +1,12 @@
 import { fromUtf8, utf8, type LogIndex } from "../../base/index.ts";
 import { leaseNumber, readRecorded, RECORDED_TABLES, type KvRow } from "../../fsm/index.ts";
 import type { Context, ServerContext } from "../context.ts";
+import { isExcluded } from "./excluded.ts";
 import type { PastRow } from "./past-row.ts";
 import { historyOf } from "./point-in-time.ts";
 
 /** Why a revert skips a key. */
-export type SkipReason = "locked" | "leased" | "changed" | "erased";
+export type SkipReason = "locked" | "leased" | "changed" | "erased" | "excluded";
 
 /** How one key is reverted. */
 export type RevertStep =
@@ -26,6 +27,8 @@ export interface RevertedKey {
 
 /** Decides how a key is reverted. An expiring key never becomes permanent, and no lock is revived. */
 export function planRevert(context: Context, { key, old, current, ttlMs }: RevertedKey): RevertStep | SkipReason {
+  // To delete only its new keys would leave the prefix in a state that it never had.
+  if (isExcluded(context, key)) return "excluded";
   if (old === undefined) return { kind: "delete" };
   if (old === "erased") return "erased";
   if (holderOf(old) !== "" && holderOf(old) !== holderOf(current)) return "locked";

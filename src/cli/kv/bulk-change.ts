@@ -26,6 +26,7 @@ const REASONS: Readonly<Record<string, string>> = {
   leased: "it is or was attached to an etcd lease",
   changed: "it has changed since",
   erased: "its old value was erased",
+  excluded: "history.exclude covers it",
   unknown_ttl: "it has a TTL or lease that has just expired, or that a server before 0.4.0 does not report",
   consul_ttl: "it has a TTL, which Consul's format cannot hold",
   left: "it is locked or has changed since",

@@ -30,7 +30,9 @@ async function versions(args: ParsedArgs, key: string): Promise<number> {
     return printResult(args, body, { note: `No changes of ${printable(key)} are known${hint}` });
   }
   const unknown = body["complete"] === false ? ["Older versions are not known"] : [];
-  const note = body["more"] === true ? ["--limit shows older versions"] : unknown;
+  const excluded =
+    body["excluded"] === true ? ["Past values of this key are not retained: history.exclude covers it"] : [];
+  const note = [...excluded, ...(body["more"] === true ? ["--limit shows older versions"] : unknown)];
   return printResult(args, body, { text: table(["TIME", "INDEX", "KIND", "BY", "VALUE"], rows), note });
 }
 

@@ -1,6 +1,7 @@
 import {
   diffValues,
   historyOf,
+  isExcluded,
   knownSince,
   rowOf,
   type Context,
@@ -19,6 +20,7 @@ export interface Versions {
   readonly more: boolean;
   /** False: the key may have had older versions, before the history begins or in a gap. */
   readonly complete: boolean;
+  readonly excluded?: true;
 }
 
 interface VersionQuery {
@@ -61,7 +63,12 @@ export async function versionsOf(
     const before = latest === undefined ? null : new Date(latest).toISOString();
     versions.push({ modify_index: oldest.modifyIndex, ...value, kind: "set", time: null, before, by: null });
   }
-  return { versions, more, complete: afterIndex === 0 && (await history.state()).floor === 0 };
+  return {
+    versions,
+    more,
+    complete: afterIndex === 0 && (await history.state()).floor === 0,
+    ...(isExcluded(context, key) && { excluded: true }),
+  };
 }
 
 /** The time and the author of a change. */

@@ -37,6 +37,7 @@ const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
     "that version had a lease or TTL that has expired, and whose duration is not known. Write the value with a TTL instead",
   changed: "it was changed concurrently",
   erased: "that version was erased",
+  excluded: "history.exclude covers it, so its past values are not retained",
 };
 
 export async function pastPage(context: ServerContext, query: Query, at: LogIndex, gate: OutputGate): Promise<unknown> {

@@ -4,6 +4,7 @@ import {
   checkKey,
   checkPrefix,
   readFailure,
+  replaysExcluded,
   type Context,
   type ApiRequest,
 } from "../../../app/index.ts";
@@ -110,6 +111,7 @@ class WatchStream {
   readonly #covered: CoveredKeys;
   readonly #caller: WatchCall["caller"];
   readonly #closed = new AbortController();
+  readonly #begunAt: LogIndex;
   #position: Position;
 
   constructor(
@@ -122,6 +124,7 @@ class WatchStream {
     this.#covered =
       "key" in scope ? { table: "kv", prefix: scope.key, isWhole: true } : { table: "kv", prefix: scope.prefix };
     this.#caller = caller;
+    this.#begunAt = context.replica.fsm.stateIndex;
     this.#position = position;
   }
 
@@ -164,7 +167,8 @@ class WatchStream {
     // A snapshot is being installed. Continuing now would resend all changes repeatedly until it is done.
     if (fsm.stateIndex === 0) return undefined;
     const found = fsm.changes.changesSince(this.#position, CHANGES_AT_ONCE, this.#covered);
-    if (found.kind === "compacted") return { events: this.#reset(), isLast: false };
+    if (found.kind === "compacted" || replaysExcluded(this.#context, found.changes, this.#begunAt))
+      return { events: this.#reset(), isLast: false };
     const end = found.changes.at(-1);
     if (found.isComplete) this.#position = { index: fsm.stateIndex };
     else if (end !== undefined) this.#position = { index: end.index, sub: end.sub };

@@ -54,6 +54,7 @@ const KEY_VERSIONS = model("KeyVersions", "with `versions`: the history of the k
   versions: array(KEY_VERSION, "newest first"),
   more: boolean("`limit` left out older versions"),
   complete: boolean("false: the key may have had versions that the history does not retain"),
+  "excluded?": boolean("`history.exclude` covers the key, so its past versions count as erased"),
 });
 
 export const KEY_READ = {
@@ -96,8 +97,8 @@ export const PREFIX_REVERTED = model("PrefixReverted", "the keys were reverted, 
     object("a key that was not reverted", {
       key: KEY,
       reason: choice(
-        ["locked", "leased", "changed", "erased"],
-        "a lock is involved, the version's lease has expired, the key changed meanwhile, or the version was erased",
+        ["locked", "leased", "changed", "erased", "excluded"],
+        "a lock is involved, the version's lease has expired, the key changed meanwhile, the version was erased, or `history.exclude` covers the key",
       ),
     }),
     "the keys that were left as they are",
