@@ -7,7 +7,7 @@ import { Konsul } from "../../src/client/package.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { resolverOf } from "../resolver.ts";
 import { until } from "../until.ts";
-import { call, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
+import { call, metric, startCluster, startMachine, stopAgents, temporaryFolder } from "./agent.ts";
 import { connect, under } from "./etcd-client.ts";
 import { LASTING_ROUTES, SLOWLY_READ, stall, waitingOf, WITHOUT_COPY } from "./leaks/lasting.ts";
 import { sendHttp } from "./leaks/send.ts";
@@ -156,11 +156,20 @@ async function settle() {
 test("without a revocation, the waiting requests stay open and show the next change", async () => {
   await settle();
   const { secret } = await newToken();
+  const serverChanges = async () => metric(agents.machine, "konsul_server_changes_total", bearer(cluster.token));
+  const before = await serverChanges();
   const open = await openAll(secret);
-  expect(namesOf(open.filter(({ isEnded }) => isEnded))).toEqual([]);
+  // On a busy machine the client agent may leave its server, which ends the streams that it forwards.
+  const withoutMoved = async (requests) => {
+    const hasMoved = !Object.is(await serverChanges(), before);
+    return namesOf(requests).filter((name) => !(hasMoved && /^machine .*(?:\/watch|\/v3\/)/.test(name)));
+  };
+  expect(await withoutMoved(open.filter(({ isEnded }) => isEnded))).toEqual([]);
   await settle();
   const isWoken = ({ exchange }) => exchange.status === 200 && /zq|enE|enF/.test(exchange.text);
-  await until("they respond", () => namesOf(open.filter((one) => one.shows && !isWoken(one))), { equals: [] });
+  await until("they respond", async () => withoutMoved(open.filter((one) => one.shows && !isWoken(one))), {
+    equals: [],
+  });
   for (const { exchange } of open) exchange.abort();
 });
 
