@@ -50,7 +50,7 @@ export class TlsFiles {
 
   /** The error is a sentence for the operator. */
   static open(options: TlsFilesOptions): Result<TlsFiles, string> {
-    const loaded = load(options.paths);
+    const loaded = loadTlsFiles(options.paths);
     return loaded.ok
       ? ok(new TlsFiles(options, loaded.value))
       : err(`Cannot use the certificates of the ${options.use} port: ${loaded.error}`);
@@ -72,7 +72,7 @@ export class TlsFiles {
   /** Reads the files, and uses their certificates if they are valid and new. */
   reload(): void {
     const { logger, paths, use } = this.#options;
-    const loaded = load(paths);
+    const loaded = loadTlsFiles(paths);
     if (!loaded.ok) {
       // Logged once: the files may be being replaced one after the other.
       if (loaded.error !== this.#refused)
@@ -102,7 +102,8 @@ interface Loaded {
   readonly end: TrustEnd;
 }
 
-function load({ caFile, certFile, keyFile }: TlsPaths): Result<Loaded, string> {
+/** Reads the files of one port, and checks that they fit together. */
+export function loadTlsFiles({ caFile, certFile, keyFile }: TlsPaths): Result<Loaded, string> {
   const ca = caFile === "" ? ok("") : readCertificates(caFile);
   if (!ca.ok) return ca;
   const cert = readCertificates(certFile);

@@ -21,14 +21,15 @@ export interface PeerTls {
   readonly isPlainAccepted: boolean;
 }
 
-/** The options for Bun. TLS versions are the numbers of the protocol. */
+/** The options for Bun. TLS versions are the numbers of the protocol. An intermediate CA in `ca` is a trust anchor, too. */
 export function tlsOptions({ ca, cert, key, minVersion }: PeerTls): {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
   readonly minVersion: number;
+  readonly allowPartialTrustChain: true;
 } {
-  return { ca, cert, key, minVersion: minVersion === "1.3" ? 0x0304 : 0x0303 };
+  return { ca, cert, key, minVersion: minVersion === "1.3" ? 0x0304 : 0x0303, allowPartialTrustChain: true };
 }
 
 /** The certificate that the other side proved, or why it is not trusted. */

@@ -22,6 +22,9 @@ const TLS_FILES = [
   { option: "key", flag: "client-key", variable: "KONSUL_CLIENT_KEY", read: readPrivateKey },
 ] as const;
 
+/** An intermediate CA in the CA file is a trust anchor, as it is for the agent. */
+export const ANY_ANCHOR = { allowPartialTrustChain: true };
+
 /** @throws UsageError and CommandFailed */
 export function connectionOf(args: ParsedArgs): Connection {
   const timeout = parseDuration(args.one("timeout") ?? "10s");
@@ -68,5 +71,5 @@ function tlsOf(args: ParsedArgs): Connection["tls"] {
   const tls: Connection["tls"] = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))
     throw new UsageError("--client-cert and --client-key must be used together");
-  return tls;
+  return tls.ca === undefined ? tls : { ...tls, ...ANY_ANCHOR };
 }

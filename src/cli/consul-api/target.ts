@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { truthOf } from "../../base/index.ts";
 import { readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
-import { checkToken } from "../agent-api/connection.ts";
+import { ANY_ANCHOR, checkToken } from "../agent-api/connection.ts";
 import { readOrFail, UsageError, valueOrFail } from "../errors.ts";
 
 export const DEFAULT_ADDRESS = "127.0.0.1:8500";
@@ -102,7 +102,7 @@ function tlsOf(given: Find): Bun.TLSOptions {
   const key = given("client-key", "CLIENT_KEY");
   const serverName = given("tls-server-name", "TLS_SERVER_NAME");
   return {
-    ...(authorities.length === 0 ? {} : { ca: [...authorities] }),
+    ...(authorities.length === 0 ? {} : { ca: [...authorities], ...ANY_ANCHOR }),
     ...(cert === undefined ? {} : { cert: valueOrFail(readCertificates(cert.value, cert.source)) }),
     ...(key === undefined ? {} : { key: valueOrFail(readPrivateKey(key.value, key.source)) }),
     ...(serverName === undefined ? {} : { serverName: serverName.value }),
