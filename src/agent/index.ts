@@ -4,3 +4,4 @@ export { dumpLog } from "./offline/log-dump.ts";
 export { inspectDirectory, recoverDirectory, type DirectorySummary } from "./offline/recovery.ts";
 export { runAgent } from "./run-agent.ts";
 export { unfinished } from "./unfinished.ts";
+export { validateFiles } from "./validate-files.ts";

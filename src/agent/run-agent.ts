@@ -18,6 +18,7 @@ export interface AgentOptions {
   readonly afterReload?: () => Promise<string | undefined>;
   /** See `StartOptions`. */
   readonly consulServices?: StartOptions["consulServices"];
+  readonly findings: StartOptions["findings"];
   /** Also receives each line of the log. */
   readonly copyLog?: (line: string) => void;
 }
@@ -75,6 +76,7 @@ export async function runAgent(config: Config, options: AgentOptions): Promise<n
     isDev: options.isDev,
     recentLines: () => recent.all(),
     reloadSettings,
+    findings: options.findings,
     consulServices: options.consulServices,
   });
   if (!started.ok) {

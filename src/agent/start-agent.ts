@@ -8,6 +8,7 @@ import { composeStarting } from "./compose-http.ts";
 import { dataDirectoryProblem } from "./data-directory.ts";
 import { listen } from "./listen.ts";
 import type { Agent } from "./running-agent.ts";
+import { startSecurityReport } from "./security-report.ts";
 import { ROLLED_BACK } from "./server/directory-marks.ts";
 import { readKnownPeers } from "./server/known-peers.ts";
 import type { NodeAgent } from "./server/start-application.ts";
@@ -23,14 +24,14 @@ const TRANSFER_MS = 250;
  * again in the same process, to get its data from the other members. It does not depend on a supervisor for that. The
  * error is a sentence for the operator.
  */
-export async function startAgent(given: Omit<StartOptions, "budget">): Promise<Result<Agent, string>> {
+export async function startAgent(given: Omit<StartOptions, "budget" | "security">): Promise<Result<Agent, string>> {
   const { dataDir, raft, isClient } = given.config;
   const problem =
     given.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
   if (problem !== undefined) return err(problem);
   const files = openTlsFiles(given);
   if (!files.ok) return files;
-  const options = { ...given, budget: createBudget(given, files.value.metrics) };
+  const options = { ...given, security: startSecurityReport(given), budget: createBudget(given, files.value.metrics) };
   const server = listen(options, files.value);
   if (!server.ok) return server;
   if (isClient) return startClientAgent(options, server.value, files.value);

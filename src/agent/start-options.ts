@@ -1,7 +1,8 @@
 import type { HttpServer, NotServingReason } from "../api/http/index.ts";
+import type { Context } from "../app/index.ts";
 import type { Budget, Clock } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
-import type { Config } from "../config/index.ts";
+import type { Config, Finding } from "../config/index.ts";
 import type { Logger } from "../telemetry/index.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import type { ConsulServices } from "./declared-services.ts";
@@ -16,6 +17,9 @@ export interface StartOptions {
   readonly recentLines: () => readonly string[];
   /** Reads the settings again. Returns what was not taken over, and why. */
   readonly reloadSettings: () => Promise<string | undefined>;
+  /** What is less secure than it looks. Missing: the findings that follow from the configuration alone. */
+  readonly findings?: ((config: Config) => readonly Finding[]) | undefined;
+  readonly security: Context["security"];
   /** Services of Consul's settings files, for a machine that is no server. */
   readonly consulServices?: (() => ConsulServices) | undefined;
 }

@@ -1,5 +1,5 @@
 import { err, type Result } from "../base/index.ts";
-import { loadConfig, type Config, type Sources } from "../config/index.ts";
+import { loadConfig, securityFindings, type Config, type Sources } from "../config/index.ts";
 import type { ParsedArgs } from "./command.ts";
 import { CommandFailed, UsageError } from "./errors.ts";
 import { readText } from "./input.ts";
@@ -45,5 +45,6 @@ export async function agent(args: ParsedArgs): Promise<number> {
       throw cause;
     }
   };
-  return runAgent(config.value, { isDev, readSettings });
+  const scope = { isDev, configFiles: fileName === undefined ? [] : [fileName] };
+  return runAgent(config.value, { isDev, readSettings, findings: (now) => securityFindings(now, scope) });
 }

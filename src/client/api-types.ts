@@ -467,6 +467,8 @@ export interface ClusterStatus {
   readonly advice?: string;
   /** The servers do not agree on the time. */
   readonly clocks_disagree: boolean;
+  /** About all reachable servers; they do not affect `state`. */
+  readonly security?: ReadonlyArray<Finding>;
   /** Autopilot's view; null: not known. */
   readonly autopilot: {
     /** All servers are healthy. */
@@ -658,6 +660,20 @@ export interface ErrorResponse {
   readonly deleted?: number;
   /** The parameters that undo this revert; absent if nothing was written. */
   readonly undo?: RevertUndo;
+}
+
+/** A configuration that is less secure than it looks. */
+export interface Finding {
+  /** Such as `tls_disabled`, `readable_secret` or `servers_differ`. */
+  readonly code: string;
+  /** The settings that it is about. */
+  readonly setting: string;
+  /** The effect and the remedy; it continues a sentence that begins with `setting`. */
+  readonly message: string;
+  /** The node ID. */
+  readonly server?: string;
+  /** The node name of the client agent that forwarded the request. */
+  readonly machine?: string;
 }
 
 /** The key with its value. */
@@ -1722,6 +1738,14 @@ export interface RevertUndo {
   readonly until: number;
   /** The number of log entries that the revert wrote. */
   readonly writes: number;
+}
+
+/** The security of one agent's configuration. */
+export interface SecurityReport {
+  /** By key, as they take effect: the ACL and TLS settings that must be the same on all servers. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** Empty: nothing was found. */
+  readonly findings: ReadonlyArray<Finding>;
 }
 
 /** Autopilot's view of a server. */

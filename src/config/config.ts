@@ -6,14 +6,17 @@ type ValuesOf<Part> = {
 };
 
 /** The validated configuration of one agent. Durations are in ms, and sizes in bytes. */
-export interface Config extends ValuesOf<typeof SETTING_TREE> {}
+export interface Config extends ValuesOf<typeof SETTING_TREE> {
+  /** The keys of the settings that the operator wrote, in any source, when the agent started. */
+  readonly writtenKeys: readonly string[];
+}
 
 /** Paths of the TLS files; empty if unset. */
 export type TlsPaths = Pick<Config["tls"], "caFile" | "certFile" | "keyFile">;
 
 /** Builds the `Config` tree from the value of each setting. */
-export function buildConfig(of: ValueOf): Config {
-  return valuesIn(SETTING_TREE, of);
+export function buildConfig(of: ValueOf, writtenKeys: readonly string[]): Config {
+  return { ...valuesIn(SETTING_TREE, of), writtenKeys };
 }
 
 function valuesIn<Part extends Section>(section: Part, of: ValueOf): ValuesOf<Part>;

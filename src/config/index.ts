@@ -11,5 +11,17 @@ export { settingsBySection } from "./sections.ts";
 export { SETTINGS } from "./settings.ts";
 export type { Sources } from "./sources.ts";
 export { suggestion } from "./suggestion.ts";
-export { decodeText, readErrorReason, readSingleToken, readTextFile, readTokenFile, userName } from "./text-file.ts";
+export {
+  decodeText,
+  readErrorReason,
+  readSingleToken,
+  readTextFile,
+  readTokenFile,
+  userName,
+  whyUnreadable,
+} from "./text-file.ts";
 export * from "./network.ts";
+export { securityFindings } from "./file-findings.ts";
+export type { Finding } from "./findings.ts";
+export { namedFiles } from "./named-files.ts";
+export { serviceUserFindings } from "./service-user.ts";

@@ -41,7 +41,7 @@ export function loadConfig(sources: Sources): Result<Config, readonly ConfigErro
     const read = texts === undefined ? undefined : setting.read(texts);
     return read?.ok === true ? read.value : fallback;
   };
-  const config = buildConfig(valueOf);
+  const config = buildConfig(valueOf, [...rawValues.keys()]);
   // If the file failed to parse, a setting that seems missing may be in it, so conflicts are not reported.
   const { isFileOnly = false, arePeersDiscovered = false } = sources;
   if (isFileRead) all.push(...validateConfig(config, { rawValues, invalid, isFileOnly, arePeersDiscovered }));

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { accessSync, constants, readFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { err, messageOf, ok, type Result } from "../base/index.ts";
 
@@ -67,6 +67,16 @@ function readBytes(path: string): Result<Uint8Array, string> {
     return ok(readFileSync(path));
   } catch (cause) {
     return err(readErrorReason(cause));
+  }
+}
+
+/** Why this process could not open the file; undefined: it could. */
+export function whyUnreadable(path: string): string | undefined {
+  try {
+    accessSync(path, constants.R_OK);
+    return undefined;
+  } catch (cause) {
+    return readErrorReason(cause);
   }
 }
 

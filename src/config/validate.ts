@@ -6,7 +6,7 @@ import { raftDirectoryError } from "./raft-directory.ts";
 import type { RawValue } from "./raw-value.ts";
 import { withoutPassword } from "./redact.ts";
 import type { ConfigError } from "./setting.ts";
-import { readSingleToken, readTokenFile } from "./text-file.ts";
+import { readSingleToken, whyUnreadable, readTokenFile } from "./text-file.ts";
 
 /** At a lower rate, a follower would need the next snapshot before it has received this one. */
 const RATE_MIN = 16 * 1024;
@@ -50,8 +50,8 @@ export function validateConfig(
   checkCertificates(config, report);
   checkCertificateTokens(config, report);
   checkApi(config, report);
-  // A file may be validated on a machine that does not have the tokens.
-  if (!isFileOnly) checkTokenFiles(config, report);
+  // A file may be validated on a machine that does not have the tokens, or by a user who may not read them.
+  checkTokenFiles(config, report, (path) => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined));
   if (config.tracing.isEnabled) checkTracing(config, report);
   if (!config.isClient) checkNoClient(rawValues, report);
   if (config.isClient) checkClient(config, rawValues, report, isFileOnly || arePeersDiscovered);
@@ -136,9 +136,13 @@ function checkCertificateTokens({ etcd, tls }: Config, report: Report): void {
     report("etcd.certificate_tokens", `names no file for ${name}`);
 }
 
-function checkTokenFiles({ acl, raft, agents, isClient }: Config, report: Report): void {
+function checkTokenFiles(
+  { acl, raft, agents, isClient }: Config,
+  report: Report,
+  isChecked: (path: string) => boolean,
+): void {
   const { initialManagementTokenFile: initial } = acl;
-  const token = initial === "" ? ok("") : readSingleToken(initial);
+  const token = isChecked(initial) ? readSingleToken(initial) : ok("");
   if (!token.ok) report("acl.initial_management_token_file", token.error);
   // Without a token, every peer would reject this node.
   const hasPeers = raft.isEnabled || isClient;
@@ -146,7 +150,7 @@ function checkTokenFiles({ acl, raft, agents, isClient }: Config, report: Report
     ["raft.join_token_file", raft],
     ["agents.join_token_file", agents],
   ] as const) {
-    const isNeeded = hasPeers && joinTokenFile !== "" && joinTokens.length === 0;
+    const isNeeded = hasPeers && isChecked(joinTokenFile) && joinTokens.length === 0;
     const tokens = isNeeded ? readTokenFile(joinTokenFile) : ok([]);
     if (!tokens.ok) report(key, tokens.error);
   }

@@ -40,6 +40,7 @@ const NEEDS = {
   "GET /cluster/status": "cluster:read",
   "GET /cluster/leader": "cluster:read",
   "GET /cluster/attention": "a token",
+  "GET /security": "cluster:read",
   "GET /cluster/servers": "cluster:read",
   "GET /cluster/backups": "cluster:read",
   "GET /find": "service:read",

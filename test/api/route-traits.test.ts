@@ -17,6 +17,7 @@ const AT_CLIENT = {
   process: `
     GET /health/live
     GET /metrics
+    GET /security
     POST /leave
     GET /v1/agent/self
     GET /v1/agent/members

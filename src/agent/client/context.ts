@@ -38,6 +38,7 @@ export function clientContext(
       initialManagementToken: "",
       refresh: async (secretHash) => acl.resolve(secretHash),
     },
+    security: options.security,
     reload: reloadSettings,
     metrics,
     logger,

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { createApp, RequestMetrics, RouteTable, type HttpServer } from "../../api/http/index.ts";
+import { withOwnFindings } from "../../api/native/index.ts";
 import type { ClientAgentParts } from "../../app/index.ts";
 import { ok, pause, VERSION, type MemberKey, type Result } from "../../base/index.ts";
 import { isLoopback, type Config } from "../../config/index.ts";
@@ -243,7 +244,8 @@ class ClientAgent implements Agent {
     const app = createApp(context, {
       table: new RouteTable(apis, this.#requests),
       requests: this.#requests,
-      execute: async (endpoint, incoming) => this.#router.execute(endpoint, context, incoming),
+      execute: async (endpoint, incoming) =>
+        withOwnFindings(context, incoming, await this.#router.execute(endpoint, context, incoming)),
       guards: guardsOf(config, context.clock),
       audit: this.#audit?.write.bind(this.#audit),
     });

@@ -273,6 +273,7 @@ function serverContext(
     refuseDefinition,
     services: { ...config.services, refuseCheck },
     access: config.acl,
+    security: options.security,
     aclReset: aclResetFile(config.dataDir),
     ...(peers === undefined
       ? {}

@@ -1,2 +1,3 @@
 export { readRegistration } from "./bodies/service-body.ts";
 export { nativeApi } from "./native-api.ts";
+export { withOwnFindings } from "./insight/security.ts";

@@ -65,11 +65,15 @@ export const LOCAL_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../tls.ts")).certCreate,
   }),
-  command("config validate", "Report all errors in a configuration file", {
-    positionals: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
-    flags: [JSON_FLAG],
-    load: async () => (await import("../config.ts")).validate,
-  }),
+  command(
+    "config validate",
+    "Report all errors and insecure settings in a configuration file and the files that it names",
+    {
+      positionals: [{ name: "FILE", help: "configuration file in YAML or JSON" }],
+      flags: [JSON_FLAG],
+      load: async () => (await import("../config.ts")).validate,
+    },
+  ),
   command("version", "Print the version, commit and protocol versions", {
     flags: [JSON_FLAG],
     load: async () => (await import("../version.ts")).version,

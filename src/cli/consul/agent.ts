@@ -11,7 +11,7 @@ import type { Command } from "./declaration.ts";
 import { printError } from "./output.ts";
 import { FLAGS, mergeConfigFlags } from "./agent/flags.ts";
 import { planOf, type Plan } from "./agent/plan.ts";
-import type { Settings } from "../../config/consul/index.ts";
+import { consulFindings, type Settings } from "../../config/consul/index.ts";
 import type { Args } from "./args.ts";
 
 /** How long a reload waits until services are registered. */
@@ -64,6 +64,7 @@ async function agent(args: Args): Promise<number> {
     isDev: args.has("dev"),
     readSettings: readAgain,
     afterReload: async () => Promise.race([registered, Bun.sleep(REGISTERED_MS_MAX).then(() => WITHOUT_LEADER)]),
+    findings: (now) => consulFindings(settings, now, args.has("dev")),
     consulServices: () => own,
     copyLog: (line) => logFile?.write(line),
   });

@@ -1,3 +1,4 @@
+import { consulFindings, SettingsError, translated } from "../../config/consul/index.ts";
 import { flagKindsOf, string, boolean, type Command } from "./declaration.ts";
 import { out, printError } from "./output.ts";
 import { FLAGS } from "./agent/flags.ts";
@@ -19,9 +20,16 @@ async function validate(args: Args): Promise<void> {
     ...(format === undefined ? [] : [`-config-format=${format}`]),
     ...args.positionals.map((path) => `-config-file=${path}`),
   ];
-  const { registrationProblem: problemOf } = await import("../../agent/index.ts");
-  const { warnings } = planOf(parseArgs(argv, flagKindsOf(FLAGS)), { problemOf, isPart: true });
+  const { registrationProblem: problemOf, validateFiles } = await import("../../agent/index.ts");
+  const { warnings, settings, config } = planOf(parseArgs(argv, flagKindsOf(FLAGS)), { problemOf, isPart: true });
+  const files = validateFiles(config, settings.files, Date.now());
+  if (files.errors.length > 0) throw new SettingsError(files.errors.map(({ message }) => message).join("\n"));
   if (isQuiet) return;
   for (const note of warnings) printError(note);
+  const findings = [
+    ...consulFindings(settings, config, false),
+    ...files.warnings.map((one) => translated(settings, one)),
+  ];
+  for (const { setting, message } of findings) printError(`${settings.named(setting)} ${message}`);
   out("Configuration is valid!");
 }

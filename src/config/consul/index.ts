@@ -10,3 +10,4 @@ export { SettingsError } from "./settings-error.ts";
 export { Settings, type Definition } from "./settings.ts";
 export { applyShape, type ObjectShape } from "./shapes.ts";
 export { ignoredSettings } from "./table.ts";
+export { consulFindings, translated } from "./findings.ts";

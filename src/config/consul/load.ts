@@ -38,14 +38,17 @@ export function loadSettings(settings: Settings, role: Role): Loaded {
 const SOURCES = Map.groupBy(Object.keys(MAPPED), (name) => MAPPED[name] ?? "");
 
 function withConsulNames(settings: Settings, { source, message }: ConfigError): string {
-  const named = (key: string): string | undefined => {
-    const ofTls = tlsSource(settings, key);
-    if (ofTls !== undefined) return ofTls;
-    const names = SOURCES.get(key) ?? [];
-    return names.find((name) => settings.has(name)) ?? names[0];
-  };
   const key = source.replace(/^consul: /, "");
-  const own = named(key);
-  const translated = message.replaceAll(/\b[a-z]+(?:\.[a-z_]+)+\b/g, (one) => named(one)?.replace(/\.\*$/, "") ?? one);
-  return `${own === undefined ? key : settings.named(own)} ${translated}`;
+  const own = sourceOf(settings, key);
+  return `${own === undefined ? key : settings.named(own)} ${inConsulNames(settings, message)}`;
+}
+
+/** Replaces the keys of Konsul's settings in a text. */
+export function inConsulNames(settings: Settings, text: string): string {
+  return text.replaceAll(/\b[a-z]+(?:\.[a-z_]+)+\b/g, (key) => sourceOf(settings, key)?.replace(/\.\*$/, "") ?? key);
+}
+
+function sourceOf(settings: Settings, key: string): string | undefined {
+  const names = SOURCES.get(key) ?? [];
+  return tlsSource(settings, key) ?? names.find((name) => settings.has(name)) ?? names[0];
 }

@@ -38,6 +38,8 @@ interface Given {
  * one, lists are appended and maps are merged.
  */
 export class Settings {
+  /** The paths of the files that were read. */
+  readonly files: string[] = [];
   readonly #given = new Map<string, Given>();
   readonly #definitions: Definition[] = [];
   /** The values of the current file: a later file may override a value, but the same file may not. */

@@ -9,7 +9,7 @@ const LEGACY_NAMES: Readonly<Record<Protocol, Readonly<Record<string, string>>>>
 type Protocol = "internal_rpc" | "https";
 
 /** The setting in effect for a protocol: its own, that of `tls.defaults`, or the legacy top-level name. */
-function nameOf(settings: Settings, protocol: Protocol, name: string): string {
+export function nameOf(settings: Settings, protocol: Protocol, name: string): string {
   const names = [`tls.${protocol}.${name}`, LEGACY_NAMES[protocol][name] ?? "", `tls.defaults.${name}`, name];
   return names.find((one) => settings.has(one)) ?? `tls.${protocol}.${name}`;
 }
@@ -23,6 +23,8 @@ const ISSUERS = ["auto_encrypt.tls", "auto_config.enabled"];
 /** The Consul setting that a Konsul TLS setting comes from; undefined: the key is not about TLS. */
 export function tlsSource(settings: Settings, key: string): string | undefined {
   if (key === "tls.enabled") return "ports.https";
+  if (key === "tls.plain_port") return "ports.http";
+  if (key === "tls.plain_host") return "addresses.http";
   if (key === "raft.tls.enabled")
     return REASONS.map((name) => nameOf(settings, "internal_rpc", name)).find(
       (name) => settings.boolean(name) === true,

@@ -2,15 +2,13 @@ import type { Config } from "../index.ts";
 import type { Registration } from "./definitions.ts";
 import type { Settings } from "./settings.ts";
 
-/** Warnings about combinations of settings that are ineffective or dangerous. */
+/** Warnings about combinations of settings that are ineffective. Those that affect security are in `findings.ts`. */
 export function warningsOf(
   settings: Settings,
   config: Config,
   registrations: readonly Registration[],
 ): readonly string[] {
   const warnings: string[] = [];
-  if ((settings.number("ports.https") ?? 0) > 0 && !config.tls.isEnabled)
-    warnings.push(`${settings.named("ports.https")} is off, as HTTPS needs cert_file and key_file`);
   if (![undefined, config.dns.domain].includes(settings.text("alt_domain")))
     warnings.push(`${settings.named("alt_domain")} has no effect: DNS serves ${config.dns.domain} and consul`);
   const ofClients = ["leave_on_terminate", "skip_leave_on_interrupt"].filter((name) => settings.has(name));
@@ -22,16 +20,6 @@ export function warningsOf(
   if (config.acl.isEnabled && tokens.length > 0)
     warnings.push(
       `DNS and requests without a token have the permissions of the anonymous token, not those of ${tokens.join(", ")}`,
-    );
-  const { tls } = config.raft;
-  const hasServerCertificates = tls.isEnabled && !tls.isPlainAccepted && tls.isNameChecked;
-  if (config.acl.isEnabled && config.raft.isEnabled && !config.isClient && !hasServerCertificates)
-    warnings.push(
-      `${settings.has("encrypt") ? "Whoever has the encrypt key, as every client agent does," : "Without an encrypt key, whoever reaches ports.server"} can join as a server and read all data despite ACLs: set verify_incoming and verify_server_hostname in tls.internal_rpc`,
-    );
-  if (config.checks.hasScripts && !config.acl.isEnabled)
-    warnings.push(
-      "enable_script_checks without ACLs lets anyone who reaches the API run commands here: use enable_local_script_checks",
     );
   const meshed = registrations.filter(({ body }) => ["connect", "proxy"].some((name) => name in body));
   if (meshed.length > 0)

@@ -5,8 +5,8 @@ import type { AttentionItem } from "./attention-item.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Adds the missing voters to the overall status and, if the token may read the cluster, to the list of problems. */
-export function withShortageItem(view: Fields, shortage: VoterShortage, seesCluster: boolean): Fields {
+/** Adds the missing voters to the overall status and to the list of problems. */
+export function withShortageItem(view: Fields, shortage: VoterShortage): Fields {
   const item = shortageItem(shortage);
   const listed: readonly unknown[] = Array.isArray(view["items"]) ? view["items"] : [];
   // The leader may have listed it, too.
@@ -14,7 +14,7 @@ export function withShortageItem(view: Fields, shortage: VoterShortage, seesClus
   const items = [{ ...item, since: null, ends: null }, ...others].toSorted(
     (a, b) => Number(a["level"] === "warning") - Number(b["level"] === "warning"),
   );
-  return { ...view, verdict: verdictWith(view["verdict"], shortage), ...(seesCluster ? { items } : {}) };
+  return { ...view, verdict: verdictWith(view["verdict"], shortage), items };
 }
 
 function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {

@@ -25,16 +25,46 @@ export function verdictOf(context: ServerContext, services: HealthReport): Verdi
   const isAlone = context.replica.status().core.membership.voters.length === 1;
   const found = servicesVerdict(services, isAlone ? "" : withoutSince(servers.text));
   if (found !== undefined) return found;
-  const { length } = services.names;
-  // Some instances may be in maintenance.
-  const state = services.states.length === 0 ? "healthy" : "available";
-  const all = length === 1 ? `1 service ${state}` : `All ${length} services are ${state}`;
+  const { title: all, short } = passingVerdict(services);
   const rest = `${maintenanceSentence(services)} ${servers.text}`.trim();
   const machines = machinesVerdict(context);
   if (machines !== undefined) return { ...machines, text: `${machines.text} ${all}. ${withoutSince(rest)}`.trim() };
   return servers.level === "ok"
-    ? { ...servers, title: all, short: `All ${state}`, text: rest }
+    ? { ...servers, title: all, short, text: rest }
     : { ...servers, text: `${rest} ${all}.` };
+}
+
+/**
+ * The status for a caller without `cluster:read`. Of servers and machines, it says only what the readiness probe does:
+ * whether there is a leader.
+ */
+export function restrictedVerdictOf({ datacenter: name, replica }: ServerContext, services: HealthReport): Verdict {
+  const { core } = replica.status();
+  const stale = { text: "Reads continue, but may be stale.", since: undefined };
+  if (core.leader === undefined)
+    return {
+      level: "critical",
+      title: `${name} has no leader and rejects writes`,
+      short: "No leader, no writes",
+      ...stale,
+    };
+  if (core.role !== "leader")
+    return {
+      level: "unknown",
+      title: `The leader of ${name} is not responding`,
+      short: "Leader not responding",
+      ...stale,
+    };
+  const text = `${maintenanceSentence(services)} The state of the servers needs cluster:read.`.trim();
+  const headline =
+    services.names.length === 0 ? { title: `${name} has a leader`, short: "Has a leader" } : passingVerdict(services);
+  return servicesVerdict(services, "") ?? { level: "ok", ...headline, text, since: undefined };
+}
+
+function passingVerdict({ names: { length }, states }: HealthReport): Pick<Verdict, "title" | "short"> {
+  // Some instances may be in maintenance.
+  const state = states.length === 0 ? "healthy" : "available";
+  return { title: length === 1 ? `1 service ${state}` : `All ${length} services are ${state}`, short: `All ${state}` };
 }
 
 /** A verdict has one time. When it is that of the services or machines, the servers' text must not refer to it. */

@@ -19,6 +19,7 @@ async function statusOf(
   const core = { role: "leader", leader: A, peers, distrusted: [], membership, committedMembership: membership };
   const context = {
     health: { lastContactMsMax: 2_000 },
+    security: () => ({ settings: {}, findings: [] }),
     clocks: { isDisputed: false },
     hasFullDisk: (key: string) => key === full,
     size: { expectedVoters: () => voters.length },

@@ -6,6 +6,7 @@ import {
   leadingSince,
   serverTimelines,
   type Caller,
+  type Context,
   type ServerContext,
   type HealthReport,
 } from "../../../app/index.ts";
@@ -16,15 +17,16 @@ import { parameter } from "../../http/index.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
+import { clusterFindings, ownSecurity, SECURITY_PATH, withSecurityItems } from "../insight/security.ts";
 import { withShortageItem } from "../insight/shortage-item.ts";
-import { verdictOf } from "../insight/verdict.ts";
+import { restrictedVerdictOf, verdictOf } from "../insight/verdict.ts";
 import { leaderView, serverView } from "../leader-view.ts";
 import { ageMsMaxOf, MAX_AGE } from "../lists.ts";
 import type { Query } from "../query.ts";
 import { ACL_ADMIN, ANY_TOKEN, CLUSTER_READ, onEveryService, SESSION_READ } from "../permissions.ts";
 import type { Call } from "../route.ts";
 import type { Router } from "../router.ts";
-import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SERVER_OVERVIEW } from "../schemas/insight.ts";
+import { ATTENTION, BACKUP_LIST, INDEX_TIMES, SECURITY_REPORT, SERVER_OVERVIEW } from "../schemas/insight.ts";
 import { changesBefore } from "../insight/change-fields.ts";
 import { maintenanceItems, serviceItems } from "../insight/service-items.ts";
 import { servicesByState } from "../insight/services-verdict.ts";
@@ -41,6 +43,12 @@ export function insightRoutes(router: Router): void {
       summary: "Reports the overall status and the current problems, as far as the token may read them",
       query: "any",
       responses: { 200: ATTENTION },
+    })
+    .get(SECURITY_PATH, (context: Context, { respond }: Call) => respond.json(ownSecurity(context)), {
+      needs: CLUSTER_READ,
+      atClient: "process",
+      summary: "Reports where this agent's configuration is less secure than it looks",
+      responses: { 200: SECURITY_REPORT },
     })
     .get("/cluster/servers", servers, {
       needs: CLUSTER_READ,
@@ -69,12 +77,16 @@ const EXPLAINED_MAX = 10;
 /** Comes from the leader, which alone hears from all members. The indexes and the time are this server's own. */
 async function attention(context: ServerContext, call: Call): Promise<Response> {
   call.caller.requireTokenOrAnonymousRules();
-  const view = (await leaderView(context, call)) ?? (await ownView(context, call));
-  const shortage = await voterShortage(context, call);
   const seesCluster = CLUSTER_READ().every((need) => call.caller.may(need));
+  const [remote, findings] = await Promise.all([
+    leaderView(context, call),
+    seesCluster ? clusterFindings(context, call) : [],
+  ]);
+  const view = withSecurityItems(remote ?? (await ownView(context, call)), findings);
+  const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({
-    ...(shortage === undefined ? view : withShortageItem(view, shortage, seesCluster)),
+    ...(shortage === undefined ? view : withShortageItem(view, shortage)),
     cluster: context.datacenter,
     server: parseMemberKey(context.replica.status().self).id,
     now: new Date(context.clock.wall()).toISOString(),
@@ -103,7 +115,7 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && caller.may(need);
   const [seesCluster, seesServices] = [mayRead(CLUSTER_READ()), mayRead(onEveryService("service")())];
   const report = await readableReport(context, caller, { seesCluster, seesServices });
-  const { since, ...verdict } = verdictOf(context, report);
+  const { since, ...verdict } = seesCluster ? verdictOf(context, report) : restrictedVerdictOf(context, report);
   const { fsm } = context.replica;
   const items = [
     ...(seesCluster ? [...clusterItems(context), ...machineItems(context, report, seesServices)] : []),
@@ -126,7 +138,7 @@ async function ownView(context: ServerContext, { caller }: Call): Promise<Fields
   };
   return {
     // Without a time of its own, `since` is that of the leader's election.
-    verdict: { names: [], ...verdict, since: iso(since ?? leadingSince(context)) },
+    verdict: { names: [], ...verdict, since: iso(since ?? (seesCluster ? leadingSince(context) : undefined)) },
     counts: Object.fromEntries(Object.entries(servicesByState(report)).map(([state, { length }]) => [state, length])),
     items: await Promise.all(items.map(itemFields)),
     incidents: await Promise.all(report.incidents.map(async (one) => incidentFields(context, caller, report, one))),

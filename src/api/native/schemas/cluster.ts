@@ -70,6 +70,14 @@ const HEALTH_FIELDS = {
 
 const SERVERS_HEALTH = array(model("ServerHealth", "autopilot's view of a server", HEALTH_FIELDS), "all members");
 
+export const FINDING = model("Finding", "a configuration that is less secure than it looks", {
+  code: string("such as `tls_disabled`, `readable_secret` or `servers_differ`"),
+  setting: string("the settings that it is about"),
+  message: string("the effect and the remedy; it continues a sentence that begins with `setting`"),
+  "server?": NODE_ID,
+  "machine?": string("the node name of the client agent that forwarded the request"),
+});
+
 export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster", {
   cluster_id: string("the cluster ID"),
   state: STATE,
@@ -94,6 +102,7 @@ export const CLUSTER_STATUS = model("ClusterStatus", "the status of the cluster"
   ),
   "advice?": string("only if the other voters are no quorum without them: how to recover"),
   clocks_disagree: boolean("the servers do not agree on the time"),
+  "security?": array(FINDING, "about all reachable servers; they do not affect `state`"),
   autopilot: nullable(
     object("autopilot's view; null: not known", {
       healthy: boolean("all servers are healthy"),

@@ -1,11 +1,12 @@
 import { CAUSE_KINDS, CAUSE_NAME, SUSPECT_FIELDS } from "./changes.ts";
-import { CLUSTER_VERSION, LAG_ENTRIES, NODE_ID, PARTIAL, PEER_FIELDS, QUORUM_FIELDS } from "./cluster.ts";
+import { CLUSTER_VERSION, FINDING, LAG_ENTRIES, NODE_ID, PARTIAL, PEER_FIELDS, QUORUM_FIELDS } from "./cluster.ts";
 import {
   array,
   boolean,
   choice,
   integer,
   INTEGER,
+  map,
   model,
   nullable,
   object,
@@ -60,6 +61,11 @@ const INCIDENT = model("Incident", "failing instances with a common cause", {
   hurt: array(AFFECTED, "the services that are degraded"),
   all: integer("the number of affected services"),
   ...SUSPECT_FIELDS,
+});
+
+export const SECURITY_REPORT = model("SecurityReport", "the security of one agent's configuration", {
+  settings: map(STRING, "by key, as they take effect: the ACL and TLS settings that must be the same on all servers"),
+  findings: array(FINDING, "empty: nothing was found"),
 });
 
 export const ATTENTION = model("Attention", "the overall status, and the current problems", {

@@ -112,9 +112,6 @@ describe("roles and defaults of Consul", () => {
     for (const port of [0, -1]) expect(() => at(`ports { http = ${port} }`)).toThrow("ports.http cannot be off");
     // Consul starts too in this case, and its port accepts no connections.
     expect(at("ports { https = 8501 }")).toEqual(at());
-    expect(plan("-dev", "ports { https = 8501 }").warnings).toEqual([
-      "-hcl line 1: ports.https is off, as HTTPS needs cert_file and key_file",
-    ]);
   });
 
   test("an empty string, list or block counts as unset", () => {

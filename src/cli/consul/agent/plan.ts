@@ -79,6 +79,7 @@ export interface Configuration {
 export function readConfiguration(args: Args): Configuration {
   const settings = new Settings();
   const { files, skipped } = findConfigFiles(args.all("config-file"), args.one("config-format") !== undefined);
+  settings.files.push(...files);
   for (const file of files) settings.addFile(file, readHclFile(file));
   addFlags(settings, args);
   for (const text of args.all("hcl")) settings.addFile("-hcl", parseConfig("-hcl", text));

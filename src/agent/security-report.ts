@@ -1,0 +1,34 @@
+import type { Context } from "../app/index.ts";
+import { securityFindings, type Finding } from "../config/index.ts";
+import type { StartOptions } from "./start-options.ts";
+
+/** The web UI asks every second, and some findings need a look at the disk. */
+const CACHE_MS = 5000;
+
+type Options = Pick<StartOptions, "config" | "clock" | "logger" | "isDev" | "findings">;
+
+/** Logs the findings about this agent's configuration, and returns them for the status. One that appears later is logged when the status is read. */
+export function startSecurityReport({ config, clock, logger, isDev, findings: find }: Options): Context["security"] {
+  let findings: readonly Finding[] = [];
+  let foundAt = 0;
+  const refresh = (): void => {
+    const before = findings;
+    [findings, foundAt] = [find?.(config) ?? securityFindings(config, { isDev, configFiles: [] }), clock.now()];
+    for (const { code, setting, message } of findings)
+      if (!before.some((one) => one.setting === setting && one.message === message))
+        logger.warn(`Insecure configuration: ${setting} ${message}`, { code });
+  };
+  refresh();
+  const { acl, tls, raft } = config;
+  const settings = {
+    "acl.enabled": String(acl.isEnabled),
+    "acl.default_policy": acl.isEnabled && !acl.isAllowedByDefault ? "deny" : "allow",
+    "tls.enabled": String(tls.isEnabled),
+    "tls.client_auth": tls.isEnabled && tls.areClientsChecked ? "require" : "off",
+    "raft.tls.enabled": String(raft.tls.isEnabled),
+  };
+  return () => {
+    if (clock.now() - foundAt >= CACHE_MS) refresh();
+    return { settings, findings };
+  };
+}

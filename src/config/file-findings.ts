@@ -1,0 +1,58 @@
+import { accessSync, constants } from "node:fs";
+import { dirname, resolve } from "node:path";
+import type { Config } from "./config.ts";
+import { settingFindings, type Finding } from "./findings.ts";
+import { namedFiles, statsOf, type NamedFile } from "./named-files.ts";
+import { userName } from "./text-file.ts";
+
+export interface FindingScope {
+  readonly isDev: boolean;
+  /** The files that the configuration came from. */
+  readonly configFiles: readonly string[];
+}
+
+/** The one list for the log, the status and the validating commands. It looks at the files as they are now. */
+export function securityFindings(config: Config, { isDev, configFiles }: FindingScope): readonly Finding[] {
+  const files = new Map(namedFiles(config, configFiles).map((file) => [file.path, file]));
+  return [...settingFindings(config, isDev), ...files.values().flatMap(modeFindings), ...auditFindings(config)];
+}
+
+const OTHERS = { read: 0o004, write: 0o002, enter: 0o001 };
+
+function modeFindings({ setting, path, hasSecret }: NamedFile): readonly Finding[] {
+  const stats = statsOf(path);
+  if (stats?.isFile() !== true) return [];
+  // A directory of service files is protected as a whole, as other programs add files to it.
+  if (setting === "machine.services" && ((statsOf(dirname(path))?.mode ?? 0) & OTHERS.enter) === 0) return [];
+  const remedy = `every user of this host: chmod o-rw ${path}`;
+  if ((stats.mode & OTHERS.write) !== 0)
+    return [{ code: "writable_file", setting, message: `is in a file that can be changed by ${remedy}` }];
+  const isExposed = hasSecret && (stats.mode & OTHERS.read) !== 0;
+  return isExposed ? [{ code: "readable_secret", setting, message: `has a secret that can be read by ${remedy}` }] : [];
+}
+
+function auditFindings({ auditFile, dataDir }: Config): readonly Finding[] {
+  const why = auditFile === "" ? undefined : whyUnwritable(auditFile, dataDir);
+  return why === undefined ? [] : [{ code: "no_audit_log", setting: "audit.file", message: `records nothing: ${why}` }];
+}
+
+function whyUnwritable(file: string, dataDir: string): string | undefined {
+  const [stats, directory] = [statsOf(file), dirname(file)];
+  if (file === "/dev/null") return "it is /dev/null";
+  if (stats?.isDirectory() === true) return `${file} is a directory`;
+  if (stats === undefined && statsOf(directory)?.isDirectory() !== true)
+    return isCreatedAtStart(directory, dataDir) ? undefined : `the directory ${directory} does not exist`;
+  try {
+    accessSync(stats === undefined ? directory : file, constants.W_OK);
+    return undefined;
+  } catch {
+    return `the user ${userName()} may not write to ${file}`;
+  }
+}
+
+/** The data directory of the systemd unit, which creates it at the first start. */
+export const UNIT_DATA_DIR = "/var/lib/konsul";
+
+function isCreatedAtStart(directory: string, dataDir: string): boolean {
+  return directory === UNIT_DATA_DIR || resolve(directory) === resolve(dataDir);
+}

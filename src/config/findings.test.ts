@@ -1,0 +1,137 @@
+import { afterAll, expect, test } from "bun:test";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { requires } from "../../test/requires.ts";
+import { loadConfig, namedFiles, securityFindings, serviceUserFindings, SETTINGS } from "./index.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "konsul-findings-"));
+chmodSync(directory, 0o755);
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function file(name, mode, text = `${name}-0123456789abcdef`) {
+  const path = join(directory, name);
+  writeFileSync(path, text);
+  chmodSync(path, mode);
+  return path;
+}
+
+function configOf(settings) {
+  const config = loadConfig({ flags: new Map(), environment: {}, file: { name: "f", text: JSON.stringify(settings) } });
+  if (!config.ok) throw new Error(JSON.stringify(config.error));
+  return config.value;
+}
+
+const findings = (settings, isDev = false, configFiles = []) =>
+  securityFindings(configOf(settings), { isDev, configFiles });
+const codes = (...args) => findings(...args).map(({ code }) => code);
+
+const [CERT, KEY, TOKEN] = [file("cert", 0o644), file("key", 0o640), file("token", 0o600)];
+const HTTPS = { "tls.enabled": true, "tls.cert_file": CERT, "tls.key_file": KEY };
+const MUTUAL = { ...HTTPS, "tls.client_auth": "require", "tls.ca_file": CERT };
+const PEERS = { "raft.enabled": true, "raft.join_token_file": TOKEN };
+const PEER_TLS = {
+  "raft.tls.enabled": true,
+  "raft.tls.cert_file": CERT,
+  "raft.tls.key_file": KEY,
+  "raft.tls.ca_file": CERT,
+};
+const ACL = { "acl.enabled": true };
+const PUBLIC = { host: "10.0.0.1" };
+const CLIENT = { client: true, "raft.join_addresses": ["s:7000"] };
+
+test.each([
+  ["tls_disabled", { "tls.cert_file": CERT }],
+  ["tls_disabled", { "tls.client_auth": "require" }],
+  ["clients_unverified", { ...HTTPS, "tls.ca_file": CERT }],
+  ["plain_port", { ...HTTPS, ...ACL, ...PUBLIC, "tls.plain_port": 80 }],
+  ["plain_port", { ...MUTUAL, "tls.plain_port": 80, "tls.plain_host": "0.0.0.0" }],
+  ["plain_port", { ...MUTUAL, "tls.plain_port": 80 }],
+  ["peer_tls_disabled", { ...PEERS, "raft.tls.ca_file": CERT }],
+  ["peer_tls_disabled", { ...CLIENT, "raft.tls.cert_file": CERT }],
+  ["plain_peers", { ...PEERS, ...PEER_TLS, "raft.tls.accept_plain": true }],
+  ["peers_unnamed", { ...PEERS, ...PEER_TLS, "raft.tls.peer_name": "a", "raft.tls.verify_peer": false }],
+  ["shared_join_token", { ...PEERS, "agents.join_token_file": TOKEN }],
+  ["servers_unauthenticated", { "raft.enabled": true, "agents.join_tokens": ["a"] }],
+  ["acl_disabled", { "acl.default_policy": "deny" }],
+  ["acl_disabled", { "acl.initial_management_token_file": TOKEN }],
+  ["acl_disabled", { "http.metrics_public": false }],
+  ["acl_disabled", { ...MUTUAL, "etcd.port": 2379, "etcd.certificate_tokens": [`a=${TOKEN}`] }],
+  ["default_allow", { ...ACL, "acl.default_policy": "allow" }],
+  ["weak_bootstrap_token", { ...ACL, "acl.initial_management_token": "root" }],
+  ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_file": TOKEN }],
+  ["open_cors", { "http.cors_origins": ["*"] }],
+  ["open_scripts", { ...PUBLIC, insecure: true, "checks.scripts": true }],
+  ["commands_unrestricted", { "checks.scripts": true, "checks.commands": ['["/bin/true"]'] }],
+  ["readable_secret", { ...HTTPS, "tls.key_file": file("open-key", 0o644) }],
+  ["readable_secret", { ...PEERS, "raft.join_token_file": file("open-token", 0o604) }],
+  ["readable_secret", { ...CLIENT, "machine.services": [file("web.yaml", 0o644, "name: web\ntoken: t")] }],
+  ["writable_file", { ...MUTUAL, "tls.ca_file": file("open-ca", 0o666) }],
+  ["no_audit_log", { "audit.file": join(directory, "none/audit.log") }],
+  ["no_audit_log", { "audit.file": directory }],
+])("%s: %j", (code, settings) => {
+  expect(codes(settings)).toEqual([code]);
+});
+
+test("sound configurations, and those of a development agent, get no finding", () => {
+  const services = join(directory, "services");
+  mkdirSync(services, 0o700);
+  file("services/web.yaml", 0o644, "token: t");
+  for (const settings of [
+    {},
+    { ...PUBLIC, insecure: true },
+    { ...PUBLIC, ...ACL, ...PEERS, "agents.join_tokens": ["other"] },
+    { ...PUBLIC, ...ACL, ...HTTPS, ...PEERS, ...PEER_TLS, "audit.file": "/var/lib/konsul/audit.log" },
+    { ...PUBLIC, ...ACL, ...MUTUAL, "tls.plain_port": 80, "tls.plain_host": "127.0.0.1" },
+    { ...CLIENT, ...PEER_TLS, "acl.default_policy": "deny", "machine.services": [services] },
+    { data_dir: join(directory, "new"), "audit.file": join(directory, "new/audit.log") },
+  ])
+    expect([settings, findings(settings)]).toEqual([settings, []]);
+  expect(codes({ ...ACL, "acl.initial_management_token": "root" }, true)).toEqual([]);
+});
+
+test("a readable configuration file is a finding only if it contains a secret", () => {
+  const of = (text) => codes({}, false, [file("konsul.yaml", 0o644, text)]);
+  for (const text of [
+    "raft: { join_tokens: [a] }",
+    '{"acl.initial_management_token": "a"}',
+    'encrypt = "a"',
+    "acl { tokens {",
+  ])
+    expect([text, of(text)]).toEqual([text, ["readable_secret"]]);
+  for (const text of [
+    "raft: { join_token_file: a }",
+    "# token: a",
+    'encrypt = ""',
+    "etcd: { certificate_tokens: [a=b] }",
+  ])
+    expect([text, of(text)]).toEqual([text, []]);
+});
+
+test("every setting that names a file to read is examined", () => {
+  const written = new Set(["data_dir", "raft.data_dir", "audit.file"]);
+  const keys = SETTINGS.filter(({ kind, key }) => kind === "path" && !written.has(key)).map(({ key }) => key);
+  const config = configOf({
+    ...Object.fromEntries(keys.map((key) => [key, TOKEN])),
+    "tls.enabled": true,
+    "raft.tls.enabled": true,
+  });
+  expect(
+    namedFiles(config, [])
+      .map(({ setting }) => setting)
+      .toSorted(),
+  ).toEqual(keys.toSorted());
+});
+
+test.if(requires("root"))("files that the data directory's owner cannot read are named", () => {
+  const [data, hidden] = [join(directory, "data"), join(directory, "hidden")];
+  for (const path of [data, hidden]) mkdirSync(path, 0o700);
+  chownSync(data, 54_321, 54_321);
+  const [key, cert] = [file("root-key", 0o640), file("hidden/cert", 0o644)];
+  const of = (more) => serviceUserFindings(configOf({ ...HTTPS, "tls.key_file": key, data_dir: data, ...more }), []);
+  expect(of({})).toMatchObject([{ setting: "tls.key_file", message: expect.stringContaining("54321 cannot read") }]);
+  chownSync(key, 0, 54_321);
+  expect(of({})).toEqual([]);
+  expect(of({ "tls.cert_file": cert })).toMatchObject([{ message: expect.stringMatching(/mode of \S+hidden$/) }]);
+  expect(of({ "audit.file": join(directory, "audit.log") })).toMatchObject([{ setting: "audit.file" }]);
+});

@@ -1,0 +1,162 @@
+import type { Config } from "./config.ts";
+import { isLoopback } from "./network.ts";
+import { readTokenFile } from "./text-file.ts";
+
+/** A way in which a configuration is less secure than it looks. It never prevents a start. */
+export interface Finding {
+  /** Stable, for programs. */
+  readonly code: string;
+  /** The key of the setting, or the file. */
+  readonly setting: string;
+  /** Completes "SETTING …": the effect, and the remedy. It contains no secret. */
+  readonly message: string;
+}
+
+/** A bootstrap token below this length could be guessed. */
+const SECRET_LENGTH_MIN = 16;
+
+/** Findings about combinations of settings. `isDev`: the agent holds nothing that must be protected. */
+export function settingFindings(config: Config, isDev: boolean): readonly Finding[] {
+  return [
+    ...apiTlsFindings(config),
+    ...(config.raft.isEnabled || config.isClient ? peerTlsFindings(config) : []),
+    ...(config.raft.isEnabled ? joinTokenFindings(config) : []),
+    ...(config.isClient ? clientAclFindings(config) : aclFindings(config, isDev)),
+    ...scriptFindings(config),
+  ];
+}
+
+/** One finding for all of these settings that are set, if any is. */
+function withoutEffect(code: string, settings: Readonly<Record<string, boolean>>, why: string): readonly Finding[] {
+  const keys = Object.keys(settings).filter((key) => settings[key] === true);
+  const verb = keys.length === 1 ? "has" : "have";
+  return keys.length === 0 ? [] : [{ code, setting: keys.join(", "), message: `${verb} no effect ${why}` }];
+}
+
+function isPublic(hosts: readonly string[]): boolean {
+  return !hosts.every(isLoopback);
+}
+
+function* apiTlsFindings({ tls, hosts }: Config): Generator<Finding> {
+  if (!tls.isEnabled) {
+    const given = {
+      "tls.cert_file": tls.certFile !== "",
+      "tls.key_file": tls.keyFile !== "",
+      "tls.ca_file": tls.caFile !== "",
+      "tls.client_auth": tls.areClientsChecked,
+      "tls.plain_port": tls.plainPort !== 0,
+    };
+    yield* withoutEffect("tls_disabled", given, "without tls.enabled: the API is plain HTTP, for any client");
+    return;
+  }
+  const why = "without tls.client_auth: clients need no certificate. Set it to require";
+  yield* withoutEffect("clients_unverified", { "tls.ca_file": tls.caFile !== "" && !tls.areClientsChecked }, why);
+  const plainHosts = tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
+  // Plain HTTP on loopback beside HTTPS for the network is common, and intended.
+  const isBypass = tls.areClientsChecked && plainHosts.some((host) => hosts.includes(host));
+  if (tls.plainPort === 0 || !(isPublic(plainHosts) || isBypass)) return;
+  const lacks = tls.areClientsChecked ? "TLS and client certificates" : "TLS";
+  const remedy = isPublic(plainHosts) ? "Close it, or limit it to loopback with tls.plain_host" : "Close it";
+  const message = `serves the whole API without ${lacks} on ${plainHosts.join(", ")}. ${remedy}`;
+  yield { code: "plain_port", setting: "tls.plain_port", message };
+}
+
+function* peerTlsFindings({ raft: { tls } }: Config): Generator<Finding> {
+  if (!tls.isEnabled) {
+    const given = {
+      "raft.tls.cert_file": tls.certFile !== "",
+      "raft.tls.key_file": tls.keyFile !== "",
+      "raft.tls.ca_file": tls.caFile !== "",
+      "raft.tls.peer_name": tls.peerName !== "",
+    };
+    yield* withoutEffect(
+      "peer_tls_disabled",
+      given,
+      "without raft.tls.enabled: traffic between agents is not encrypted",
+    );
+    return;
+  }
+  if (tls.isPlainAccepted) {
+    const message = "lets a peer connect without TLS or a certificate. Remove it when all agents use TLS";
+    yield { code: "plain_peers", setting: "raft.tls.accept_plain", message };
+  }
+  const why = "while raft.tls.verify_peer is false: any certificate of the CA is accepted";
+  yield* withoutEffect("peers_unnamed", { "raft.tls.peer_name": tls.peerName !== "" && !tls.isNameChecked }, why);
+}
+
+function* joinTokenFindings({ raft, agents }: Config): Generator<Finding> {
+  const setting = agents.joinTokenFile === "" ? "agents.join_tokens" : "agents.join_token_file";
+  const [ofServers, ofClients] = [tokensOf(raft), tokensOf(agents)];
+  if (ofClients.some((token) => ofServers.includes(token))) {
+    const message = "has a join token of the servers, so a client agent can join as a server. Use two different tokens";
+    yield { code: "shared_join_token", setting, message };
+  }
+  const isOpen = !hasTokens(raft) && (!raft.tls.isEnabled || raft.tls.isPlainAccepted);
+  if (isOpen && hasTokens(agents)) {
+    const message = "does not protect the peer port: without raft.join_token_file, anyone can join as a server";
+    yield { code: "servers_unauthenticated", setting, message };
+  }
+}
+
+type JoinTokens = Pick<Config["raft"], "joinTokens" | "joinTokenFile">;
+
+function hasTokens({ joinTokens, joinTokenFile }: JoinTokens): boolean {
+  return joinTokens.length > 0 || joinTokenFile !== "";
+}
+
+function tokensOf({ joinTokens, joinTokenFile }: JoinTokens): readonly string[] {
+  const inFile = joinTokenFile === "" ? undefined : readTokenFile(joinTokenFile);
+  return [...joinTokens, ...(inFile?.ok === true ? inFile.value : [])];
+}
+
+function initialTokenKey({ initialManagementTokenFile }: Config["acl"]): string {
+  return `acl.initial_management_token${initialManagementTokenFile === "" ? "" : "_file"}`;
+}
+
+function hasInitialToken(acl: Config["acl"]): boolean {
+  return acl.initialManagementToken !== "" || acl.initialManagementTokenFile !== "";
+}
+
+/** Whether a client agent enforces ACLs is the servers' decision. */
+function clientAclFindings({ acl }: Config): readonly Finding[] {
+  const why = "on a client agent, and leaves a token with all permissions on this host. Remove it";
+  return withoutEffect("unused_bootstrap_token", { [initialTokenKey(acl)]: hasInitialToken(acl) }, why);
+}
+
+function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
+  const { acl, etcd, hosts, writtenKeys } = config;
+  if (!acl.isEnabled) {
+    const given = {
+      "acl.default_policy": writtenKeys.includes("acl.default_policy") && !acl.isAllowedByDefault,
+      [initialTokenKey(acl)]: hasInitialToken(acl),
+      "http.metrics_public": !acl.isMetricsPublic,
+      "etcd.certificate_tokens": Object.keys(etcd.certificateTokenFiles).length > 0,
+    };
+    yield* withoutEffect("acl_disabled", given, "without acl.enabled: every client has all permissions");
+    if (config.corsOrigins.includes("*") && !isDev) {
+      const message = "is * without ACLs, so any website can read and change all data through a visitor's browser";
+      yield { code: "open_cors", setting: "http.cors_origins", message: `${message}. List the origins` };
+    }
+    return;
+  }
+  if (acl.isAllowedByDefault) {
+    const message = "is allow, so a request without a token can read and change all data. Set it to deny";
+    yield { code: "default_allow", setting: "acl.default_policy", message };
+  }
+  const { length } = acl.initialManagementToken;
+  if (length > 0 && length < SECRET_LENGTH_MIN && (!isDev || isPublic(hosts))) {
+    const message = `has fewer than ${SECRET_LENGTH_MIN} characters, and could be guessed. Replace that token`;
+    yield { code: "weak_bootstrap_token", setting: initialTokenKey(acl), message };
+  }
+}
+
+function* scriptFindings({ checks, acl, hosts, isClient }: Config): Generator<Finding> {
+  if (!checks.hasScripts) return;
+  const why = "while checks.scripts allows any command";
+  yield* withoutEffect("commands_unrestricted", { "checks.commands": checks.commands.length > 0 }, why);
+  if (!isClient && isPublic(hosts) && (!acl.isEnabled || acl.isAllowedByDefault)) {
+    const message =
+      "lets anyone who reaches the API run commands here. Use checks.commands, or ACLs that deny by default";
+    yield { code: "open_scripts", setting: "checks.scripts", message };
+  }
+}

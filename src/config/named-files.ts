@@ -1,0 +1,72 @@
+import { readdirSync, statSync, type Stats } from "node:fs";
+import { join } from "node:path";
+import type { Config } from "./config.ts";
+import { readTextFile } from "./text-file.ts";
+
+/** A file that the agent reads. */
+export interface NamedFile {
+  /** The setting that names it. */
+  readonly setting: string;
+  readonly path: string;
+  readonly hasSecret: boolean;
+}
+
+/** A field with a secret, in YAML, JSON or HCL: a token, Consul's block of them, or its gossip key. */
+const SECRET_FIELD =
+  /(?:^|[\s{,".])(?:token|(?:join_)?tokens|encrypt|initial_management_token|acl_\w*token)"?[ \t]*(?:\{|[:=](?![ \t]*(?:""|\[\]|null)))/i;
+
+/** All files that an agent with this configuration reads, which may not exist. `configFiles`: those it came from. */
+export function namedFiles(config: Config, configFiles: readonly string[]): readonly NamedFile[] {
+  const { tls, raft, agents, acl, etcd, machine } = config;
+  return [
+    ...configFiles.map((path) => withText("The configuration", path)),
+    ...Object.entries({ tls, "raft.tls": raft.tls })
+      .filter(([, { isEnabled }]) => isEnabled)
+      .flatMap(([key, { caFile, certFile, keyFile }]) =>
+        named(false, [`${key}.ca_file`, caFile], [`${key}.cert_file`, certFile]).concat(
+          named(true, [`${key}.key_file`, keyFile]),
+        ),
+      ),
+    ...named(
+      true,
+      ["raft.join_token_file", raft.joinTokenFile],
+      ["agents.join_token_file", agents.joinTokenFile],
+      ["acl.initial_management_token_file", acl.initialManagementTokenFile],
+      ...Object.values(etcd.certificateTokenFiles).map((path) => ["etcd.certificate_tokens", path] as const),
+    ),
+    ...machine.services.flatMap(filesAt).map((path) => withText("machine.services", path)),
+  ];
+}
+
+function named(hasSecret: boolean, ...all: (readonly [setting: string, path: string])[]): readonly NamedFile[] {
+  return all.filter(([, path]) => path !== "").map(([setting, path]) => ({ setting, path, hasSecret }));
+}
+
+function withText(setting: string, path: string): NamedFile {
+  return { setting, path, hasSecret: containsSecret(path) };
+}
+
+/** Undefined: it does not exist, or this user cannot reach it. */
+export function statsOf(path: string): Stats | undefined {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+function filesAt(path: string): readonly string[] {
+  try {
+    return readdirSync(path)
+      .filter((name) => /\.(?:ya?ml|json|hcl)$/i.test(name))
+      .map((name) => join(path, name));
+  } catch {
+    return [path];
+  }
+}
+
+function containsSecret(path: string): boolean {
+  // A pipe can be read only once.
+  const text = statsOf(path)?.isFile() === true ? readTextFile(path) : undefined;
+  return text?.ok === true && SECRET_FIELD.test(text.value.replaceAll(/^\s*(?:#|\/\/).*$/gm, ""));
+}
