@@ -63,6 +63,9 @@ function together(servers: readonly HttpServer[], port: number): HttpServer {
     renewCertificates: () => {
       for (const server of servers) server.renewCertificates();
     },
+    drain: async () => {
+      await Promise.all(servers.map(async (server) => server.drain?.()));
+    },
     stop: async (isForced) => {
       await Promise.all(servers.map(async (server) => server.stop(isForced)));
     },

@@ -100,9 +100,10 @@ class RestartingAgent implements Agent {
 
   async stop(deadline: number): Promise<void> {
     const { clock } = this.#options;
+    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
+    await Promise.race([this.#server.drain?.(), late]);
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
-    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.
     const slow = clock.at(clock.now() + TRANSFER_MS, () => this.#node?.handOver(deadline));
     await Promise.race([requestsEnded, late]);

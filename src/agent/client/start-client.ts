@@ -144,10 +144,11 @@ class ClientAgent implements Agent {
 
   async stop(deadline: number): Promise<void> {
     const { clock, config, logger } = this.#options;
+    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
+    await Promise.race([this.#server.drain?.(), late]);
     this.#stopDns();
     this.#replica.stop();
     this.#services.stop();
-    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
     await Promise.race([this.#server.stop(false), late]);
     await this.#server.stop(true);
     await this.#audit?.settle();

@@ -14,6 +14,11 @@ export interface HttpServer {
   serve(app: App): void;
   /** Uses changed certificates for new connections. Requests in flight finish, and the other connections may be closed. */
   renewCertificates(): void;
+  /**
+   * Comes before `stop`, while the node still works: refuses new connections, and serves the open ones until their
+   * clients have moved away. A proxy does not repeat a write that it sent on a connection that was just closed.
+   */
+  drain?(): Promise<void>;
   /** Accepts no new requests, waits for the running ones and closes. `isForced`: does not wait. */
   stop(isForced: boolean): Promise<void>;
 }
