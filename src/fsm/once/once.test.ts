@@ -100,6 +100,24 @@ describe("a command that is repeated under its key", () => {
     expect(other.stateHash()).toBe(fsm.stateHash());
   });
 
+  test("loses its result when a value in it is erased, also on a node that was restored", () => {
+    const read = (key: string): Command => once(key, { kind: "kv-txn", operations: [{ op: "get", key: utf8(key) }] });
+    const set = (key: string): Command => ({ kind: "kv-set", key: utf8(key), value: utf8("v"), flags: 0n });
+    const keys = ["app/past", "app/current", "other"];
+    const fsm = createKonsulFsm();
+    const commands = [...keys.map(set), ...keys.map(read), set("app/past"), set("other")];
+    const results = commands.map((command, at) => fsm.apply(commandEntry(at + 1, command)));
+    const restored = createKonsulFsm();
+    restoreFrom(restored, fsm);
+
+    for (const node of [fsm, restored]) {
+      node.apply(commandEntry(9, { kind: "history-purge", key: utf8("app/"), isPrefix: true }));
+      const repeated = keys.map((key, at) => node.apply(commandEntry(10 + at, read(key))));
+      expect(repeated).toEqual([{ kind: "once-done" }, results[4], results[5]]);
+    }
+    expect(restored.stateHash()).toBe(fsm.stateHash());
+  });
+
   test("is known after a snapshot, and gets old there in the same order", () => {
     const prng = createPrng(3);
     const entries = Array.from({ length: 80 }, (_, at) => {
