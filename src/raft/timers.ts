@@ -49,15 +49,14 @@ function tickFollower(s: State): void {
 
 function tickLeader(s: State, leading: Leading, gap: number): void {
   const { timing } = s.options;
-  if (gap > timing.leaderLeaseTimeoutMs) {
-    // The process slept: answers that came meanwhile are old through no fault of the followers.
+  if (isOwnDelay(s, leading, gap)) {
     leading.quorumCheckFrom = s.now + timing.leaderLeaseTimeoutMs;
     s.out.mark("late-tick");
   }
   watchDisk(s, leading);
   if (s.leading === undefined) return;
   // planted: leads-without-contact
-  if (s.now >= leading.quorumCheckFrom && !hasContact(s, leading)) {
+  if (s.now >= leading.quorumCheckFrom && !hasContact(s, leading, s.now)) {
     s.out.mark("check-quorum-failed");
     becomeFollower(s, s.hard.term, "no quorum of voters answers");
     return;
@@ -68,11 +67,22 @@ function tickLeader(s: State, leading: Leading, gap: number): void {
 }
 
 /**
- * Whether a quorum of voters has answered messages of the last lease timeout. A leader without this contact must fall
+ * Whether the process did not run for so long that the followers' answers are old through no fault of theirs. A stall
+ * shorter than the lease counts only if there was contact before it, so a slow leader that is cut off still steps down.
+ */
+function isOwnDelay(s: State, leading: Leading, gap: number): boolean {
+  const { leaderLeaseTimeoutMs, heartbeatTimeoutMs } = s.options.timing;
+  if (gap > leaderLeaseTimeoutMs) return true;
+  const hasMissedRound = gap > heartbeatTimeoutMs / 5;
+  return hasMissedRound && hasContact(s, leading, s.now - gap);
+}
+
+/**
+ * Whether a quorum of voters has answered messages of the lease timeout before `at`. A leader without this contact must fall
  * silent: its heartbeats would keep voters from electing a leader that reaches the majority. @see thesis §6.2
  */
-function hasContact(s: State, leading: Leading): boolean {
-  const since = s.now - s.options.timing.leaderLeaseTimeoutMs;
+function hasContact(s: State, leading: Leading, at: number): boolean {
+  const since = at - s.options.timing.leaderLeaseTimeoutMs;
   return hasQuorum(
     s.members.effective.membership,
     (key: MemberKey) => key === s.self || (leading.progress.get(key)?.contact ?? -Infinity) >= since,

@@ -304,6 +304,31 @@ describe("fast failover", () => {
     expect(leader.marks("late-tick")).toBe(1);
     expect(leader.status.role).toBe("leader");
   });
+
+  test.each([[[90, 450]], [[300, 300]], [[250, 499]]])(
+    "nor are stalls shorter than the lease: ticks after %j ms",
+    (gaps) => {
+      const leader = new Cluster(["a", "b", "c"]).elect();
+
+      for (const gap of gaps) {
+        leader.now += gap;
+        leader.step({ kind: "tick" });
+      }
+
+      expect(leader.status.role).toBe("leader");
+    },
+  );
+
+  test("a leader that stalls again and again still steps down if nobody answers", () => {
+    const leader = new Cluster(["a", "b", "c"]).elect();
+
+    for (let tick = 0; tick < 4; tick += 1) {
+      leader.now += 300;
+      leader.step({ kind: "tick" });
+    }
+
+    expect(leader.marks("check-quorum-failed")).toBe(1);
+  });
 });
 
 describe("random faults", () => {
