@@ -59,7 +59,9 @@ export class SnapshotExchange {
         stored.close();
         const { index, sizeBytes } = stored.meta;
         const durationMs = driver.clock.now() - startedAt;
-        observer.onSnapshotSent?.({ index, sizeBytes, durationMs, to: wanted.to, isOk: ok });
+        // The follower's acknowledgement can overtake the last response of the transfer, which is then cancelled.
+        const isOk = ok || driver.core.status().peers.some(({ key, match }) => key === wanted.to && match >= index);
+        observer.onSnapshotSent?.({ index, sizeBytes, durationMs, to: wanted.to, isOk });
         this.#ended(wanted, ok);
       },
     });

@@ -90,7 +90,10 @@ function machineOf(applied: string[], { freeze }: Unusual): StateMachine {
     freeze: freeze ?? noneIsDue,
     restoreStart: () => undefined,
     restorePart: () => undefined,
-    restoreSteps: noSteps,
+    restoreSteps: ({ index }) => {
+      appliedIndex = index;
+      return noSteps();
+    },
     stateHash: () => "",
     stagedBytes: () => 0,
   };
