@@ -113,9 +113,30 @@ export class Transport {
     return this.#attempt(prepare(request));
   }
 
-  /** The body of a successful response as it arrives. `silenceMs` limits the wait for each part. @throws KonsulError */
+  /**
+   * The body of a successful response as it arrives. `silenceMs` limits the wait for each part. With `shouldRetry`, it
+   * retries until the timeout as long as no part has arrived. @throws KonsulError
+   */
   async *stream(given: AgentRequest, silenceMs: number): AsyncGenerator<Uint8Array> {
     const request = prepare(given);
+    const deadline = performance.now() + (request.timeoutMs ?? this.options.timeoutMs);
+    let mayRetry = request.shouldRetry !== undefined;
+    for (let attempts = 1; ; attempts += 1) {
+      try {
+        for await (const part of this.#streamOnce(request, silenceMs)) {
+          mayRetry = false;
+          yield part;
+        }
+        return;
+      } catch (error) {
+        const leftMs = deadline - performance.now();
+        if (!mayRetry || leftMs <= 0 || !(error instanceof KonsulError) || !this.#mayRetry(request, error)) throw error;
+        await sleep(Math.min(leftMs, backoffMs(attempts, BACKOFF_MS_MAX)), request.signal);
+      }
+    }
+  }
+
+  async *#streamOnce(request: Prepared, silenceMs: number): AsyncGenerator<Uint8Array> {
     const scope = new Scope(request.signal, this.options.signal);
     try {
       const opened = await this.#open(request, scope);

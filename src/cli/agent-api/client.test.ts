@@ -127,3 +127,13 @@ test("a response that ends with its connection is incomplete without its last br
   expect(await failureOf(client.json("GET", "/a"))).toContain("closed before the response was complete");
   server.stop(true);
 });
+
+test("a download waits for a leader like any other request, and never begins again after its first part", async () => {
+  const text = JSON.stringify({ error: "no_leader", message: "There is no leader" });
+  const leaderless = `HTTP/1.1 503 Unavailable\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
+  const { client, asked, stop } = breakingServer([leaderless, leaderless, WHOLE, HALF, WHOLE]);
+  expect(Buffer.concat(await Array.fromAsync(client.download("/snapshot"))).toString()).toBe("{}");
+  expect(await failureOf(Array.fromAsync(client.download("/snapshot")))).toContain("before the response was complete");
+  expect(asked).toHaveLength(4);
+  stop();
+});

@@ -69,9 +69,10 @@ export class Client {
     return changed;
   }
 
-  /** A long response as it arrives. `busyMs`: how long the agent works before it responds. */
+  /** A long response as it arrives, after the retries of `request`. `busyMs`: how long the agent works before. */
   download(path: string, busyMs = 0): AsyncGenerator<Uint8Array> {
-    return withCommandErrors(this.transport.stream({ path, attemptMs: busyMs + this.timeoutMs }, this.timeoutMs));
+    const request = { path, attemptMs: busyMs + this.timeoutMs, shouldRetry: this.retryPolicy() };
+    return withCommandErrors(this.transport.stream(request, this.timeoutMs));
   }
 
   /** Sends a long body, without a time limit. */
