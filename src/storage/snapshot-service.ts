@@ -14,6 +14,8 @@ const RAW_PART_BYTES = 256 * 1024;
 /** Stored bytes gathered before they are written as one piece. */
 const BUFFERED_BYTES = 256 * 1024;
 const READ_BYTES = 256 * 1024;
+/** SQLite reports a file that ends inside of a page as a short read. */
+const DAMAGE_CODES = /^SQLITE_(CORRUPT|NOTADB|IOERR_SHORT_READ)/;
 
 interface Writing {
   readonly serial: number;
@@ -85,7 +87,7 @@ export class SnapshotService implements DiskService {
     if (cause instanceof Error && cause.name === "InvariantViolation") throw cause;
     const code = errnoOf(cause) ?? "";
     // A damaged snapshot file is no broken promise: the state can be had again. A disk that fails is one.
-    const isDamage = code.startsWith("SQLITE_CORRUPT") || code === "SQLITE_NOTADB";
+    const isDamage = DAMAGE_CODES.test(code);
     if (cause instanceof DamagedSnapshot || cause instanceof MalformedBytes || isDamage) {
       return request.fail({ kind: "damaged", message: messageOf(cause) });
     }
@@ -125,7 +127,7 @@ export class SnapshotService implements DiskService {
       return openRows(path);
     } catch (cause) {
       const code = errnoOf(cause) ?? "";
-      if (!code.startsWith("SQLITE_CORRUPT") && code !== "SQLITE_NOTADB" && code !== "SQLITE_ERROR") throw cause;
+      if (!DAMAGE_CODES.test(code) && code !== "SQLITE_ERROR") throw cause;
       const aside = path.replace(/\.db$/, `.damaged-${Date.now()}.db`);
       for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) renameSync(path + suffix, aside + suffix);
       notes.push(`The snapshots in ${path} cannot be read (${messageOf(cause)}) and were moved to ${aside}`);

@@ -13,7 +13,9 @@ import {
 } from "./log-folder.ts";
 
 const SQLITE_HEADER_BYTES = 100;
-const ROUNDS = process.env["KONSUL_LONG"] === "1" ? 40_000 : 2400;
+const IS_LONG = process.env["KONSUL_LONG"] === "1";
+const ROUNDS = IS_LONG ? 40_000 : 2400;
+const TEST_MS_MAX = IS_LONG ? 3_600_000 : 900_000;
 
 interface Moment {
   readonly files: LogFiles;
@@ -43,7 +45,7 @@ function damage(moment: Moment, older: Moment, prng: Prng): { readonly fault: st
   const fault = prng.pick(FAULTS);
   const bytes = moment.files[name];
   if (bytes === undefined) return { fault: `${name} none`, files: moment.files };
-  const copy = Uint8Array.from(bytes);
+  const copy = new Uint8Array(bytes);
   const at = prng.between(0, Math.max(1, copy.length));
   switch (fault) {
     case "flip":
@@ -63,39 +65,43 @@ function damage(moment: Moment, older: Moment, prng: Prng): { readonly fault: st
   }
 }
 
-test("no flipped bit, cut, deletion or older copy of a single file is believed silently", () => {
-  const seed = 20;
-  const prng = createPrng(seed);
-  const corpora = [makeMoments(1), makeMoments(2), makeMoments(3)];
-  const paths = makeDataDir("damaged");
-  const counts = { refused: 0, harmless: 0, believed: 0 };
-  const believed: string[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    const moments = prng.pick(corpora);
-    const at = prng.between(1, moments.length);
-    const moment = defined(moments[at], "a moment");
-    const older = defined(moments[prng.between(0, at)], "an older moment");
-    const { fault, files } = damage(moment, older, prng);
-    writeFiles(paths, files);
-    const found = inspect(paths);
-    if (found.kind === "untrusted") counts.refused += 1;
-    else if (found.kind === "good" && differenceToHead(moment.model, found.head, found.log.entries) === undefined) {
-      counts.harmless += 1;
-    } else believed.push(`${fault}: ${found.kind}`);
-  }
-  counts.believed = believed.length;
-  removeDataDir(paths);
-  process.stdout.write(`damage: ${ROUNDS} faults (seed ${seed}): ${JSON.stringify(counts)}\n`);
-  expect(believed).toEqual([]);
-  expect(counts.refused).toBeGreaterThan(ROUNDS / 3);
-}, 900_000);
+test(
+  "no flipped bit, cut, deletion or older copy of a single file is believed silently",
+  () => {
+    const seed = 20;
+    const prng = createPrng(seed);
+    const corpora = [makeMoments(1), makeMoments(2), makeMoments(3)];
+    const paths = makeDataDir("damaged");
+    const counts = { refused: 0, harmless: 0, believed: 0 };
+    const believed: string[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      const moments = prng.pick(corpora);
+      const at = prng.between(1, moments.length);
+      const moment = defined(moments[at], "a moment");
+      const older = defined(moments[prng.between(0, at)], "an older moment");
+      const { fault, files } = damage(moment, older, prng);
+      writeFiles(paths, files);
+      const found = inspect(paths);
+      if (found.kind === "untrusted") counts.refused += 1;
+      else if (found.kind === "good" && differenceToHead(moment.model, found.head, found.log.entries) === undefined) {
+        counts.harmless += 1;
+      } else believed.push(`${fault}: ${found.kind}`);
+    }
+    counts.believed = believed.length;
+    removeDataDir(paths);
+    process.stdout.write(`damage: ${ROUNDS} faults (seed ${seed}): ${JSON.stringify(counts)}\n`);
+    expect(believed).toEqual([]);
+    expect(counts.refused).toBeGreaterThan(ROUNDS / 3);
+  },
+  TEST_MS_MAX,
+);
 
 test("a flipped bit in the header of the database is damage, or nothing, and no newer release", () => {
   const moment = defined(makeMoments(4).at(-1), "a moment");
   const paths = makeDataDir("header");
   const good = defined(moment.files.database, "a database");
   for (let bit = 0; bit < SQLITE_HEADER_BYTES * 8; bit += 1) {
-    const database = Uint8Array.from(good);
+    const database = new Uint8Array(good);
     database[bit >> 3] = (database[bit >> 3] ?? 0) ^ (1 << (bit & 7));
     writeFiles(paths, { ...moment.files, database, wal: undefined });
     const whole = inspect(paths);

@@ -8,7 +8,9 @@ import { requires } from "../requires.ts";
 import { Island } from "./island.ts";
 import { bootstrapModel, differenceToHead, nextStep } from "./log-model.ts";
 
-const CUTS = process.env["KONSUL_LONG"] === "1" ? 300 : 24;
+const IS_LONG = process.env["KONSUL_LONG"] === "1";
+const CUTS = IS_LONG ? 300 : 24;
+const TEST_MS_MAX = IS_LONG ? 3_600_000 : 900_000;
 const CONTROL_CUTS = 6;
 /**
  * Lets a child write until `acks` writes were acknowledged, then cuts the power. Returns the last acknowledged number.
@@ -86,5 +88,5 @@ test.if(requires("loop devices"))(
       island.destroy();
     }
   },
-  900_000,
+  TEST_MS_MAX,
 );

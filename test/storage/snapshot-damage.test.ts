@@ -11,7 +11,9 @@ import { closeSnapshots, loadSnapshot, snapshotDraft, stateParts, takeSnapshot }
 import { DrivenLog, spoilTerm } from "./log-folder.ts";
 import { BOOT } from "./log-model.ts";
 
-const ROUNDS = process.env["KONSUL_LONG"] === "1" ? 2000 : 40;
+const IS_LONG = process.env["KONSUL_LONG"] === "1";
+const ROUNDS = IS_LONG ? 2000 : 40;
+const TEST_MS_MAX = IS_LONG ? 3_600_000 : 900_000;
 
 let dataDir = "";
 beforeEach(() => {
@@ -27,46 +29,67 @@ async function open(): Promise<{ readonly store: SqliteSnapshotStore; readonly n
   return opened;
 }
 
-test("a snapshot with a flipped bit or a cut file is never loaded as if it were whole", async () => {
+test(
+  "a snapshot with a flipped bit or a cut file is never loaded as if it were whole",
+  async () => {
+    const { snapshots } = storePaths({ dataDir });
+    const first = await open();
+    const wanted = new Map<string, Uint8Array>();
+    for (const index of [1, 2]) {
+      const parts = stateParts(index);
+      const meta = await takeSnapshot(first.store, index, parts);
+      wanted.set(meta.id, Buffer.concat(parts));
+    }
+    await closeSnapshots(first.store);
+    const whole = readFileSync(snapshots);
+    const prng = createPrng(50);
+    const counts = { rounds: 0, loaded: 0, damaged: 0, missing: 0, fellBack: 0, wrong: 0 };
+    for (let round = 0; round < ROUNDS; round++) {
+      rmSync(storePaths({ dataDir }).folder, { recursive: true });
+      await closeSnapshots((await open()).store);
+      const bytes = new Uint8Array(whole);
+      const at = prng.between(0, bytes.length);
+      bytes[at] = (bytes[at] ?? 0) ^ (1 << prng.between(0, 8));
+      writeFileSync(snapshots, prng.chance(0.1) ? bytes.slice(0, at) : bytes);
+      const { store } = await open();
+      counts.rounds += 1;
+      counts.missing += wanted.size - store.list().length;
+      const outcomes: boolean[] = [];
+      for (const { id } of store.list().toReversed()) {
+        const bytesBack = await loadSnapshot(store, id).catch(() => undefined);
+        outcomes.push(bytesBack !== undefined);
+        if (bytesBack === undefined) {
+          counts.damaged += 1;
+          expect(store.list().some((meta) => meta.id === id)).toBe(false);
+        } else if (Buffer.compare(bytesBack, wanted.get(id) ?? new Uint8Array(0)) === 0) counts.loaded += 1;
+        else counts.wrong += 1;
+      }
+      counts.fellBack += Number(outcomes[0] === false && outcomes[1] === true);
+      await closeSnapshots(store);
+    }
+    process.stdout.write(`snapshot damage (seed 50): ${JSON.stringify(counts)}\n`);
+    expect(counts.wrong).toBe(0);
+    expect(counts.fellBack).toBeGreaterThan(0);
+  },
+  TEST_MS_MAX,
+);
+
+test("a file that is cut inside of its last page damages the newest snapshot, and the one before still loads", async () => {
   const { snapshots } = storePaths({ dataDir });
   const first = await open();
-  const wanted = new Map<string, Uint8Array>();
-  for (const index of [1, 2]) {
-    const parts = stateParts(index);
-    const meta = await takeSnapshot(first.store, index, parts);
-    wanted.set(meta.id, Buffer.concat(parts));
-  }
+  const older = await takeSnapshot(first.store, 1, stateParts(1));
+  const newest = await takeSnapshot(first.store, 2, stateParts(2));
   await closeSnapshots(first.store);
-  const whole = readFileSync(snapshots);
-  const prng = createPrng(50);
-  const counts = { rounds: 0, loaded: 0, damaged: 0, missing: 0, fellBack: 0, wrong: 0 };
-  for (let round = 0; round < ROUNDS; round++) {
-    rmSync(storePaths({ dataDir }).folder, { recursive: true });
-    await closeSnapshots((await open()).store);
-    const bytes = Uint8Array.from(whole);
-    const at = prng.between(0, bytes.length);
-    bytes[at] = (bytes[at] ?? 0) ^ (1 << prng.between(0, 8));
-    writeFileSync(snapshots, prng.chance(0.1) ? bytes.slice(0, at) : bytes);
-    const { store } = await open();
-    counts.rounds += 1;
-    counts.missing += wanted.size - store.list().length;
-    const outcomes: boolean[] = [];
-    for (const { id } of store.list().toReversed()) {
-      const bytesBack = await loadSnapshot(store, id).catch(() => undefined);
-      outcomes.push(bytesBack !== undefined);
-      if (bytesBack === undefined) {
-        counts.damaged += 1;
-        expect(store.list().some((meta) => meta.id === id)).toBe(false);
-      } else if (Buffer.compare(bytesBack, wanted.get(id) ?? new Uint8Array(0)) === 0) counts.loaded += 1;
-      else counts.wrong += 1;
-    }
-    counts.fellBack += Number(outcomes[0] === false && outcomes[1] === true);
-    await closeSnapshots(store);
-  }
-  process.stdout.write(`snapshot damage (seed 50): ${JSON.stringify(counts)}\n`);
-  expect(counts.wrong).toBe(0);
-  expect(counts.fellBack).toBeGreaterThan(0);
-}, 900_000);
+  writeFileSync(snapshots, readFileSync(snapshots).subarray(0, -2737));
+
+  const { store } = await open();
+  const result = await new Promise((resolve) => store.load(newest.id, () => undefined, resolve));
+
+  expect(result).toEqual({ ok: false, error: { kind: "damaged" } });
+  expect(store.list().map(({ id }) => id)).toEqual([older.id]);
+  expect(await loadSnapshot(store, older.id)).toEqual(Buffer.concat(stateParts(1)));
+  await closeSnapshots(store);
+});
 
 test("a damaged snapshot is found before any of it is sent, and then the one before is the newest", async () => {
   const { snapshots } = storePaths({ dataDir });
