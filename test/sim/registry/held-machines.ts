@@ -36,7 +36,7 @@ export interface HolderParts {
   readonly replica: Replica & { readonly fsm: KonsulFsm };
   readonly clock: Clock;
   readonly callMember: CallAny;
-  readonly ledger: Pick<Ledger, "machinesHeard" | "machinesJudged">;
+  readonly ledger: Pick<Ledger, "machinesHeard" | "machinesJudged" | "isSuperseded">;
   readonly now: () => number;
 }
 
@@ -80,13 +80,15 @@ export function holdMachines({ replica, clock, callMember, ledger, now }: Holder
     awakeNow: () => clock.now(),
     reportToLeader: async (report) => {
       const sentAt = now();
+      // No quorum confirms a report, and no machine is told of it. What a deposed leader hears binds no later one.
+      const isBinding = !ledger.isSuperseded(replica.status().core.term);
       const answer = await tell(report);
       if (answer?.isKnown !== true) return answer;
       if (report.isWhole) known.clear();
       for (const { name } of report.gone) known.delete(name);
       for (const name of report.here) known.add(name);
       for (const name of answer.taken ?? []) known.delete(name);
-      ledger.machinesHeard([...known], sentAt);
+      if (isBinding) ledger.machinesHeard([...known], sentAt);
       return answer;
     },
   });

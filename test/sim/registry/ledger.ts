@@ -47,6 +47,7 @@ export class Ledger {
   readonly #effects = new Map<string, number>();
   readonly #jumps: number[] = [];
   #appliedIndex = 0;
+  #appliedTerm = 0;
   #renewals = 0;
 
   constructor(options: LedgerOptions) {
@@ -119,6 +120,11 @@ export class Ledger {
     this.#instances.delete(instance);
   }
 
+  /** Whether the leader of a later term has committed an entry. */
+  isSuperseded(term: number): boolean {
+    return term < this.#appliedTerm;
+  }
+
   /** A leader has answered a server that speaks for these machines. */
   machinesHeard(names: readonly string[], sentAt: number): void {
     for (const name of names) this.beaten(machineKey(name), MACHINE_TTL_MS, sentAt);
@@ -161,6 +167,7 @@ export class Ledger {
   onApplied(entry: Entry, result: unknown): void {
     if (entry.index <= this.#appliedIndex) return;
     this.#appliedIndex = entry.index;
+    this.#appliedTerm = entry.term;
     if (entry.kind !== "command") return;
     const command = decodeCommand(entry.data);
     if (isResult(result)) this.#follow(entry, command, result);

@@ -42,7 +42,9 @@ export class Operator {
     if (changes.length === 0 && this.#isRaiseDue(membership)) changes.push([RAISE]);
     if (changes.length === 0) return;
     const isJoint = this.#random.chance(this.#world.options.jointChance);
-    this.#submit(leader, isJoint ? changes.flat() : this.#random.pick(changes));
+    // A replacement together with other voters is refused. After the faults, that would only use up the time to settle.
+    const isVain = this.#world.network.isCalm && changes.flat().some(({ kind }) => kind === "replace");
+    this.#submit(leader, isJoint && !isVain ? changes.flat() : this.#random.pick(changes));
   }
 
   #submit(leader: Process, changes: readonly MembershipChange[]): void {
