@@ -11,6 +11,8 @@ import { bootstrapModel, differenceToHead, nextStep } from "./log-model.ts";
 const IS_LONG = process.env["KONSUL_LONG"] === "1";
 const CUTS = IS_LONG ? 300 : 24;
 const TEST_MS_MAX = IS_LONG ? 3_600_000 : 900_000;
+/** The workload would fill the small file system in a long run. */
+const CUTS_PER_FOLDER = 24;
 const CONTROL_CUTS = 6;
 /**
  * Lets a child write until `acks` writes were acknowledged, then cuts the power. Returns the last acknowledged number.
@@ -30,7 +32,12 @@ async function writeAndCut(island: Island, synchronous: "FULL" | "NORMAL", acks:
     const lines = rest.split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) {
-      if (line.startsWith("refused")) throw new Error(line);
+      // A child writes no more after a failure, so the cut would never come.
+      if (line.startsWith("refused") || (line.startsWith("failed") && !isCut)) {
+        child.kill("SIGKILL");
+        await child.exited;
+        throw new Error(line);
+      }
       // Acknowledgements at the very moment of the cut count, too.
       if (line.startsWith("ack ")) last = Number(line.slice(4));
       seen += 1;
@@ -68,6 +75,7 @@ test.if(requires("loop devices"))(
       let lost = 0;
       let refused = 0;
       for (let cut = 0; cut < CUTS; cut++) {
+        if (cut % CUTS_PER_FOLDER === 0) rmSync(join(island.mount, "data"), { recursive: true, force: true });
         const acked = await writeAndCut(island, "FULL", prng.between(1, 120));
         const found = recover(island);
         refused += Number(found < 0);
