@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { Database, type Statement } from "bun:sqlite";
 import { assert, ByteReader, MalformedBytes, type LogIndex } from "../base/index.ts";
 import type { Identity } from "../node/index.ts";
@@ -85,7 +86,7 @@ export class LogDatabase {
   /** The record of `#head` as the last transaction wrote it. */
   #headBytes: Uint8Array;
   /** Estimated pages in the WAL since the last complete checkpoint. */
-  #walPages = 0;
+  #walPages: number;
 
   constructor(path: string, head: HeadRecord, synchronous: "FULL" | "NORMAL" = "FULL") {
     const database = new Database(path, { readwrite: true, create: false });
@@ -96,6 +97,8 @@ export class LogDatabase {
     this.#database = database;
     this.#head = head;
     this.#headBytes = encodeHead(head);
+    // A killed process leaves its WAL, which would grow for ever if each process counted only its own writes.
+    this.#walPages = Math.floor((statSync(`${path}-wal`, { throwIfNoEntry: false })?.size ?? 0) / PAGE_BYTES);
     this.#beginImmediate = database.prepare("BEGIN IMMEDIATE");
     this.#commit = database.prepare("COMMIT");
     this.#insert = database.prepare(INSERT_RUN);

@@ -1,0 +1,25 @@
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, expect, test } from "bun:test";
+import { EMPTY_HEAD } from "./head-record.ts";
+import { createLogDatabase, LogDatabase } from "./log-database.ts";
+
+const root = mkdtempSync(join(tmpdir(), "konsul-log-"));
+afterAll(() => rmSync(root, { recursive: true }));
+
+test("the WAL that a killed process left counts towards the next checkpoint", () => {
+  const [running, killed] = ["running", "killed"].map((name) => join(root, name));
+  mkdirSync(running);
+  createLogDatabase(join(running, "raft.db"), EMPTY_HEAD);
+  const first = new LogDatabase(join(running, "raft.db"), EMPTY_HEAD);
+  let head = EMPTY_HEAD;
+  for (let count = 0; count < 20; count += 1) head = first.transact({ operations: [], commitHint: 0, boot: "b" });
+  cpSync(running, killed, { recursive: true });
+  first.close();
+
+  const next = new LogDatabase(join(killed, "raft.db"), head);
+  expect(next.walBytes).toBeGreaterThanOrEqual(20 * 2048);
+  expect([next.checkpoint(), next.walBytes]).toEqual([true, 0]);
+  next.close();
+});
