@@ -42,6 +42,7 @@ const UNIT = [
 /** Their subject is a timeout: they start clusters with `SHORT_TIMEOUTS`, or with timeouts of their own. */
 const TIMEOUTS = [
   "test/api/abandoned-writes.test.ts",
+  "test/conformance/etcd/proxies.test.ts",
   "test/conformance/etcd/semantics.test.ts",
   "test/e2e/autopilot-faults.test.ts",
   "test/e2e/first-write.test.ts",

@@ -4,6 +4,7 @@ import { ok, type Clock, type Result } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { Metrics, type Logger } from "../telemetry/index.ts";
 import { TlsFiles, type TlsFilesOptions } from "./tls-files.ts";
+import { VERIFY_CLIENTS } from "../transport/index.ts";
 
 export interface CertificateOptions {
   readonly config: Config;
@@ -50,7 +51,7 @@ export function certificateEnds({ http, peer }: CertificateFiles): ReturnType<Se
 /** The TLS options of the HTTP listener. Every certificate of the CA file is a trust anchor, also an intermediate one. */
 export function httpTls({ config }: CertificateOptions, files: TlsFiles | undefined): Pick<ListenOptions, "tls"> {
   if (files === undefined) return {};
-  const clients = config.tls.areClientsChecked ? { requestCert: true, rejectUnauthorized: true } : {};
+  const clients = config.tls.areClientsChecked ? VERIFY_CLIENTS : {};
   return {
     tls: () => {
       const { ca, cert, key } = files.current;

@@ -14,7 +14,12 @@ export function listen(options: StartOptions, files: CertificateFiles): Result<H
   const servers: HttpServer[] = [];
   const isPlain = tls.isEnabled && tls.plainPort !== 0;
   const plainHosts = !isPlain ? [] : tls.plainHosts.length > 0 ? tls.plainHosts : hosts;
-  const etcdOptions = { ...options, certificateToken: certificateTokens(options) };
+  const etcdOptions = {
+    ...options,
+    budget: options.budget.ports.etcd,
+    isForwarding: options.config.isClient,
+    certificateToken: certificateTokens(options),
+  };
   const startEtcd: typeof startHttpServer = (app, listening) =>
     require("../api/etcd/index.ts").startEtcdServer(app, listening, etcdOptions);
   const addresses = [

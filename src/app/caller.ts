@@ -44,6 +44,9 @@ interface Check {
   readonly needs?: readonly AclNeed[];
 }
 
+/** In a request whose token its client has not sent, and must not learn: that of a client certificate. */
+export const TOKEN_SOURCE_HEADER = "x-konsul-token-source";
+
 /** A token with this permission can give itself every other one. */
 const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
 
@@ -58,8 +61,8 @@ const ASK_AGAIN_MS = 50;
 export class Caller {
   readonly #context: CallerContext;
   /** Undefined: the request has no token, or none is needed. */
-  readonly secret: string | undefined;
-  readonly #secretHash: string | undefined;
+  secret: string | undefined;
+  #secretHash: string | undefined;
   readonly #granted: Check[] = [];
   /** The rules of the last decision that allowed the request. */
   #allowing: TokenScope | undefined;
@@ -281,6 +284,16 @@ export class Caller {
   /** Brings a client agent's cached permissions of this token up to date. A server's are its own state. */
   async refresh(): Promise<void> {
     if (!this.isOff) await this.#context.access.refresh?.(this.#secretHash ?? "");
+  }
+
+  /** Another token takes this one's place, once this node knows it. It must have all that was granted. */
+  replaceSecret(secret: string): void {
+    if (this.isOff || secret === this.secret) return;
+    const secretHash = hashSecret(secret);
+    if (this.#context.replica.fsm.acl.identify(secretHash) === undefined) return;
+    this.secret = secret;
+    this.#secretHash = secretHash;
+    this.#version = -1;
   }
 
   /** Why a stream must end; undefined: its permissions still hold. */

@@ -6,7 +6,7 @@ export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
-export { Caller, hashSecret, type CallerContext } from "./caller.ts";
+export { Caller, hashSecret, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";

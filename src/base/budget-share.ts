@@ -97,9 +97,8 @@ export class Share {
   }
 
   /** Evicts other claims until this one can grow to `amount`. False: that is not possible. */
-  makeRoom(claim: Claim, amount: number): boolean {
+  makeRoom(claim: Claim, amount: number, isLarge: boolean): boolean {
     const { pool, limit } = this;
-    const isLarge = amount > PROGRESS_BYTES;
     const usedMax = isLarge ? limit * LARGE_PART : limit;
     while (pool.used - claim.amount + amount > usedMax && this.used - claim.amount >= limit * GUARANTEED_PART) {
       const victim = this.#victimFor(claim, isLarge ? this.options.clock.now() - LARGE_GRACE_MS : Infinity);
@@ -152,14 +151,16 @@ export class Claim {
   /** The same without a report, for a holder that can wait and try again. */
   tryResize(wanted: number): boolean {
     const amount = this.#counted(wanted);
-    if (amount > this.amount && !this.#share.makeRoom(this, amount)) return false;
+    if (amount > this.amount && !this.#share.makeRoom(this, amount, amount > PROGRESS_BYTES)) return false;
     this.#set(amount);
     return true;
   }
 
   /** For what exists already and must not be refused, such as the response to a write. */
-  force(amount: number): void {
-    if (!this.tryResize(amount)) this.#set(this.#counted(amount));
+  force(wanted: number): void {
+    const amount = this.#counted(wanted);
+    if (amount > this.amount) this.#share.makeRoom(this, amount, false);
+    this.#set(amount);
   }
 
   /** Begins a wait for the caller, or begins it anew after progress. `awaited` completes "waited 10 s for". */

@@ -17,7 +17,7 @@ import {
   windowUpdate,
 } from "./testing/peer.ts";
 
-const { keepAliveMs, prefaceTimeoutMs } = HTTP2_LIMITS;
+const { keepAliveMs } = HTTP2_LIMITS;
 
 test("the responses of one turn leave in one write", async () => {
   const server = new TestServer(testHandler);
@@ -95,6 +95,7 @@ test("a reset, or the end of the connection, cancels a stream and ends its waits
   peer.destroy();
   await server.clock.settle();
   expect(events).toEqual(["cancelled /a", "returned /a", "cancelled /b", "returned /b"]);
+  await server.passSeconds(1);
   expect(server.clock.timers.size).toBe(0);
 });
 
@@ -119,37 +120,36 @@ test("an invalid authority is accepted", async () => {
   expect(peer.isComplete(1)).toBe(true);
 });
 
-test("a shutdown serves the open streams, refuses later ones, and ends with the last stream", async () => {
+test("a shutdown serves the streams that were on their way, refuses later ones, and ends with the last", async () => {
   const server = new TestServer(testHandler);
   const peer = server.connect();
   peer.send(open(1, "/echo"));
-  const stopped = server.server.shutDown();
+  peer.connection.shutDown();
   peer.send(request(3, "/echo"));
   await server.clock.settle();
-  expect(peer.goAways).toEqual([{ lastId: 1, code: ERROR.none }]);
-  expect([peer.resetCode(3), peer.isEnded]).toEqual([ERROR.refusedStream, false]);
+  expect([peer.goAways, peer.isComplete(3)]).toEqual([[{ lastId: 2 ** 31 - 1, code: ERROR.none }], true]);
+  peer.send(frame(FRAME.ping, FLAG.ack, 0, peer.of(FRAME.ping)[0].payload), request(5, "/echo"));
+  await server.clock.settle();
+  expect(peer.goAways[1]).toEqual({ lastId: 3, code: ERROR.none });
+  expect([peer.resetCode(5), peer.isEnded]).toEqual([ERROR.refusedStream, false]);
   peer.send(data(1, Buffer.from("last"), true));
   await server.clock.settle();
   expect([String(peer.body(1)), peer.isEnded, peer.errors]).toEqual(["last", true, []]);
-  peer.destroy();
-  await stopped;
 });
 
 test("a client that does not respond cannot hold up a shutdown", async () => {
   const server = new TestServer(testHandler);
   const peer = server.connect();
-  const stopped = server.server.shutDown();
-  await server.clock.settle();
-  await server.clock.pass(2000);
-  await stopped;
-  expect(peer.isDestroyed).toBe(true);
+  peer.connection.shutDown();
+  await server.passSeconds(3);
+  expect([peer.goAways.length, peer.isDestroyed]).toEqual([2, true]);
 });
 
 test("a silent client gets pings, and is disconnected when it does not respond to one", async () => {
   const server = new TestServer(testHandler);
   const [alive, vanished, mute] = [server.connect(), server.connect(), server.connect(Buffer.from("PRI"))];
-  await server.clock.pass(prefaceTimeoutMs);
-  expect(mute.errors).toEqual(["no connection preface"]);
+  await server.passSeconds(10);
+  expect([mute.isDestroyed, alive.isDestroyed]).toEqual([true, false]);
   for (let round = 1; round <= 3; round += 1) {
     await server.clock.pass(keepAliveMs);
     await server.clock.pass(0);

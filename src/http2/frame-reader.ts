@@ -1,4 +1,3 @@
-import type { Field } from "./field.ts";
 import {
   ConnectionError,
   ERROR,
@@ -11,7 +10,10 @@ import {
   SETTING,
   UINT31_MAX,
 } from "./frames.ts";
-import { headersTooLarge, HpackDecoder } from "./hpack-decoder.ts";
+import { HpackDecoder, type HeaderList } from "./hpack-decoder.ts";
+import type { Http2Limits } from "./limits.ts";
+
+const PART_OVERHEAD_BYTES = 128;
 
 /** The settings that concern this server. Undefined: unchanged. */
 export interface Settings {
@@ -22,7 +24,7 @@ export interface Settings {
 /** Receives well-formed frames. Bytes are views of the socket's buffers, which never change. */
 export interface FrameListener {
   /** `fields` is undefined if the stream depends on itself, which is a stream error. */
-  onHeaders(id: number, fields: readonly Field[] | undefined, isLast: boolean): void;
+  onHeaders(id: number, fields: HeaderList | undefined, isLast: boolean): void;
   /** `windowBytes` includes the padding. */
   onData(id: number, bytes: Uint8Array, windowBytes: number, isLast: boolean): void;
   onReset(id: number): void;
@@ -37,44 +39,63 @@ interface OpenBlock {
   readonly isLast: boolean;
   readonly dependsOnItself: boolean;
   readonly parts: Uint8Array[];
-  /** Includes the headers of the frames, so that empty ones reach the limit too. */
+  /** Includes an overhead for each part, so that empty ones reach the limit too. */
   wireBytes: number;
 }
 
 /** Splits a client's bytes into frames, and checks all that does not depend on the state of a stream. */
 export class FrameReader {
   readonly #listener: FrameListener;
-  readonly #headerBytesMax: number;
+  readonly #blockBytesMax: number;
   readonly #hpack: HpackDecoder;
   #expected: "preface" | "settings" | "frames" = "preface";
-  /** The beginning of an incomplete frame. */
+  /** The beginning of an incomplete frame, or the backlog. */
   #rest: Buffer = NO_BYTES;
+  #hasBacklog = false;
   #block: OpenBlock | undefined;
   // The current frame.
   #flags = 0;
   #id = 0;
 
-  constructor(listener: FrameListener, headerBytesMax: number) {
+  constructor(listener: FrameListener, { headerBytesMax, headerBlockBytesMax }: Http2Limits) {
     this.#listener = listener;
-    this.#headerBytesMax = headerBytesMax;
+    this.#blockBytesMax = headerBlockBytesMax;
     this.#hpack = new HpackDecoder(headerBytesMax);
   }
 
-  /** @throws ConnectionError */
-  read(chunk: Buffer): void {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+  /** What the last `read` had no credit for. */
+  get backlogBytes(): number {
+    return this.#hasBacklog ? this.#rest.length : 0;
+  }
+
+  /** Of a header block that waits for its end. */
+  get openBlockBytes(): number {
+    return this.#block?.wireBytes ?? 0;
+  }
+
+  /** Reads the backlog and then the chunk, until the credit is spent. Returns what it has spent. @throws ConnectionError */
+  read(chunk: Buffer, credit: number): number {
+    const bytes =
+      this.#rest.length === 0 ? chunk : chunk.length === 0 ? this.#rest : Buffer.concat([this.#rest, chunk]);
     let at = this.#expected === "preface" ? this.#preface(bytes) : 0;
-    while (this.#expected !== "preface" && bytes.length - at >= FRAME_HEADER_BYTES) {
+    let spent = 0;
+    while (spent < credit && this.#expected !== "preface" && bytes.length - at >= FRAME_HEADER_BYTES) {
       const size = bytes.readUInt32BE(at) >>> 8;
       if (size > FRAME_BYTES_MAX) throw new ConnectionError(ERROR.frameSize, "a frame is too large");
       const from = at + FRAME_HEADER_BYTES;
       if (from + size > bytes.length) break;
+      const type = bytes[at + 3] ?? 0;
       this.#flags = bytes[at + 4] ?? 0;
       this.#id = bytes.readInt32BE(at + 5) & UINT31_MAX;
-      this.#frame(bytes[at + 3] ?? 0, bytes, from, from + size);
+      this.#frame(type, bytes, from, from + size);
       at = from + size;
+      // The payload of DATA is only copied. That of the others is parsed.
+      spent += type === FRAME.data ? 1 : 1 + (size >>> 7);
     }
-    this.#rest = at === bytes.length ? NO_BYTES : Buffer.from(bytes.subarray(at));
+    this.#hasBacklog = spent >= credit && at < bytes.length;
+    if (at === bytes.length) this.#rest = NO_BYTES;
+    else this.#rest = this.#hasBacklog ? bytes.subarray(at) : Buffer.from(bytes.subarray(at));
+    return spent;
   }
 
   /** Returns the number of bytes read. */
@@ -147,8 +168,9 @@ export class FrameReader {
   #continuation(payload: Buffer): void {
     const block = this.#block;
     check(block?.id === this.#id, "CONTINUATION is on another stream");
-    block.wireBytes += FRAME_HEADER_BYTES + payload.length;
-    if (block.wireBytes > this.#headerBytesMax) throw headersTooLarge(this.#headerBytesMax);
+    block.wireBytes += PART_OVERHEAD_BYTES + payload.length;
+    if (block.wireBytes > this.#blockBytesMax)
+      throw new ConnectionError(ERROR.enhanceYourCalm, `a header block exceeds ${this.#blockBytesMax} bytes`);
     block.parts.push(Buffer.from(payload));
     if (!this.#has(FLAG.endHeaders)) return;
     this.#block = undefined;

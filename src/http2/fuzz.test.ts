@@ -20,7 +20,7 @@ import {
   windowUpdate,
 } from "./testing/peer.ts";
 
-test("damaged frames end at most their connection, and leave no handler or timer behind", async () => {
+test("damaged frames end at most their connection, and leave no handler, timer or claim behind", async () => {
   await forSeeds(300, async (random) => {
     let running = 0;
     const failures: unknown[] = [];
@@ -31,6 +31,7 @@ test("damaged frames end at most their connection, and leave no handler or timer
         running -= 1;
       },
       { streamsMax: 8, unreadBytesMax: 100_000, queuedBytesMax: 100_000, largeReadBytesMax: 1 },
+      { streams: random.pick([6, 100]), buffered_bytes: random.pick([100_000, 1e9]) },
     );
     const [peer, other] = [server.connect(new Uint8Array()), server.connect()];
     other.send(open(1, "/echo"));
@@ -39,14 +40,15 @@ test("damaged frames end at most their connection, and leave no handler or timer
       const size = random.pick([1, 9, 100, 20_000, 70_000]);
       peer.send(bytes.subarray(at, (at += size)));
       if (random.chance(0.3)) await server.clock.pass(random.pick([0, 0, 500]));
-      if (random.chance(0.01)) void server.server.shutDown();
+      if (random.chance(0.01)) peer.connection.shutDown();
     }
     other.send(data(1, Buffer.from("x"), true));
     await server.clock.settle();
     peer.destroy();
     other.destroy();
-    await server.clock.pass(100);
-    expect([other.isComplete(1), running, failures, server.clock.timers.size]).toEqual([true, 0, [], 0]);
+    await server.passSeconds(1);
+    expect([running, failures, server.clock.timers.size, server.used]).toEqual([0, [], 0, 0]);
+    if (server.rejections.length === 0) expect(other.isComplete(1)).toBe(true);
   });
 });
 
@@ -141,6 +143,7 @@ test("a damaged header block is decoded within the limit, or is a connection err
         const valid = Buffer.from(random.pick(blocks), "hex");
         const block = random.chance(0.2) ? damage(random, valid) : valid;
         const fields = decoder.decode(block, 0, block.length);
+        if (fields === "too-large") continue;
         expect(fields.reduce((sum, { name, value }) => sum + name.length + value.length + 32, 0)).toBeLessThan(201);
       }
     } catch (cause) {

@@ -7,6 +7,9 @@ import { decodeHuffman } from "./huffman.ts";
 /** The protocol's default for the dynamic table, which this server does not change. */
 const TABLE_BYTES_MAX = 4096;
 
+/** `too-large`: the fields were decoded only to keep the table in step (RFC 9113, 10.5.1). */
+export type HeaderList = readonly Field[] | "too-large";
+
 /** Decodes the header blocks of one connection (RFC 7541). Each may refer to fields of earlier ones. */
 export class HpackDecoder {
   readonly #listBytesMax: number;
@@ -22,7 +25,7 @@ export class HpackDecoder {
   }
 
   /** @throws ConnectionError, after which the table is unusable */
-  decode(bytes: Buffer, from: number, to: number): Field[] {
+  decode(bytes: Buffer, from: number, to: number): HeaderList {
     const fields: Field[] = [];
     let listBytes = 0;
     this.#at = from;
@@ -30,16 +33,15 @@ export class HpackDecoder {
     while (this.#at < to) {
       const first = bytes[this.#at] ?? 0;
       if ((first & 0xe0) === 0x20) {
-        if (fields.length > 0) throw malformed("a table size update follows a field");
+        if (listBytes > 0) throw malformed("a table size update follows a field");
         this.#resize(this.#integer(bytes, 0x1f));
         continue;
       }
       const field = this.#field(bytes, first);
       listBytes += sizeOf(field);
-      if (listBytes > this.#listBytesMax) throw headersTooLarge(this.#listBytesMax);
-      fields.push(field);
+      if (listBytes <= this.#listBytesMax) fields.push(field);
     }
-    return fields;
+    return listBytes > this.#listBytesMax ? "too-large" : fields;
   }
 
   #field(bytes: Buffer, first: number): Field {
@@ -94,10 +96,6 @@ export class HpackDecoder {
     this.#at += 1;
     return bytes[this.#at - 1] ?? 0;
   }
-}
-
-export function headersTooLarge(bytesMax: number): ConnectionError {
-  return new ConnectionError(ERROR.enhanceYourCalm, `the headers exceed ${bytesMax} bytes`);
 }
 
 function malformed(message: string): ConnectionError {

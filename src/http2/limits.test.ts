@@ -19,6 +19,7 @@ import {
 const LIMITS: Http2Limits = {
   ...HTTP2_LIMITS,
   streamsMax: 100,
+  headerBlockBytesMax: 100_000,
   resets: { burst: 200, perSecond: 20 },
   pings: { burst: 50, perSecond: 5 },
   settings: { burst: 50, perSecond: 5 },
@@ -43,23 +44,11 @@ const FLOODS = {
       resets(ERROR.refusedStream),
     ],
   ],
-  headerBytesMax: [
+  headerBlockBytesMax: [
     [
       "empty CONTINUATION frames",
       [frame(FRAME.headers, 0, 1, requestBlock("/")), ...times(2000, () => frame(FRAME.continuation, 0, 1))],
-      closed("the headers exceed 16384 bytes"),
-    ],
-    [
-      "references to one large field",
-      [
-        frame(
-          FRAME.headers,
-          FLAG.endHeaders,
-          1,
-          Buffer.from(`\x40\x01a\x7e${"x".repeat(126)}${"\xbe".repeat(200)}`, "latin1"),
-        ),
-      ],
-      closed("the headers exceed 16384 bytes"),
+      closed("a header block exceeds 100000 bytes"),
     ],
   ],
   resets: [
@@ -145,4 +134,16 @@ test("large requests get their windows in turn", async () => {
   peer.send(data(1, FULL, true), reset(3));
   await server.clock.settle();
   expect(granted()).toEqual([1, 3, 5, 7]);
+});
+
+test("too large headers fail only their request, and keep the table in step", async () => {
+  const server = new TestServer(testHandler, LIMITS);
+  const peer = server.connect();
+  const references = Buffer.from(`\x40\x01a\x7e${"x".repeat(126)}${"\xbe".repeat(200)}`, "latin1");
+  const withEntry = Buffer.concat([requestBlock("/echo"), Buffer.of(0xbe)]);
+  peer.send(open(1), frame(FRAME.headers, FLAG.endHeaders, 3, references), data(3, FULL));
+  peer.send(frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, 5, withEntry));
+  await server.clock.settle();
+  expect([3, 5].map((id) => peer.status(id))).toEqual(["431", "200"]);
+  expect([peer.errors, peer.resetCode(1)]).toEqual([[], undefined]);
 });

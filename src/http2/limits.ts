@@ -10,8 +10,10 @@ export interface Rate {
 export interface Http2Limits {
   /** Includes cancelled streams whose handlers still run. */
   readonly streamsMax: number;
-  /** Of a header block, both compressed and decoded. */
+  /** Of a request's decoded headers. */
   readonly headerBytesMax: number;
+  /** Of a compressed header block, which must be decoded even if its request is rejected. */
+  readonly headerBlockBytesMax: number;
   /** Open streams that the client cancels, and frames that the server has to answer with a reset. */
   readonly resets: Rate;
   /** Each frame of a response permits one more: gRPC clients measure the bandwidth with pings while they receive. */
@@ -25,7 +27,6 @@ export interface Http2Limits {
   readonly queuedBytesMax: number;
   /** Frames that wait for the socket. Only those without flow control can reach this. */
   readonly unsentBytesMax: number;
-  readonly prefaceTimeoutMs: number;
   /** A client that has been silent for this long gets a ping, and is disconnected after as long again. */
   readonly keepAliveMs: number;
 }
@@ -33,6 +34,7 @@ export interface Http2Limits {
 export const HTTP2_LIMITS: Http2Limits = {
   streamsMax: 10_000,
   headerBytesMax: 16 * 1024,
+  headerBlockBytesMax: MIB,
   resets: { burst: 20_000, perSecond: 2000 },
   pings: { burst: 1000, perSecond: 100 },
   settings: { burst: 1000, perSecond: 100 },
@@ -40,6 +42,5 @@ export const HTTP2_LIMITS: Http2Limits = {
   unreadBytesMax: 128 * MIB,
   queuedBytesMax: 512 * MIB,
   unsentBytesMax: 8 * MIB,
-  prefaceTimeoutMs: 10_000,
   keepAliveMs: 60_000,
 };

@@ -1,4 +1,4 @@
-import type { Field } from "./field.ts";
+import { sizeOf, type Field } from "./field.ts";
 
 export interface RequestHead {
   readonly method: string;
@@ -9,14 +9,18 @@ export interface RequestHead {
   readonly contentLength: number | undefined;
   /** Including the pseudo-header fields, whose names begin with a colon. */
   readonly fields: readonly Field[];
+  /** The size of the fields. */
+  readonly bytes: number;
 }
 
 /** Undefined: the request is malformed (RFC 9113, 8.1.1), or is a CONNECT. */
 export function toRequestHead(fields: readonly Field[]): RequestHead | undefined {
   let pseudoCount = 0;
+  let bytes = 0;
   for (let at = 0; at < fields.length; at += 1) {
     const field = fields[at];
     if (field?.isValid !== true) return undefined;
+    bytes += sizeOf(field);
     if (!isPseudo(field)) continue;
     if (at > pseudoCount) return undefined;
     pseudoCount += 1;
@@ -29,7 +33,7 @@ export function toRequestHead(fields: readonly Field[]): RequestHead | undefined
   if (pseudoCount !== (authority === undefined ? 3 : 4)) return undefined;
   const length = valueOf(fields, "content-length");
   if (length !== undefined && !/^\d{1,15}$/.test(length)) return undefined;
-  return { method, path, authority, contentLength: length === undefined ? undefined : Number(length), fields };
+  return { method, path, authority, contentLength: length === undefined ? undefined : Number(length), fields, bytes };
 }
 
 export function areValidTrailers(fields: readonly Field[]): boolean {

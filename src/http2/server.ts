@@ -1,5 +1,6 @@
-import type { Clock } from "../base/index.ts";
+import type { Clock, PortBudget } from "../base/index.ts";
 import { Connection, type ConnectionOptions, type Http2Socket } from "./connection.ts";
+import { FairReader } from "./fair-reader.ts";
 import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
 
 /**
@@ -8,36 +9,49 @@ import { HTTP2_LIMITS, type Http2Limits } from "./limits.ts";
  */
 const LATE_FLUSH_MS = 10;
 
+export type AcceptOptions = Pick<ConnectionOptions, "address" | "claim" | "handler" | "onRefused" | "onError">;
+export type Http2Connection = Pick<Connection, "isClosed" | "shutDown" | "evict">;
+
 /** Serves HTTP/2 on sockets that its caller has accepted. Each connection is written to once per turn of the event loop. */
 export class Http2Server {
   readonly #clock: Clock;
+  readonly #budget: PortBudget;
   readonly #limits: Http2Limits;
+  readonly #reader: FairReader;
   readonly #connections = new Set<Connection>();
   #unflushed: Connection[] = [];
+  readonly #unaccounted = new Set<Connection>();
+  #isTurnEndScheduled = false;
+  /** Found at most once in a turn. */
+  #busiest: Connection | undefined;
   readonly #late = new Set<Connection>();
   #isLateFlushScheduled = false;
   #isPrefaceWithheld = false;
-  #shutdown: PromiseWithResolvers<void> | undefined;
 
-  constructor(clock: Clock, limits = HTTP2_LIMITS) {
+  constructor(clock: Clock, budget: PortBudget, limits = HTTP2_LIMITS) {
     this.#clock = clock;
+    this.#budget = budget;
     this.#limits = limits;
+    this.#reader = new FairReader(budget.buffered_bytes, () => this.#scheduleTurnEnd());
   }
 
-  /** The socket's first bytes are the client's connection preface. */
-  accept(socket: Http2Socket, { handler, onError }: Pick<ConnectionOptions, "handler" | "onError">): void {
+  /** The socket's first bytes are the client's connection preface. Its owner releases the claim when it is closed. */
+  accept(socket: Http2Socket, options: AcceptOptions): Http2Connection {
     const connection = new Connection(socket, {
+      ...options,
       clock: this.#clock,
+      budget: this.#budget,
       limits: this.#limits,
-      handler,
-      onError,
       isPrefaceWithheld: () => this.#isPrefaceWithheld,
       requestFlush: this.#requestFlush,
       requestLateFlush: this.#requestLateFlush,
+      requestAccounting: this.#requestAccounting,
+      evictFromBusiest: this.#evictFromBusiest,
+      onBytes: this.#reader.onBytes,
       onClosed: this.#onClosed,
     });
     this.#connections.add(connection);
-    if (this.#shutdown !== undefined) connection.shutDown();
+    return connection;
   }
 
   /**
@@ -49,15 +63,14 @@ export class Http2Server {
     for (const connection of this.#connections) this.#requestFlush(connection);
   }
 
-  /** Sends GOAWAY to all clients. Resolves when their streams have ended and their sockets are closed. */
-  async shutDown(): Promise<void> {
-    this.#shutdown ??= Promise.withResolvers();
-    for (const connection of this.#connections) connection.shutDown();
-    if (this.#connections.size > 0) await this.#shutdown.promise;
-  }
-
   readonly #requestFlush = (connection: Connection): void => {
-    if (this.#unflushed.push(connection) === 1) this.#clock.defer(this.#flush);
+    this.#unflushed.push(connection);
+    this.#scheduleTurnEnd();
+  };
+
+  readonly #requestAccounting = (connection: Connection): void => {
+    this.#unaccounted.add(connection);
+    this.#scheduleTurnEnd();
   };
 
   readonly #requestLateFlush = (connection: Connection): void => {
@@ -71,17 +84,39 @@ export class Http2Server {
     });
   };
 
-  readonly #flush = (): void => {
+  #scheduleTurnEnd(): void {
+    if (this.#isTurnEndScheduled) return;
+    this.#isTurnEndScheduled = true;
+    this.#clock.defer(this.#endTurn);
+  }
+
+  readonly #endTurn = (): void => {
+    this.#isTurnEndScheduled = false;
+    this.#busiest = undefined;
+    this.#reader.endTurn();
     const connections = this.#unflushed;
     this.#unflushed = [];
     for (const connection of connections) {
       this.#late.delete(connection);
       connection.flush();
     }
+    for (const connection of this.#unaccounted) {
+      this.#unaccounted.delete(connection);
+      connection.account();
+    }
+  };
+
+  readonly #evictFromBusiest = (openCount: number): void => {
+    if (this.#busiest === undefined)
+      for (const one of this.#connections) if (countOf(one) >= countOf(this.#busiest)) this.#busiest = one;
+    if (countOf(this.#busiest) > 2 * openCount) this.#busiest?.streams.evictOldest();
   };
 
   readonly #onClosed = (connection: Connection): void => {
     this.#connections.delete(connection);
-    if (this.#connections.size === 0) this.#shutdown?.resolve();
   };
+}
+
+function countOf(connection: Connection | undefined): number {
+  return connection?.streams.openCount ?? 0;
 }

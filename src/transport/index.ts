@@ -11,3 +11,4 @@ export { createTcpTransport } from "./tcp-transport.ts";
 export type { SelfIntroduction, TcpTransport, TcpTransportOptions } from "./transport-options.ts";
 export { certificateProblems, type CertificateUse, type TrustEnd } from "./certificate-chain.ts";
 export { checkTlsFiles, type PeerTls } from "./peer-tls.ts";
+export { VERIFY_CLIENTS } from "./verify-clients.ts";

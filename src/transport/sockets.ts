@@ -5,6 +5,7 @@ import type { Connection } from "./connection.ts";
 import type { HostPort } from "./host-port.ts";
 import { judgeCertificate, tlsOptions, type PeerTls } from "./peer-tls.ts";
 import { resolveName } from "./resolve.ts";
+import { VERIFY_CLIENTS } from "./verify-clients.ts";
 
 const handlers: SocketHandler<Connection> = {
   open: (socket) => socket.data.onOpen(socket),
@@ -97,6 +98,6 @@ export function listen(at: HostPort, tls: PeerTls | undefined, accept: Accept): 
     },
   };
   if (tls === undefined) return Bun.listen<Connection>({ hostname: at.host, port: at.port, socket });
-  const secured = { ...tlsOptions(tls), requestCert: true, rejectUnauthorized: true };
+  const secured = { ...tlsOptions(tls), ...VERIFY_CLIENTS };
   return Bun.listen<Connection>({ hostname: at.host, port: at.port, tls: secured, socket });
 }

@@ -6,7 +6,7 @@ import { createSystemClock } from "../../src/agent/system-clock.ts";
 import { composeStarting } from "../../src/agent/compose-http.ts";
 import { startEtcdServer } from "../../src/api/etcd/index.ts";
 import { WAITING_FOR_CLUSTER } from "../../src/api/http/index.ts";
-import { utf8 } from "../../src/base/index.ts";
+import { Budget, utf8 } from "../../src/base/index.ts";
 import { loadConfig } from "../../src/config/index.ts";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
@@ -173,10 +173,12 @@ test("keeps what every API promises: request ids, counters, a refusal of what is
     file: { name: "settings", text: '{"etcd.port": 1}' },
   });
   const [port] = freePorts(1);
+  const clock = createSystemClock();
+  const budget = new Budget({ clock, limitOf: () => Infinity }).ports.etcd;
   const server = startEtcdServer(
     composeStarting(() => WAITING_FOR_CLUSTER, config.value),
     { host: "127.0.0.1", port },
-    { clock: createSystemClock(), logger: console },
+    { clock, logger: console, budget },
   );
   expect(await connect(`http://127.0.0.1:${port}`).ask("KV/Range", RANGE, key("a"))).toMatchObject({ code: 14 });
   // On "no leader", Go's client would close its watches permanently.

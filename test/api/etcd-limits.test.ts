@@ -44,7 +44,10 @@ test("requests above the limits are refused as etcd refuses them, and the connec
   expect(await put(3 * 1024 * 1024)).toMatchObject({ code: 8 });
   expect(await put(1000)).toMatchObject({ header: {} });
   const nested = Array.from({ length: 40 }).reduce((inner) => ({ success: [{ request_txn: inner }] }), {});
-  expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], nested)).toMatchObject({ code: 13 });
+  expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], nested)).toEqual({
+    code: 3,
+    message: "Transactions may be nested 15 deep",
+  });
 });
 
 test("nested transactions cannot multiply the limit of operations", async () => {

@@ -126,6 +126,7 @@ test("the routes that always wait", () => {
     linesOf(`
     GET /watch
     POST /v3/watch
+    POST /v3/health/watch
     POST /v3/lock/lock
     POST /v3/election/campaign
     POST /v3/election/observe

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { STEADY } from "../bench/environment.ts";
 
 /** Objects per operation, about 5 % above the count. `test/bench/allocations.ts` says what each operation includes. */
-const BUDGETS = { "log-write": 33, "log-etcd-put": 65, write: 106, read: 29, "consistent-read": 102, "etcd-put": 185 };
+const BUDGETS = { "log-write": 33, "log-etcd-put": 65, write: 106, read: 29, "consistent-read": 106, "etcd-put": 194 };
 
 test("a write, a read and an etcd put stay within their budgets of allocations", async () => {
   const script = join(import.meta.dir, "../bench/allocations.ts");

@@ -8,13 +8,22 @@ import {
   type ApiResponse,
   type Handler,
 } from "../http/index.ts";
-import { BODY_BYTES_MAX, isGrpc, readMessage, refuseWith, statusHeaders, writeMessage } from "./body.ts";
+import {
+  BODY_BYTES_MAX,
+  isGrpc,
+  readMessage,
+  refuseWith,
+  SMALL_MESSAGE_BYTES_MAX,
+  statusHeaders,
+  writeMessage,
+} from "./body.ts";
 import { Call, type ApiOptions } from "./call.ts";
 import { VERSION } from "./cluster.ts";
-import { CODE, toEtcdError } from "./errors.ts";
+import { CODE, EtcdError, toEtcdError } from "./errors.ts";
 import { health } from "./health.ts";
 import type { Method } from "./method.ts";
 import { METHODS } from "./methods.ts";
+import { pacerOf, screen } from "./screening.ts";
 import { STREAMS } from "./streams.ts";
 
 const PREFIX = "/v3/";
@@ -38,11 +47,12 @@ export function etcdApi(options: ApiOptions): Api {
     // Konsul's own CLI sends the last one.
     secretOf: ({ headers }) =>
       bearerOf(headers) ?? headers.get("authorization") ?? headers.get("x-konsul-token") ?? undefined,
-    refuse: (failure, { request, requestId }) =>
-      refuseWith(request, toEtcdError(failure, request), {
-        ...failure.headers,
-        "X-Request-Id": requestId,
-      }),
+    refuse: (failure, { request, requestId, context }) => {
+      // Before dispatch, the ACLs have denied nothing: the message says which host or origin is not accepted.
+      const isForeign = context === undefined && failure.status === 403;
+      const error = isForeign ? new EtcdError(CODE.permissionDenied, failure.message) : toEtcdError(failure, request);
+      return refuseWith(request, error, { ...failure.headers, "X-Request-Id": requestId });
+    },
   };
 }
 
@@ -58,6 +68,8 @@ interface BoundMethod {
   readonly options: ApiOptions;
 }
 
+/** The port paces the number of requests, which is enough for these. */
+const UNPACED_BYTES = 512;
 const GRPC_HEADERS = statusHeaders(CODE.ok, "");
 const JSON_HEADERS = { "Content-Type": "application/json" };
 
@@ -66,14 +78,21 @@ async function handleCall(
   context: ServerContext,
   incoming: RequestContext,
 ): Promise<ApiResponse> {
-  const { request, requestId } = incoming;
+  const { request, requestId, caller } = incoming;
   refuseIfUntrusted(context.replica);
+  const screened = screen(caller, method.needs);
+  if (screened !== undefined) await screened;
   const isLight = request instanceof LightRequest;
-  const bytes = isLight ? request.bodyBytes : await readBytes(request, BODY_BYTES_MAX);
-  const given = readMessage(request, method.request, bytes);
+  const bytesMax = method.needs === undefined ? 2 * SMALL_MESSAGE_BYTES_MAX : BODY_BYTES_MAX;
+  const bytes = await (isLight ? request.bytes() : readBytes(request, bytesMax));
+  const pacer = pacerOf(context);
+  const decode = (): unknown => readMessage(request, method.request, bytes);
+  const given = bytes.length < UNPACED_BYTES ? decode() : await pacer.run(decode, bytes.length);
   const call = new Call(context, incoming, options);
   call.checkLeader();
-  const body = writeMessage(request, method.response, await method.handle(call, given));
+  const result = await method.handle(call, given);
+  const encoded = pacer.run(() => writeMessage(request, method.response, result));
+  const body = encoded instanceof Promise ? await encoded : encoded;
   const response = new LightResponse(body, isGrpc(request) ? GRPC_HEADERS : JSON_HEADERS, requestId);
   return isLight ? response : response.toResponse();
 }

@@ -5,10 +5,13 @@ import { fromJson, toJson } from "./json.ts";
 import { parseJsonBody } from "./json-body.ts";
 import type { AnyMessage, GivenOf, Message, ValueOf } from "./message.ts";
 import { decode, encode, MalformedMessage } from "./protobuf.ts";
+import { REQUEST_LIMITS } from "./request-limits.ts";
 
 /** etcd's own limits: for a request, and for what the transport takes. */
 const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
 export const MESSAGE_BYTES_MAX = REQUEST_BYTES_MAX + 512 * 1024;
+/** Of a call that needs no permission, and of a stream. None of these carries a value. */
+export const SMALL_MESSAGE_BYTES_MAX = 60 * 1024;
 /** Base64 and JSON make a message larger. */
 export const BODY_BYTES_MAX = MESSAGE_BYTES_MAX * 2;
 /** The prefix of a gRPC message: whether it is compressed, and its length. */
@@ -18,7 +21,12 @@ export const HEAD_BYTES = 5;
 export const GRPC = "application/grpc";
 
 export function isGrpc({ headers }: ApiRequest): boolean {
-  return headers.get("content-type")?.startsWith(GRPC) === true;
+  return isGrpcType(headers.get("content-type") ?? "");
+}
+
+/** Not gRPC-Web, and no other encoding than protobuf. */
+export function isGrpcType(type: string): boolean {
+  return type === GRPC || /^application\/grpc(?:\+proto)?(?:;|$)/.test(type);
 }
 
 /** Reads the one message of a request. @throws Failure */
@@ -33,7 +41,7 @@ export function readMessage<M extends AnyMessage>(request: ApiRequest, type: M, 
 export function decodeRequest<M extends AnyMessage>(type: M, message: Uint8Array): ValueOf<M> {
   if (message.length > REQUEST_BYTES_MAX) throw invalid("request is too large");
   try {
-    return decode(type, message);
+    return decode(type, message, REQUEST_LIMITS);
   } catch (cause) {
     if (cause instanceof MalformedMessage)
       throw new EtcdError(CODE.internal, `the request is malformed: ${cause.message}`);
@@ -54,7 +62,7 @@ export function takeMessages(
   while (bytes.length - at >= HEAD_BYTES) {
     const size = messageSizeAt(bytes, at);
     if (bytes[at] !== 0) throw new EtcdError(CODE.unimplemented, "compressed messages are accepted on etcd.port only");
-    if (size > sizeMax) throw tooLarge(size);
+    if (size > sizeMax) throw tooLarge(size, sizeMax);
     if (bytes.length - at - HEAD_BYTES < size) break;
     messages.push(bytes.subarray(at + HEAD_BYTES, at + HEAD_BYTES + size));
     at += HEAD_BYTES + size;
@@ -69,8 +77,8 @@ export function messageSizeAt(bytes: Uint8Array, at: number): number {
   return size;
 }
 
-export function tooLarge(size: number): EtcdError {
-  const text = `grpc: received message larger than max (${size} vs. ${MESSAGE_BYTES_MAX})`;
+export function tooLarge(size: number, sizeMax: number): EtcdError {
+  const text = `grpc: received message larger than max (${size} vs. ${sizeMax})`;
   return new EtcdError(CODE.resourceExhausted, text);
 }
 

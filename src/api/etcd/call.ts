@@ -21,6 +21,7 @@ import {
   type EtcdResult,
   type ResultOf,
 } from "../../fsm/index.ts";
+import { currentTokenOf } from "./certificate.ts";
 import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { GivenOf } from "./message.ts";
 import type { Header } from "./messages.ts";
@@ -110,6 +111,8 @@ export class Call {
 
   /** Why the caller of an open stream must be rejected; undefined: its permissions still hold. */
   denial(): ApiError | undefined {
+    const current = currentTokenOf(this.request);
+    if (current !== undefined) this.caller.replaceSecret(current);
     return this.caller.denial();
   }
 

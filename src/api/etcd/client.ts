@@ -1,17 +1,27 @@
+import type { Claim, Holder, PortBudget } from "../../base/index.ts";
 import type { ApiResponse, LightRequest } from "../http/index.ts";
 import type { Deadlines } from "./deadlines.ts";
+import type { Pacer } from "./pacer.ts";
 
 /** What the calls of one connection to etcd's port share. */
-export interface Client {
+export interface Client extends Holder {
+  readonly budget: PortBudget;
+  /** The connection's place in the budget. */
+  readonly claim: Claim;
   readonly deadlines: Deadlines;
+  readonly pacer: Pacer;
   readonly waiting: WaitingCalls;
-  readonly fetch: (request: Request) => Response | Promise<Response>;
-  readonly fetchLight: (request: LightRequest) => ApiResponse | Promise<ApiResponse>;
-  /** The `Authorization` header of a request without a token: the token for which the client's certificate stands. */
-  readonly defaultAuthorization: () => string | undefined;
+  /** A server reads a body after it has screened the caller. A client agent needs its length to forward it. */
+  readonly isForwarding: boolean;
+  /** The client should use another connection for its next request. */
+  readonly isLeaving: boolean;
+  fetch(request: Request): Response | Promise<Response>;
+  fetchLight(request: LightRequest): ApiResponse | Promise<ApiResponse>;
+  /** The secret of the token for which the client's certificate stands now. */
+  certificateToken(): string | undefined;
 }
 
-/** Calls that may last indefinitely, such as watches. A stopping server ends them instead of waiting for them. */
+/** Calls that may last indefinitely, such as watches. A connection that closes ends them instead of waiting for them. */
 export class WaitingCalls {
   readonly #interrupts = new Set<() => void>();
   #isStopping = false;

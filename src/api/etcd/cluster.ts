@@ -43,6 +43,7 @@ export async function status(call: Call): Promise<GivenOf<typeof M.StatusRespons
     storageVersion: VERSION,
     dbSize: size,
     dbSizeInUse: size,
+    dbSizeQuota: call.context.limits.stateBytesMax,
     leader: leader === undefined ? 0n : toEtcdId(leader),
     raftIndex: core.commit,
     raftAppliedIndex: replica.fsm.appliedIndex,

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { damage, forSeeds, randomBytes } from "../../../test/fuzz.ts";
 import type { Prng } from "../../base/index.ts";
-import { parseJsonBody, parseJsonSequence } from "./json-body.ts";
+import { parseJsonBody, parseJsonValue, splitJsonSequence } from "./json-body.ts";
 import { fromJson, toJson } from "./json.ts";
 import type { AnyMessage, Kind } from "./message.ts";
 import * as M from "./messages.ts";
@@ -37,7 +37,7 @@ test("an integer beyond 64 bits is rejected", () => {
 });
 
 test("the body of a stream is a sequence of objects, whose strings stay as they are", () => {
-  const parse = (text: string) => [...parseJsonSequence(Buffer.from(text))];
+  const parse = (text: string) => [...splitJsonSequence(Buffer.from(text))].map(parseJsonValue);
   expect(parse('{"a":{"b":"}\\" 12345678901234567890"}}\n{"c":0.50000000000000000}{}\r\n')).toEqual([
     { a: { b: '}" 12345678901234567890' } },
     { c: 0.5 },

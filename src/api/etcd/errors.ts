@@ -1,4 +1,5 @@
 import { Failure, isWithoutLeader, type ApiError, type ApiRequest, type ErrorCode } from "../../app/index.ts";
+import type { Rejection } from "../../base/index.ts";
 
 /** The codes of gRPC. */
 export const CODE = {
@@ -55,6 +56,21 @@ export class EtcdError extends Failure {
 
 export function invalid(text: string): EtcdError {
   return new EtcdError(CODE.invalidArgument, text);
+}
+
+export function bodyTooLarge(bytesMax: number): EtcdError {
+  return new EtcdError(CODE.invalidArgument, `The body exceeds ${bytesMax} bytes`, 413);
+}
+
+/** The agent's budget has no room for a request. */
+export function overLimit(reason: string): EtcdError {
+  return new EtcdError(CODE.resourceExhausted, `Nothing was done, because ${reason}: try again later`);
+}
+
+/** For a request that was evicted before it had arrived whole. */
+export function toRefusal({ limit, reason }: Rejection): EtcdError {
+  if (limit !== "deadline") return overLimit(reason);
+  return new EtcdError(CODE.deadlineExceeded, `Nothing was done: the agent ${reason}`, 408);
 }
 
 export const COMPACTED = "mvcc: required revision has been compacted";

@@ -1,10 +1,12 @@
+import { EMPTY_BYTES, type Rejection } from "../../base/index.ts";
 import { encodeHeaders, type HeaderBlock, type Http2Stream } from "../../http2/index.ts";
 import { LightRequest, LightResponse } from "../http/index.ts";
-import { GRPC } from "./body.ts";
+import { GRPC, isGrpcType } from "./body.ts";
+import { certificateHeaders, followToken, ownTokenOf } from "./certificate.ts";
 import type { Client } from "./client.ts";
-import { CODE, EtcdError } from "./errors.ts";
+import { CODE, EtcdError, overLimit, toRefusal } from "./errors.ts";
 import { sendToStream } from "./flow.ts";
-import { readOnlyMessage, streamMessages } from "./grpc-messages.ts";
+import { MessageReader } from "./grpc-messages.ts";
 import { GRPC_ROUTES, type GrpcRoute } from "./grpc-routes.ts";
 
 const HEADER_FIELDS = [
@@ -16,6 +18,7 @@ const SUCCESS = encodeHeaders([["grpc-status", "0"]]);
 /** Clients reject larger trailers. */
 const STATUS_MESSAGE_MAX = 4096;
 
+type RequestFields = ConstructorParameters<typeof LightRequest>[1];
 type Status = Pick<EtcdError, "code" | "message">;
 
 const STOPPED = new EtcdError(CODE.unavailable, "server stopped");
@@ -24,18 +27,16 @@ const TIMEOUT_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60
 
 /** Serves one gRPC call as a request to the application. A cancellation or the deadline aborts that request. */
 export async function serveGrpc(stream: Http2Stream, client: Client): Promise<void> {
-  const call = new GrpcCall(stream, client);
   const route = GRPC_ROUTES.get(stream.head.path);
-  if (route === undefined) {
-    const [, service, method] = stream.head.path.split("/");
-    return call.fail(new EtcdError(CODE.unimplemented, `grpc: unknown method ${method} for service ${service}`));
-  }
+  if (route === undefined || stream.head.method !== "POST" || !isGrpcType(stream.header("content-type") ?? ""))
+    return stream.end(notCallable(stream));
+  const call = new GrpcCall(stream, client, route);
   const { deadlines, waiting } = client;
   const timeoutMs = timeoutMsOf(stream.header("grpc-timeout"));
   if (timeoutMs !== undefined) deadlines.add(call, timeoutMs);
   const forget = route.waits ? waiting.add(() => call.fail(STOPPED)) : undefined;
   try {
-    await (route.isStream ? call.serveStream(route) : call.serveUnary(route));
+    await (route.isStream ? call.serveStream() : call.serveUnary());
   } catch (cause) {
     call.fail(statusOf(cause));
   }
@@ -43,41 +44,94 @@ export async function serveGrpc(stream: Http2Stream, client: Client): Promise<vo
   forget?.();
 }
 
+/** Ends a call for which the agent's budget has no place. */
+export function refuseGrpc(stream: Http2Stream, reason: string): void {
+  const { code, message } = overLimit(reason);
+  // Go's client gives up a watch on any other code.
+  const isResumed = GRPC_ROUTES.get(stream.head.path)?.isStream === true;
+  stream.end(onlyTrailers("200", { code: isResumed ? CODE.unavailable : code, message }));
+}
+
+/** With the HTTP status that gRPC's protocol has for it. */
+function notCallable({ head }: Http2Stream): HeaderBlock {
+  const [, service, method] = head.path.split("/");
+  if (head.method !== "POST")
+    return onlyTrailers("405", { code: CODE.internal, message: `grpc: a call is a POST, not ${head.method}` });
+  if (GRPC_ROUTES.has(head.path))
+    return onlyTrailers("415", { code: CODE.invalidArgument, message: `grpc: the content type must be ${GRPC}` });
+  const message = `grpc: unknown method ${method} for service ${service}`;
+  return onlyTrailers("200", { code: CODE.unimplemented, message });
+}
+
+function onlyTrailers(httpStatus: string, { code, message }: Status): HeaderBlock {
+  const status = statusFields(String(code), encodeURI(message.toWellFormed()));
+  return encodeHeaders([[":status", httpStatus], ["content-type", GRPC], ...status]);
+}
+
+/** A request whose message is read only when the application asks for it, after it has screened the caller. */
+class UnreadRequest extends LightRequest {
+  readonly #reader: MessageReader;
+  #message: Promise<Uint8Array<ArrayBuffer>> | undefined;
+
+  constructor(url: string, headers: RequestFields, reader: MessageReader) {
+    super(url, headers, EMPTY_BYTES);
+    this.#reader = reader;
+  }
+
+  override bytes(): Promise<Uint8Array<ArrayBuffer>> {
+    return (this.#message ??= this.#reader.only());
+  }
+}
+
 class GrpcCall {
   readonly #stream: Http2Stream;
   readonly #client: Client;
+  readonly #route: GrpcRoute;
+  readonly #reader: MessageReader;
+  /** The token of the client's certificate, if the call has none of its own. */
+  #certificateToken: string | undefined;
   #request: { abort(): void } | undefined;
   #hasResponded = false;
   #isEnded = false;
 
-  constructor(stream: Http2Stream, client: Client) {
+  constructor(stream: Http2Stream, client: Client, route: GrpcRoute) {
     this.#stream = stream;
     this.#client = client;
+    this.#route = route;
+    this.#reader = new MessageReader(stream, client, route.messageBytesMax);
+    stream.kind = route.kind;
     stream.onCancel = () => this.#request?.abort();
+    stream.onEvict = (rejection) => this.#onEvict(rejection);
   }
 
-  async serveUnary({ url }: GrpcRoute): Promise<void> {
-    const message = await readOnlyMessage(this.#stream);
+  async serveUnary(): Promise<void> {
+    const { url, isRead } = this.#route;
+    const message = this.#client.isForwarding ? await this.#reader.only() : undefined;
     if (this.#isEnded || this.#stream.isCancelled) return;
-    const request = new LightRequest(url, this.#requestHeaders(message.length), message);
+    const headers = this.#requestHeaders(message?.length);
+    const request =
+      message === undefined ? new UnreadRequest(url, headers, this.#reader) : new LightRequest(url, headers, message);
     this.#request = request;
     const response = await this.#client.fetchLight(request);
     const body = response instanceof LightResponse ? response.body : await response.bytes();
+    if (isRead && !this.#stream.reserve(body.length)) throw overLimit(this.#client.budget.buffered_bytes.refusal);
     if (body.length > 0 && this.#respond()) this.#stream.write(body);
     if (response instanceof LightResponse) this.#end("0", "");
     else this.#endAs(response);
   }
 
-  async serveStream({ url }: GrpcRoute): Promise<void> {
+  async serveStream(): Promise<void> {
     if (this.#isEnded) return;
     const controller = new AbortController();
     this.#request = controller;
     const { signal } = controller;
-    const headers = new Headers();
+    const headers = new Headers({ "transfer-encoding": "chunked" });
     for (const [name, value] of Object.entries(this.#requestHeaders(undefined)))
       if (value !== undefined) headers.set(name, value);
-    const body = streamMessages(this.#stream, (cause) => this.fail(statusOf(cause)));
-    const response = await this.#client.fetch(new Request(url, { method: "POST", headers, body, signal }));
+    const body = this.#reader.all((cause) => this.fail(statusOf(cause)));
+    const request = new Request(this.#route.url, { method: "POST", headers, body, signal });
+    if (this.#certificateToken !== undefined) followToken(request, this.#client);
+    const response = await this.#client.fetch(request);
     if (response.body !== null) {
       if (response.ok) this.#respond();
       await sendToStream(response.body, this.#stream, signal);
@@ -95,19 +149,29 @@ class GrpcCall {
     this.#request?.abort();
   }
 
+  #onEvict(rejection: Rejection): void {
+    const isUnread = !this.#route.isStream && this.#stream.body.consumedCount === 0;
+    // With this code, clients resume a stream, and take the outcome of a write as unknown.
+    const message = `The call was ended: ${rejection.reason}`;
+    this.fail(isUnread ? toRefusal(rejection) : { code: CODE.unavailable, message });
+  }
+
   /** With the metadata that concerns the application. Without a length, a client agent forwards the body as it arrives. */
-  #requestHeaders(bodyBytes: number | undefined): Readonly<Record<string, string | undefined>> {
+  #requestHeaders(bodyBytes: number | undefined): RequestFields {
     const stream = this.#stream;
-    return {
+    const own = ownTokenOf(stream);
+    const token = own === undefined ? this.#client.certificateToken() : undefined;
+    this.#certificateToken = token;
+    const fields = {
       "content-type": GRPC,
       "content-length": bodyBytes?.toString(),
-      "transfer-encoding": bodyBytes === undefined ? "chunked" : undefined,
-      authorization: stream.header("token") ?? stream.header("authorization") ?? this.#client.defaultAuthorization(),
+      authorization: own,
       hasleader: stream.header("hasleader"),
       origin: stream.header("origin"),
       traceparent: stream.header("traceparent"),
       "x-request-id": stream.header("x-request-id"),
     };
+    return token === undefined ? fields : Object.assign(fields, certificateHeaders(token));
   }
 
   /** False: the call has ended. */
@@ -136,16 +200,17 @@ class GrpcCall {
   }
 
   #trailersOf(status: string, message: string): HeaderBlock {
-    const shortened =
-      message.length > STATUS_MESSAGE_MAX
-        ? message.slice(0, STATUS_MESSAGE_MAX).replace(/(?:%\w{0,2})+$/, "")
-        : message;
-    return encodeHeaders([
-      ...(this.#hasResponded ? [] : HEADER_FIELDS),
-      ["grpc-status", status],
-      ["grpc-message", shortened],
-    ]);
+    return encodeHeaders([...(this.#hasResponded ? [] : HEADER_FIELDS), ...statusFields(status, message)]);
   }
+}
+
+/** `message` is percent-encoded. */
+function statusFields(status: string, message: string): readonly (readonly [string, string])[] {
+  const isLong = message.length > STATUS_MESSAGE_MAX;
+  return [
+    ["grpc-status", status],
+    ["grpc-message", isLong ? message.slice(0, STATUS_MESSAGE_MAX).replace(/(?:%\w{0,2})+$/, "") : message],
+  ];
 }
 
 function statusOf(cause: unknown): Status {

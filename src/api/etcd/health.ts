@@ -3,9 +3,11 @@ import type { Call } from "./call.ts";
 import { CODE, EtcdError } from "./errors.ts";
 import type { GivenOf, ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
+import type { Output } from "./output.ts";
 
 const SERVING = 1;
 const NOT_SERVING = 2;
+const SERVICE_UNKNOWN = 3;
 
 /** Healthy is a server that can serve a linearizable read, or with `serializable=true` a local one. */
 export async function health({ replica }: ServerContext, { caller, url }: RequestContext): Promise<Response> {
@@ -28,5 +30,36 @@ export async function checkHealth(
 ): Promise<GivenOf<typeof M.HealthCheckResponse>> {
   call.caller.open();
   if (service !== "") throw new EtcdError(CODE.notFound, "grpc: unknown service");
-  return { status: call.context.replica.status().core.isForming ? NOT_SERVING : SERVING };
+  return { status: statusOf(call) };
+}
+
+/** `Health/Watch`: the status at once, and again whenever it changes. */
+export class HealthWatch {
+  readonly #call: Call;
+  readonly #out: Output<unknown, GivenOf<typeof M.HealthCheckResponse>>;
+  #sent: number | undefined;
+
+  constructor(call: Call, out: Output<unknown, GivenOf<typeof M.HealthCheckResponse>>) {
+    call.keys = undefined;
+    this.#call = call;
+    this.#out = out;
+  }
+
+  async take({ service }: ValueOf<typeof M.HealthCheckRequest>): Promise<void> {
+    if (this.#sent !== undefined) throw new EtcdError(CODE.internal, "the request must have exactly one message");
+    this.#send(service === "" ? statusOf(this.#call) : SERVICE_UNKNOWN);
+  }
+
+  tick(): void {
+    if (this.#sent !== undefined && this.#sent !== SERVICE_UNKNOWN) this.#send(statusOf(this.#call));
+  }
+
+  #send(status: number): void {
+    if (status !== this.#sent) this.#out.send({ status });
+    this.#sent = status;
+  }
+}
+
+function statusOf({ context }: Call): number {
+  return context.replica.status().core.isForming ? NOT_SERVING : SERVING;
 }

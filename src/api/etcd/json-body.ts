@@ -8,25 +8,30 @@ const LONG_DIGITS = 16;
 /** The bytes of a number: digits, signs, the point and the exponent. */
 const IN_NUMBER = new Set(Buffer.from("0123456789+-.eE"));
 
-/** The one value of a body. Large integers become strings, which keeps all their digits. @throws ApiError */
+/** The one value of a body. @throws ApiError */
 export function parseJsonBody(bytes: Uint8Array): unknown {
-  return bytes.length === 0 ? {} : parseJson(quoteLongIntegers(bytes));
+  return bytes.length === 0 ? {} : parseJsonValue(bytes);
 }
 
-/** The same for the body of a stream, which is a sequence of objects. @throws ApiError */
-export function* parseJsonSequence(bytes: Uint8Array): Generator {
+/** Large integers become strings, which keeps all their digits. @throws ApiError */
+export function parseJsonValue(bytes: Uint8Array): unknown {
+  return parseJson(quoteLongIntegers(bytes));
+}
+
+/** The body of a stream is a sequence of objects. */
+export function* splitJsonSequence(bytes: Uint8Array): Generator<Uint8Array> {
   let [from, depth] = [0, 0];
   for (let at = 0; at < bytes.length; at += 1) {
     if (bytes[at] === QUOTE) at = closingQuote(bytes, at);
     else if (bytes[at] === OPEN_BRACE) depth += 1;
     else if (bytes[at] === CLOSE_BRACE && --depth === 0) {
-      yield parseJsonBody(bytes.subarray(from, at + 1));
+      yield bytes.subarray(from, at + 1);
       from = at + 1;
     }
   }
   // What is left is an error, unless it is white space after a value.
   const rest = bytes.subarray(from);
-  if (from === 0 || rest.some((byte) => byte > 0x20)) yield parseJson(rest);
+  if (from === 0 || rest.some((byte) => byte > 0x20)) yield rest;
 }
 
 function quoteLongIntegers(bytes: Uint8Array): Uint8Array {

@@ -2,6 +2,7 @@ import { isBase64, isObject } from "../../base/index.ts";
 import { invalid } from "./errors.ts";
 import { fromInt64, type AnyField, type AnyMessage, type Kind, type ValueOf } from "./message.ts";
 import { decode, emptyOf } from "./protobuf.ts";
+import { REQUEST_LIMITS } from "./request-limits.ts";
 
 /** Reads a message as etcd's JSON has it. Names may be written as `range_end` or as `rangeEnd`. @throws EtcdError */
 export function fromJson<M extends AnyMessage>(type: M, json: unknown): ValueOf<M> {
@@ -16,8 +17,9 @@ function read(type: AnyMessage, json: unknown, place: string): Readonly<Record<s
     const given = json[name] ?? json[camelCase(name)];
     if (given === undefined || given === null) continue;
     if (!field.isList) value[name] = readValue(field.kind, given, name);
-    else if (Array.isArray(given)) value[name] = given.map((one) => readValue(field.kind, one, name));
-    else throw invalid(`${name} must be a list`);
+    else if (!Array.isArray(given)) throw invalid(`${name} must be a list`);
+    else if (given.length > REQUEST_LIMITS.itemsMax) throw REQUEST_LIMITS.exceeded("items", name);
+    else value[name] = given.map((one) => readValue(field.kind, one, name));
   }
   return value;
 }

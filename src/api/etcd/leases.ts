@@ -12,7 +12,7 @@ const TTL = { min: 2, max: 9_000_000_000 };
 const ANY = { exact: "" };
 export const HOLD_LEASES: AclNeed = { resource: "session", capability: "write", scope: ANY };
 const DELETE_ALL: AclNeed = { resource: "kv", capability: "delete", scope: { prefix: "" } };
-const READ_LEASES: AclNeed = { resource: "session", capability: "read", scope: ANY };
+export const READ_LEASES: AclNeed = { resource: "session", capability: "read", scope: ANY };
 
 export async function grant(
   call: Call,

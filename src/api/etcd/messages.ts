@@ -196,6 +196,7 @@ export const StatusResponse = message({
   dbSizeInUse: number(9),
   isLearner: flag(10),
   storageVersion: text(11),
+  dbSizeQuota: number(12),
 });
 const Alarm = message({ memberID: long(1), alarm: named(2, ["NONE", "NOSPACE", "CORRUPT"]) });
 export const AlarmResponse = message({ header, alarms: list(inner(2, () => Alarm)) });
@@ -208,7 +209,9 @@ export const HashKVResponse = message({
 });
 
 export const HealthCheckRequest = message({ service: text(1) });
-export const HealthCheckResponse = message({ status: named(1, ["UNKNOWN", "SERVING", "NOT_SERVING"]) });
+export const HealthCheckResponse = message({
+  status: named(1, ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"]),
+});
 
 export const AuthenticateRequest = message({ name: text(1), password: text(2) });
 export const AuthenticateResponse = message({ header, token: text(2) });

@@ -1,6 +1,7 @@
 import type { Effect } from "../../app/index.ts";
 import type { Call } from "./call.ts";
 import type { GivenOf, Message, ValueOf } from "./message.ts";
+import type { MethodNeed } from "./screening.ts";
 
 /** A unary call. */
 export interface Method {
@@ -13,6 +14,8 @@ export interface Method {
   readonly handle: (call: Call, request: unknown) => Promise<unknown>;
   /** Every call is a POST, so each must state it. */
   readonly effect: Effect;
+  /** Undefined: anybody may call it. */
+  readonly needs: MethodNeed | undefined;
   /** It blocks until a lock is free. */
   readonly waits?: true;
 }
@@ -25,7 +28,7 @@ export function method<Q, QG, R, RG>(
     response,
     handle,
     ...options
-  }: Pick<Method, "effect" | "waits"> & {
+  }: Pick<Method, "effect" | "needs" | "waits"> & {
     readonly request: Message<Q, QG>;
     readonly response: Message<R, RG>;
     readonly handle: (call: Call, request: ValueOf<Message<Q, QG>>) => Promise<GivenOf<Message<R, RG>>>;

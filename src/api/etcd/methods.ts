@@ -6,9 +6,10 @@ import { campaign, leaderOf, lock, proclaim, resign, unlock } from "./elections.
 import { CODE, EtcdError } from "./errors.ts";
 import { deleteRange } from "./delete-range.ts";
 import { put, range } from "./keys.ts";
-import { grant, listLeases, revoke, timeToLive } from "./leases.ts";
+import { grant, HOLD_LEASES, listLeases, READ_LEASES, revoke, timeToLive } from "./leases.ts";
 import * as M from "./messages.ts";
 import { method, type Method } from "./method.ts";
+import { SOME_KEYS } from "./screening.ts";
 import { txn } from "./txn.ts";
 
 /** Calls that are not implemented. `how` names the replacement. */
@@ -19,6 +20,7 @@ function unimplemented(how: string, calls: Readonly<Record<string, string>>): re
       response: M.OnlyHeader,
       // It changes nothing.
       effect: "read",
+      needs: undefined,
       handle: async (call) => {
         call.caller.open();
         throw new EtcdError(CODE.unimplemented, how);
@@ -33,50 +35,70 @@ export const METHODS: readonly Method[] = [
     request: M.RangeRequest,
     response: M.RangeResponse,
     handle: range,
+    needs: SOME_KEYS,
     effect: "read",
   }),
-  method("KV/Put", ["kv/put"], { request: M.PutRequest, response: M.PutResponse, handle: put, effect: "write" }),
+  method("KV/Put", ["kv/put"], {
+    request: M.PutRequest,
+    response: M.PutResponse,
+    handle: put,
+    needs: SOME_KEYS,
+    effect: "write",
+  }),
   method("KV/DeleteRange", ["kv/deleterange"], {
     request: M.DeleteRangeRequest,
     response: M.DeleteRangeResponse,
     handle: deleteRange,
+    needs: SOME_KEYS,
     effect: "write",
   }),
-  method("KV/Txn", ["kv/txn"], { request: M.TxnRequest, response: M.TxnResponse, handle: txn, effect: "write" }),
+  method("KV/Txn", ["kv/txn"], {
+    request: M.TxnRequest,
+    response: M.TxnResponse,
+    handle: txn,
+    needs: SOME_KEYS,
+    effect: "write",
+  }),
   method("KV/Compact", ["kv/compaction"], {
     request: M.CompactionRequest,
     response: M.OnlyHeader,
     handle: compact,
+    needs: SOME_KEYS,
     effect: "write",
   }),
   method("Lease/LeaseGrant", ["lease/grant"], {
     request: M.LeaseGrantRequest,
     response: M.LeaseGrantResponse,
     handle: grant,
+    needs: HOLD_LEASES,
     effect: "write",
   }),
   method("Lease/LeaseRevoke", ["lease/revoke", "kv/lease/revoke"], {
     request: M.LeaseIdMessage,
     response: M.OnlyHeader,
     handle: revoke,
+    needs: HOLD_LEASES,
     effect: "write",
   }),
   method("Lease/LeaseTimeToLive", ["lease/timetolive", "kv/lease/timetolive"], {
     request: M.LeaseTimeToLiveRequest,
     response: M.LeaseTimeToLiveResponse,
     handle: timeToLive,
+    needs: READ_LEASES,
     effect: "read",
   }),
   method("Lease/LeaseLeases", ["lease/leases", "kv/lease/leases"], {
     request: M.Empty,
     response: M.LeaseLeasesResponse,
     handle: listLeases,
+    needs: READ_LEASES,
     effect: "read",
   }),
   method("Lock/Lock", ["lock/lock"], {
     request: M.LockRequest,
     response: M.LockResponse,
     handle: lock,
+    needs: SOME_KEYS,
     effect: "write",
     waits: true,
   }),
@@ -84,12 +106,14 @@ export const METHODS: readonly Method[] = [
     request: M.UnlockRequest,
     response: M.OnlyHeader,
     handle: unlock,
+    needs: SOME_KEYS,
     effect: "write",
   }),
   method("Election/Campaign", ["election/campaign"], {
     request: M.CampaignRequest,
     response: M.CampaignResponse,
     handle: campaign,
+    needs: SOME_KEYS,
     effect: "write",
     waits: true,
   }),
@@ -97,42 +121,49 @@ export const METHODS: readonly Method[] = [
     request: M.ProclaimRequest,
     response: M.OnlyHeader,
     handle: proclaim,
+    needs: SOME_KEYS,
     effect: "write",
   }),
   method("Election/Leader", ["election/leader"], {
     request: M.LeaderRequest,
     response: M.LeaderResponse,
     handle: leaderOf,
+    needs: SOME_KEYS,
     effect: "read",
   }),
   method("Election/Resign", ["election/resign"], {
     request: M.ResignRequest,
     response: M.OnlyHeader,
     handle: resign,
+    needs: SOME_KEYS,
     effect: "write",
   }),
   method("Cluster/MemberList", ["cluster/member/list"], {
     request: M.MemberListRequest,
     response: M.MemberListResponse,
     handle: listMembers,
+    needs: undefined,
     effect: "read",
   }),
   method("Maintenance/Status", ["maintenance/status"], {
     request: M.Empty,
     response: M.StatusResponse,
     handle: status,
+    needs: undefined,
     effect: "read",
   }),
   method("Maintenance/Alarm", ["maintenance/alarm"], {
     request: M.Empty,
     response: M.AlarmResponse,
     handle: alarms,
+    needs: undefined,
     effect: "read",
   }),
   method("Maintenance/Defragment", ["maintenance/defragment"], {
     request: M.Empty,
     response: M.OnlyHeader,
     handle: noOperation,
+    needs: undefined,
     effect: "read",
   }),
   // Its messages are subsets of HashKV's, which 0.3.0 serves at this path.
@@ -140,30 +171,35 @@ export const METHODS: readonly Method[] = [
     request: M.HashKVRequest,
     response: M.HashKVResponse,
     handle: hashOfKeys,
+    needs: SOME_KEYS,
     effect: "read",
   }),
   method("Maintenance/HashKV", ["maintenance/hashkv"], {
     request: M.HashKVRequest,
     response: M.HashKVResponse,
     handle: hashOfKeys,
+    needs: SOME_KEYS,
     effect: "read",
   }),
   method("Health/Check", ["health/check"], {
     request: M.HealthCheckRequest,
     response: M.HealthCheckResponse,
     handle: checkHealth,
+    needs: undefined,
     effect: "read",
   }),
   method("Auth/Authenticate", ["auth/authenticate"], {
     request: M.AuthenticateRequest,
     response: M.AuthenticateResponse,
     handle: authenticate,
+    needs: undefined,
     effect: "read",
   }),
   method("Auth/AuthStatus", ["auth/status"], {
     request: M.Empty,
     response: M.AuthStatusResponse,
     handle: authStatus,
+    needs: undefined,
     effect: "read",
   }),
   ...unimplemented("Konsul has ACL tokens instead of users and roles, and a token is the password: use konsul acl", {

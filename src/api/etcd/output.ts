@@ -81,6 +81,11 @@ export class Output<Value, Given> {
     for (const part of parts) this.#push(part);
   }
 
+  /** No stream should queue a large response that it can read again or refuse. */
+  get isOverBudget(): boolean {
+    return this.#streams.isOverBudget;
+  }
+
   hasRoom(): boolean {
     return this.isEnded || this.#streams.hasRoom(this.#queuedBytes);
   }

@@ -14,8 +14,23 @@ export class MalformedMessage extends Error {
   override readonly name = "MalformedMessage";
 }
 
-/** Of nested messages. Each nested transaction takes two levels. */
-const DEPTH_MAX = 32;
+export interface DecodeLimits {
+  /** Of one list. */
+  readonly itemsMax: number;
+  /** Of the whole message, known or not. */
+  readonly fieldsMax: number;
+  readonly depthMax: number;
+  readonly exceeded: (limit: "items" | "fields" | "depth", name: string) => Error;
+}
+
+/** For responses, whose size the server has chosen. */
+const OF_RESPONSE: DecodeLimits = {
+  itemsMax: Infinity,
+  fieldsMax: Infinity,
+  depthMax: 64,
+  exceeded: () => new MalformedMessage("messages are nested too deeply"),
+};
+
 const VARINT_BYTES_MAX = 10;
 const WIRE = { varint: 0, fixed64: 1, sized: 2, fixed32: 5 } as const;
 const NO_BYTES = new Uint8Array();
@@ -40,9 +55,9 @@ interface Plan {
 const plans = new WeakMap<AnyMessage, Plan>();
 
 /** Reads a message. Bytes in it are views of the source. Unknown fields are skipped. @throws MalformedMessage */
-export function decode<M extends AnyMessage>(type: M, source: Uint8Array): ValueOf<M> {
+export function decode<M extends AnyMessage>(type: M, source: Uint8Array, limits = OF_RESPONSE): ValueOf<M> {
   // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- the declaration of the message gives these fields
-  return new Reader(source).message(type, source.length, 0) as ValueOf<M>;
+  return new Reader(source, limits).message(type, source.length, 0) as ValueOf<M>;
 }
 
 /** The bytes of a message, after `prefixBytes` zeros for the caller. Zero values are omitted. */
@@ -87,17 +102,22 @@ function planField(name: string, { number, isList, kind: declared }: AnyField): 
 
 class Reader {
   readonly #source: Uint8Array;
+  readonly #limits: DecodeLimits;
   #at = 0;
+  #fieldCount = 0;
 
-  constructor(source: Uint8Array) {
+  constructor(source: Uint8Array, limits: DecodeLimits) {
     this.#source = source;
+    this.#limits = limits;
   }
 
   message(type: AnyMessage, end: number, depth: number): Readonly<Record<string, unknown>> {
-    if (depth > DEPTH_MAX) throw new MalformedMessage("messages are nested too deeply");
+    const limits = this.#limits;
+    if (depth > limits.depthMax) throw limits.exceeded("depth", "");
     const value = emptyOf(type);
     const { byNumber } = planOf(type);
     while (this.#at < end) {
+      if ((this.#fieldCount += 1) > limits.fieldsMax) throw limits.exceeded("fields", "");
       const tag = this.#unsigned(end);
       const field = byNumber[Math.floor(tag / 8)];
       const wire = tag % 8;
@@ -111,11 +131,16 @@ class Reader {
       const stop = wire === WIRE.sized ? this.#endOfSized(end) : end;
       const list = field.isList ? value[field.name] : undefined;
       if (!Array.isArray(list)) value[field.name] = this.#value(field, stop, depth);
-      else if (!isPacked) list.push(this.#value(field, stop, depth));
-      else while (this.#at < stop) list.push(this.#value(field, stop, depth));
+      else if (!isPacked) this.#addItem(list, field, stop, depth);
+      else while (this.#at < stop) this.#addItem(list, field, stop, depth);
     }
     if (this.#at !== end) throw new MalformedMessage("a field is truncated");
     return value;
+  }
+
+  #addItem(list: unknown[], field: PlannedField, end: number, depth: number): void {
+    if (list.length >= this.#limits.itemsMax) throw this.#limits.exceeded("items", field.name);
+    list.push(this.#value(field, end, depth));
   }
 
   #value({ kind, inner }: PlannedField, end: number, depth: number): unknown {

@@ -2,7 +2,7 @@ import { erasedMeanwhile } from "../../app/index.ts";
 import { EMPTY_BYTES } from "../../base/index.ts";
 import { findKeys, rangeOf, type KeyRead, type KeySource, type OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
-import { CODE, EtcdError } from "./errors.ts";
+import { CODE, EtcdError, overLimit } from "./errors.ts";
 import type { GivenOf } from "./message.ts";
 import { KeyValue, type RangeStreamResponse } from "./messages.ts";
 import type { Output } from "./output.ts";
@@ -55,6 +55,7 @@ export async function rangeStream(
     const { retractions } = replica;
     if (request.revision > 0 ? retractions.hasErasure(index, unsent) : retractions.affectsState(index, unsent))
       throw erasedMeanwhile();
+    if (out.isOverBudget) throw overLimit("too many responses of streams wait for their clients");
     count += kvs.length;
     if (next === undefined || count === limit) {
       const rest = next && (await replica.lists.run(findKeys(source, { ...read, from: next, isCount: true })));

@@ -5,12 +5,12 @@ import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../..
 import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
+import { OPERATIONS_MAX } from "./request-limits.ts";
 
 export type RangeRequest = ValueOf<typeof M.RangeRequest>;
 export type PutRequest = ValueOf<typeof M.PutRequest>;
 export type DeleteRequest = ValueOf<typeof M.DeleteRangeRequest>;
 
-const OPERATIONS_MAX = 128;
 const DEFAULT_VALUE_BYTES_MAX = 512 * 1024;
 /** Before cluster version 4, a backup with a row above 1 MiB cannot be restored. */
 const RESTORABLE = { since: 4, valueBytesMax: 1016 * 1024 } as const;

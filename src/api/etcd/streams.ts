@@ -1,22 +1,34 @@
 import {
+  ApiError,
+  Caller,
+  isDenial,
   refuseIfUntrusted,
   type Effect,
   type RequestContext,
   type ServerContext,
-  type ApiRequest,
 } from "../../app/index.ts";
 import { readBytes } from "../http/index.ts";
-import { decodeRequest, isGrpc, MESSAGE_BYTES_MAX, statusHeaders, takeMessages } from "./body.ts";
+import {
+  decodeRequest,
+  isGrpc,
+  MESSAGE_BYTES_MAX,
+  SMALL_MESSAGE_BYTES_MAX,
+  statusHeaders,
+  takeMessages,
+} from "./body.ts";
 import { Call, type ApiOptions } from "./call.ts";
 import { observe } from "./elections.ts";
-import { CODE } from "./errors.ts";
+import { CODE, invalid } from "./errors.ts";
+import { HealthWatch } from "./health.ts";
 import { fromJson } from "./json.ts";
-import { parseJsonSequence } from "./json-body.ts";
+import { parseJsonValue, splitJsonSequence } from "./json-body.ts";
 import { KeepAliveStream } from "./keep-alive.ts";
+import { HOLD_LEASES } from "./leases.ts";
 import type { Message, ValueOf } from "./message.ts";
 import { openStreamsOf } from "./open-streams.ts";
 import { Output } from "./output.ts";
 import { rangeStream } from "./range-stream.ts";
+import { pacerOf, screen, SOME_KEYS, type MethodNeed } from "./screening.ts";
 import { WatchStream } from "./watch.ts";
 import * as M from "./messages.ts";
 
@@ -36,6 +48,8 @@ export interface StreamMethod {
   readonly path: string;
   readonly request: Message<unknown, unknown>;
   readonly effect: Effect;
+  /** Undefined: anybody may call it. */
+  readonly needs: MethodNeed | undefined;
   /** It waits for changes. */
   readonly waits?: true;
   readonly handle: (
@@ -45,23 +59,18 @@ export interface StreamMethod {
   ) => Response | Promise<Response>;
 }
 
-function stream<Q, QG, R, RG>(
-  name: string,
-  path: string,
-  {
-    request,
-    response,
-    endsWithRequests,
-    start,
-    ...traits
-  }: Pick<StreamMethod, "effect" | "waits"> & {
-    readonly request: Message<Q, QG>;
-    readonly response: Message<R, RG>;
-    /** The stream ends after the response to the last request. */
-    readonly endsWithRequests: boolean;
-    readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
-  },
-): StreamMethod {
+interface StreamDeclaration<Q, QG, R, RG> extends Pick<StreamMethod, "effect" | "needs" | "waits"> {
+  readonly request: Message<Q, QG>;
+  readonly response: Message<R, RG>;
+  /** The stream ends after the response to the last request. */
+  readonly endsWithRequests: boolean;
+  /** A caller that may make no request gets a response to its first one, because clients look for the denial there. */
+  readonly answersDenial?: true;
+  readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
+}
+
+function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclaration<Q, QG, R, RG>): StreamMethod {
+  const { request, response, endsWithRequests, answersDenial, start, ...traits } = declared;
   const handle: StreamMethod["handle"] = (options, context, incoming) => {
     refuseIfUntrusted(context.replica);
     const call = new Call(context, incoming, options);
@@ -81,10 +90,13 @@ function stream<Q, QG, R, RG>(
     });
     const running: Running<ValueOf<Message<Q, QG>>> = start(call, out);
     const work = async (): Promise<void> => {
-      for await (const one of requestsOf(incoming.request, request)) {
+      const denial = await denialOf(call, traits.needs);
+      if (denial !== undefined && answersDenial !== true) return out.fail(denial);
+      for await (const one of requestsOf(call, request)) {
         await out.untilRoom();
         if (out.isEnded) return;
         await running.take(one);
+        if (denial !== undefined) return isGrpc(call.request) ? out.fail(denial) : out.end();
       }
       await running.finish?.();
       if (endsWithRequests) out.end();
@@ -103,17 +115,32 @@ function stream<Q, QG, R, RG>(
   return { name, path, request, handle, ...traits };
 }
 
+/** With a caller of its own: that of the stream keeps what it was granted, and checks it again. @throws Failure */
+async function denialOf({ context, caller }: Call, need: MethodNeed | undefined): Promise<ApiError | undefined> {
+  try {
+    return caller.isOff ? undefined : await screen(new Caller(context, caller.secret), need);
+  } catch (cause) {
+    if (cause instanceof ApiError && isDenial(cause)) return cause;
+    throw cause;
+  }
+}
+
 /** @throws Failure */
-async function* requestsOf<Q, QG>(request: ApiRequest, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
+async function* requestsOf<Q, QG>(call: Call, type: Message<Q, QG>): AsyncGenerator<ValueOf<Message<Q, QG>>> {
+  const { request } = call;
+  const pacer = pacerOf(call.context);
   if (!isGrpc(request)) {
-    for (const json of parseJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX))) yield fromJson(type, json);
+    for (const json of splitJsonSequence(await readBytes(request, MESSAGE_BYTES_MAX))) {
+      if (json.length > 2 * SMALL_MESSAGE_BYTES_MAX) throw invalid("request is too large");
+      yield pacer.run(() => fromJson(type, parseJsonValue(json)), json.length);
+    }
     return;
   }
   let kept: Uint8Array = new Uint8Array();
   const parts: ReadableStream<Uint8Array> | null = request.body;
   for await (const part of parts ?? []) {
     const { messages, rest } = takeMessages(kept.length === 0 ? part : Buffer.concat([kept, part]));
-    for (const message of messages) yield decodeRequest(type, message);
+    for (const message of messages) yield pacer.run(() => decodeRequest(type, message), message.length);
     kept = rest;
   }
 }
@@ -123,6 +150,7 @@ export const STREAMS: readonly StreamMethod[] = [
     request: M.RangeRequest,
     response: M.RangeStreamResponse,
     effect: "read",
+    needs: SOME_KEYS,
     endsWithRequests: true,
     start: (call, out) => ({ take: async (request) => rangeStream(call, request, out) }),
   }),
@@ -130,6 +158,7 @@ export const STREAMS: readonly StreamMethod[] = [
     request: M.LeaderRequest,
     response: M.LeaderResponse,
     effect: "read",
+    needs: SOME_KEYS,
     waits: true,
     endsWithRequests: true,
     start: (call, out) => ({ take: async (request) => observe(call, request, out) }),
@@ -138,6 +167,8 @@ export const STREAMS: readonly StreamMethod[] = [
     request: M.WatchRequest,
     response: M.WatchResponse,
     effect: "read",
+    needs: SOME_KEYS,
+    answersDenial: true,
     waits: true,
     endsWithRequests: false,
     start: (call, out) => new WatchStream(call, out),
@@ -146,7 +177,17 @@ export const STREAMS: readonly StreamMethod[] = [
     request: M.LeaseIdMessage,
     response: M.LeaseKeepAliveResponse,
     effect: "heartbeat",
+    needs: HOLD_LEASES,
     endsWithRequests: true,
     start: (call, out) => new KeepAliveStream(call, out),
+  }),
+  stream("Health/Watch", "health/watch", {
+    request: M.HealthCheckRequest,
+    response: M.HealthCheckResponse,
+    effect: "read",
+    needs: undefined,
+    waits: true,
+    endsWithRequests: false,
+    start: (call, out) => new HealthWatch(call, out),
   }),
 ];

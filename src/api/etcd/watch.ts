@@ -1,5 +1,5 @@
 import { ApiError } from "../../app/index.ts";
-import { compareBytes, type LogIndex } from "../../base/index.ts";
+import { compareBytes, pause as sleep, type LogIndex } from "../../base/index.ts";
 import type { AclNeed, OutputGate } from "../../fsm/index.ts";
 import type { Call } from "./call.ts";
 import { compactedAt, watchableFrom } from "./compaction.ts";
@@ -17,6 +17,8 @@ import { watchedBounds, Watcher, type WatcherListener } from "./watcher.ts";
 const PROGRESS_TICKS = 5;
 /** The id in a response that concerns the whole stream. */
 const NO_WATCH = -1;
+/** Stalled streams are ended within seconds while all streams together are over their budget. */
+const OVER_BUDGET_MS = 100;
 const FRAGMENT = encode(WatchResponse, { fragment: true });
 
 /** etcd's reasons for a watch that fails authentication or authorisation. Go's client compares the whole text. */
@@ -28,7 +30,7 @@ const DENIALS = {
 
 type WatchOutput = Pick<
   Output<unknown, GivenOf<typeof WatchResponse>>,
-  "send" | "sendParts" | "fail" | "hasRoom" | "untilRoom"
+  "send" | "sendParts" | "fail" | "hasRoom" | "untilRoom" | "isOverBudget"
 >;
 
 /** What the responses of one turn share. */
@@ -233,6 +235,7 @@ export class WatchStream {
     // A watch that is still behind after its page moves to the end of the set.
     for (const watcher of this.#behind) {
       await this.#out.untilRoom();
+      while (this.#out.isOverBudget && this.#behind.has(watcher)) await sleep(this.#call.context.clock, OVER_BUDGET_MS);
       await this.#call.readable(false);
       if (this.#behind.has(watcher)) await this.#readPage(watcher);
       // Lets other requests run.
@@ -258,7 +261,8 @@ export class WatchStream {
     // False: it was cancelled meanwhile.
     if (!this.#behind.delete(watcher)) return;
     if (page === undefined) return this.#cancelAsCompacted(watcher);
-    if (context.replica.retractions.hasErasure(until, bounds)) return this.#fallBehind(watcher, from);
+    if (this.#out.isOverBudget || context.replica.retractions.hasErasure(until, bounds))
+      return this.#fallBehind(watcher, from);
     this.#sendPage(watcher, page, until);
   }
 

@@ -1,10 +1,11 @@
 // A client that sends raw frames to a server, on a socket and a clock that the test controls.
 import { EventEmitter } from "node:events";
-import type { Clock } from "../../base/index.ts";
+import { Budget, GREETING_MS, type Clock, type Rejection, type Resource } from "../../base/index.ts";
 import { FLAG, FRAME, PREFACE } from "../frames.ts";
+import { HpackDecoder } from "../hpack-decoder.ts";
 import { encodeHeaders } from "../hpack-encoder.ts";
 import { HTTP2_LIMITS, type Http2Limits } from "../limits.ts";
-import { Http2Server } from "../server.ts";
+import { Http2Server, type Http2Connection } from "../server.ts";
 import type { StreamHandler } from "../streams.ts";
 
 export interface Frame {
@@ -55,6 +56,8 @@ export class Peer extends EventEmitter {
   isDestroyed = false;
   /** The socket reports that its buffer is full. */
   isFull = false;
+  isPaused = false;
+  connection: Http2Connection;
 
   write(bytes: Uint8Array): boolean {
     this.writeCount += 1;
@@ -72,6 +75,14 @@ export class Peer extends EventEmitter {
     this.isEnded = true;
   }
 
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+  }
+
   destroy(): void {
     if (!this.isDestroyed) this.emit("close");
     this.isDestroyed = true;
@@ -87,6 +98,11 @@ export class Peer extends EventEmitter {
 
   body(id: number): Buffer {
     return Buffer.concat(this.of(FRAME.data, id).map(({ payload }) => payload));
+  }
+
+  status(id: number): string | undefined {
+    const block = this.of(FRAME.headers, id)[0]?.payload;
+    return block && new HpackDecoder(Infinity).decode(block, 0, block.length)[0].value;
   }
 
   isComplete(id: number): boolean {
@@ -108,18 +124,50 @@ export class Peer extends EventEmitter {
 export class TestServer {
   readonly clock = new TestClock();
   readonly server: Http2Server;
+  readonly budget: Budget;
+  readonly rejections: Rejection[] = [];
   readonly #handler: StreamHandler;
 
-  constructor(handler: StreamHandler, limits: Partial<Http2Limits> = {}) {
-    this.server = new Http2Server(this.clock, { ...HTTP2_LIMITS, ...limits });
+  constructor(
+    handler: StreamHandler,
+    limits: Partial<Http2Limits> = {},
+    budget: Partial<Record<Resource, number>> = {},
+  ) {
+    this.budget = new Budget({
+      clock: this.clock,
+      limitOf: (resource) => budget[resource] ?? 2 ** 40,
+      onRejection: (rejection) => this.rejections.push(rejection),
+    });
+    this.server = new Http2Server(this.clock, this.budget.ports.etcd, { ...HTTP2_LIMITS, ...limits });
     this.#handler = handler;
+  }
+
+  /** Of all resources. */
+  get used(): number {
+    return this.budget.shares.reduce((sum, { used }) => sum + used, 0);
   }
 
   connect(greeting: Uint8Array = Buffer.concat([PREFACE, settings()])): Peer {
     const peer = new Peer();
-    this.server.accept(peer, { handler: this.#handler, onError: (reason) => peer.errors.push(reason) });
+    const claim = this.budget.ports.etcd.connections.take({ address: "", evict: (why) => peer.connection.evict(why) });
+    if (claim === undefined) return Object.assign(peer, { isDestroyed: true });
+    claim.wait("a preface", GREETING_MS);
+    peer.on("close", () => claim.release());
+    peer.connection = this.server.accept(peer, {
+      address: "",
+      claim,
+      handler: this.#handler,
+      onRefused: (stream) => stream.end(encodeHeaders([[":status", "429"]])),
+      onError: (reason) => peer.errors.push(reason),
+    });
     peer.send(greeting);
     return peer;
+  }
+
+  /** In steps, since the budget takes a jump of the clock for a pause of the process. */
+  async passSeconds(seconds: number): Promise<void> {
+    await this.clock.settle();
+    for (let quarter = 0; quarter < 4 * seconds; quarter += 1) await this.clock.pass(250);
   }
 }
 

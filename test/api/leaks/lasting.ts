@@ -88,6 +88,7 @@ export const WITHOUT_COPY = {
   "PUT /snapshot": "it only receives, and each of its writes is checked",
   "PUT /v1/snapshot": "the same",
   "GET /debug": "its response has no stored data, and is checked after the profile",
+  "POST /v3/health/watch": "it sends no stored data, and needs no token",
   "POST /v3/lease/keepalive": "it sends no stored data, and each renewal is checked",
   ...Object.fromEntries(
     `acl/roles acl/auth-methods acl/binding-rules acl/templated-policies acl/replication catalog/connect/{service}

@@ -1,33 +1,11 @@
 import { afterEach, expect, test } from "bun:test";
 import { cleanUp } from "../../e2e/agent-process.ts";
-import { freePorts } from "../../e2e/free-ports.ts";
-import { startKonsul } from "../../bench/systems.ts";
 import { requires } from "../../requires.ts";
-import { until, untilLogged } from "../../until.ts";
+import { untilLogged } from "../../until.ts";
 import { startGoCase } from "./go-client.ts";
+import { startServers } from "./three-servers.ts";
 
 afterEach(cleanUp);
-
-async function startServers() {
-  const ports = freePorts(3);
-  const timeouts = ["--heartbeat-timeout=4s", "--election-timeout=4s", "--leader-lease-timeout=4s"];
-  const flags = (at: number) => [`--etcd-port=${ports[at]}`, "--limit-disk-reserve-bytes=0", ...timeouts];
-  const cluster = await startKonsul(3, flags);
-  const stop = async (at: number): Promise<void> => {
-    process.kill(cluster.pidOf(at), "SIGTERM");
-    await until("the server has stopped", () => !isRunning(cluster.pidOf(at)));
-    await cluster.kill(at);
-  };
-  return { cluster, stop, endpoints: ports.map((port) => `http://127.0.0.1:${port}`) };
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
 
 test.if(requires("go"))("a rolling restart fails no write, and ends no watch", async () => {
   const { cluster, stop, endpoints } = await startServers();

@@ -1,5 +1,5 @@
 import { tokenDetail, type TokenDetail } from "../../../acl/index.ts";
-import { hashSecret as hashOf, unexpectedResult, type AclView } from "../../../app/index.ts";
+import { hashSecret as hashOf, TOKEN_SOURCE_HEADER, unexpectedResult, type AclView } from "../../../app/index.ts";
 import { ACL_LIMITS, ANONYMOUS, MANAGEMENT_POLICY, type AclCommand } from "../../../fsm/index.ts";
 import { readGrants } from "../acl/grants.ts";
 import {
@@ -180,7 +180,8 @@ function ownToken(call: Call): Reply {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
   // Native tokens store only a hash of the secret, but the caller has just presented it.
-  const secret = call.caller.secret === undefined ? {} : { SecretID: call.caller.secret };
+  const isPresented = call.caller.secret !== undefined && !call.request.headers.has(TOKEN_SOURCE_HEADER);
+  const secret = isPresented ? { SecretID: call.caller.secret } : {};
   return json(
     { ...tokenResponse(call, accessor), ...secret },
     {
