@@ -1,3 +1,4 @@
+import { Failure } from "../../../app/index.ts";
 import { utf8, messageOf } from "../../../base/index.ts";
 import { byteStream } from "./byte-stream.ts";
 import { readTar, TAR_END, tarEntry, type TarFile } from "./tar.ts";
@@ -50,6 +51,9 @@ export function toSnapshotArchive(
   return pipeThroughCodec(byteStream(files()), new CompressionStream("gzip"));
 }
 
+/** The files beside the state: metadata, and a checksum for each of its parts. */
+const OTHER_BYTES_MAX = 16 * 1024 * 1024;
+
 /**
  * Extracts the backup from an archive; the restore verifies it before replacing anything. If the archive is invalid,
  * `onCorrupt` gets the reason, and the stream aborts as if the client had disconnected.
@@ -61,8 +65,13 @@ export function fromSnapshotArchive(
   async function* state(): AsyncGenerator<Uint8Array> {
     try {
       const unzipped = pipeThroughCodec(archive, new DecompressionStream("gzip"));
-      for await (const { name, bytes } of readTar(unzipped)) if (name.startsWith(STATE_FILE)) yield bytes;
+      let otherBytes = 0;
+      for await (const { name, bytes } of readTar(unzipped)) {
+        if (name.startsWith(STATE_FILE)) yield bytes;
+        else if ((otherBytes += bytes.length) > OTHER_BYTES_MAX) throw new RangeError("its metadata is too large");
+      }
     } catch (cause) {
+      if (cause instanceof Failure) throw cause;
       onCorrupt(messageOf(cause));
       throw new DOMException("The archive is damaged", "AbortError");
     }

@@ -4,6 +4,8 @@ import { utf8 } from "../../../base/index.ts";
 const BLOCK = 512;
 /** Offsets and sizes of the header fields in use. */
 const FIELDS = { name: [0, 100], mode: [100, 8], size: [124, 12], time: [136, 12], sum: [148, 8] } as const;
+/** They pad the end of an archive, and any number of them compresses to almost nothing. */
+const EMPTY_BLOCKS_MAX = 2048;
 const KIND_AT = 156;
 const MAGIC_AT = 257;
 
@@ -45,7 +47,7 @@ export interface TarPart {
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarPart> {
   let held: Uint8Array = new Uint8Array(0);
   let name = "";
-  let [left, padding] = [0, 0];
+  let [left, padding, emptyBlocks] = [0, 0, 0];
   for await (const chunk of archive) {
     held = held.length === 0 ? chunk : new Uint8Array(Buffer.concat([held, chunk]));
     for (;;) {
@@ -59,7 +61,10 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
       if (held.length < BLOCK) break;
       const header = held.subarray(0, BLOCK);
       held = held.subarray(BLOCK);
-      if (header.every((byte) => byte === 0)) continue;
+      if (header.every((byte) => byte === 0)) {
+        if ((emptyBlocks += 1) > EMPTY_BLOCKS_MAX) throw new RangeError("it has too many empty blocks");
+        continue;
+      }
       [name, left] = [fieldOf(header, "name"), sizeOf(header)];
       padding = (BLOCK - (left % BLOCK)) % BLOCK;
     }

@@ -26,8 +26,8 @@ function randomPattern(prng: Prng, depth: number): string {
 
 test("Pattern does not backtrack catastrophically", () => {
   expect(new Pattern("(a*)*(a|a)+$").matches(`${"a".repeat(5000)}b`)).toBe(false);
-  expect(() => new Pattern("((a{1000}){1000}){1000}")).toThrow("invalid repeat count: `{1000}`");
-  expect(() => new Pattern("(((){1000}){1000}){1000}")).toThrow("expression too large");
+  expect(() => new Pattern("((a{1000}){1000}){1000}")).toThrow("may have 5000 elements");
+  expect(() => new Pattern("(((){1000}){1000}){1000}")).toThrow("may have 5000 elements");
   expect(() => new Pattern(`${"(".repeat(5000)}${")".repeat(5000)}`)).toThrow("expression nests too deeply");
 });
 
@@ -53,3 +53,8 @@ test("Pattern supports RE2 syntax", () => {
     expect(() => new Pattern(pattern)).toThrow(SyntaxError);
   }
 });
+
+test.each(["a{1000}".repeat(6), "(?:[a-z]{100}){100}", "\\pL".repeat(60), `(?i)${"[a-\\x{10ffff}]".repeat(6)}`])(
+  "a pattern that is slow to compile is rejected (%#)",
+  (text) => expect(() => new Pattern(text)).toThrow("may have 5000 elements"),
+);

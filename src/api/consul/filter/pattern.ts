@@ -1,5 +1,6 @@
 import { messageOf } from "../../../base/index.ts";
 import type { RE2JS } from "re2js";
+import { checkCost, costOf } from "./pattern-cost.ts";
 
 /** Loaded at first use, to save memory and start time. */
 declare function require(name: "re2js"): typeof import("re2js");
@@ -10,6 +11,7 @@ export class Pattern {
 
   /** @throws SyntaxError */
   constructor(text: string) {
+    checkCost(costOf(text));
     try {
       this.#expression = require("re2js").RE2JS.compile(text);
     } catch (cause) {
