@@ -1,5 +1,6 @@
 import {
   permissionsForRows,
+  tokenDetail,
   tokenRulesOf,
   toNativePermission,
   type ConsulPermission,
@@ -48,6 +49,15 @@ export class ConsulAccess {
       if (!this.#permissionsOf(identity).allows(permission)) throw new ConsulDenial(this.denial(permission));
     };
     this.#caller.grant({ decide, isOfCluster: isOfCluster(permission) });
+  }
+
+  /** For a body that names what it needs: rejects a caller that may do nothing before it is read. @throws Failure */
+  demandAny(resource: ConsulPermission["resource"]): void {
+    if (this.#caller.isOff) return;
+    // Throws for an unknown or expired token.
+    this.#caller.judged(true);
+    if (mayDoNothing(this.#context, this.#caller))
+      throw new ConsulDenial(this.denial({ resource, level: "write", name: "" }));
   }
 
   /** For filtering: a denied row is silently omitted from a list. @throws Failure for a bad token */
@@ -104,6 +114,15 @@ export class ConsulAccess {
         ),
     };
   }
+}
+
+/** Its token is unknown here, or it has none while no rule allows anything without one. */
+export function mayDoNothing({ access, replica }: Pick<Context, "access" | "replica">, caller: Caller): boolean {
+  if (caller.isOff) return false;
+  const { identity } = caller;
+  if (identity === undefined) return true;
+  if (!caller.isAnonymous || access.isAllowedByDefault || identity.policies.length > 0) return false;
+  return (tokenDetail(replica.fsm.acl, identity.accessor)?.rules ?? []).length === 0;
 }
 
 function isOfCluster(permission: ConsulPermission): boolean {

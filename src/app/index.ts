@@ -22,7 +22,7 @@ export {
 export { FORMING_ADVICE, RECOVERY_ADVICE } from "./cluster/advice.ts";
 export { SizeKeeper } from "./cluster/size-keeper.ts";
 export { countsForQuorum, isUnreachable } from "./cluster/reachability.ts";
-export { ConsulAccess, registrationDenial, type Permissions } from "./consul-access.ts";
+export { ConsulAccess, mayDoNothing, registrationDenial, type Permissions } from "./consul-access.ts";
 export {
   isServer,
   type ClientAgentParts,

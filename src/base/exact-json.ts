@@ -20,16 +20,25 @@ export function parseExact(text: string): unknown {
   return JSON.parse(text.replace(LARGE_FLAGS, '$1"$2"'));
 }
 
-const [QUOTE, BACKSLASH, BRACKET, BRACE] = [0x22, 0x5c, 0x5b, 0x7b];
+const [QUOTE, BACKSLASH, BRACKET, BRACE, COMMA] = [0x22, 0x5c, 0x5b, 0x7b, 0x2c];
 
 /** Lists and objects in JSON text: each takes far longer to make than to send. */
 export function countNested(text: string): number {
+  return countOutsideStrings(text, BRACKET, BRACE);
+}
+
+/** About the number of elements and members in JSON text. */
+export function countCommas(text: string): number {
+  return countOutsideStrings(text, COMMA, COMMA);
+}
+
+function countOutsideStrings(text: string, one: number, other: number): number {
   let [count, isText] = [0, false];
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) isText = !isText;
     else if (code === BACKSLASH) at += 1;
-    else if (!isText && (code === BRACKET || code === BRACE)) count += 1;
+    else if (!isText && (code === one || code === other)) count += 1;
   }
   return count;
 }

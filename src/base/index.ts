@@ -22,6 +22,7 @@ export * from "./prng.ts";
 export * as format from "./record.ts";
 export * from "./repeat.ts";
 export * from "./request-body.ts";
+export * from "./retained.ts";
 export * from "./result.ts";
 export * from "./ring.ts";
 export * from "./shell-word.ts";

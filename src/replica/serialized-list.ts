@@ -1,6 +1,6 @@
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import type { LogIndex } from "../base/index.ts";
+import { retaining, type LogIndex } from "../base/index.ts";
 import type { StepQueue } from "./step-queue.ts";
 
 /** The metadata of a list response. */
@@ -22,6 +22,7 @@ export class SerializedList {
   readonly sizeBytes: number;
   readonly #pieces: readonly Uint8Array[];
   readonly #queue: Pick<StepQueue, "pass">;
+  #readerCount = 0;
   #zipped: Promise<readonly Uint8Array[]> | undefined;
 
   constructor(
@@ -54,7 +55,8 @@ export class SerializedList {
     const [only] = pieces;
     if (only !== undefined && pieces.length === 1) return only;
     const rest = pieces.values();
-    return new ReadableStream({
+    this.#readerCount += 1;
+    const stream = new ReadableStream<Uint8Array>({
       pull: async (controller) => {
         await this.#queue.pass();
         const { value } = rest.next();
@@ -62,6 +64,7 @@ export class SerializedList {
         else controller.enqueue(value);
       },
     });
+    return retaining(stream, () => Math.ceil(this.sizeBytes / this.#readerCount));
   }
 }
 

@@ -1,4 +1,4 @@
-import type { RouteTraits } from "../../api/http/index.ts";
+import { readDeclared, type RouteTraits } from "../../api/http/index.ts";
 import type { ApiRequest, Effect } from "../../app/index.ts";
 import { EMPTY_BYTES, pause, type Clock } from "../../base/index.ts";
 import type { StreamHeaders } from "../protocol/messages.ts";
@@ -102,5 +102,5 @@ async function buffer(request: ApiRequest, headers: StreamHeaders): Promise<Omit
   const isLong = length === null ? request.headers.has("transfer-encoding") : Number(length) > BUFFERED_BYTES_MAX;
   const outgoing = { method, path, headers, signal };
   if (isLong && request.body !== null) return { ...outgoing, body: EMPTY_BYTES, rest: request.body };
-  return { ...outgoing, body: request.body === null ? EMPTY_BYTES : await request.bytes() };
+  return { ...outgoing, body: request.body === null ? EMPTY_BYTES : await readDeclared(request) };
 }

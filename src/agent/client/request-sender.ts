@@ -1,3 +1,4 @@
+import { sizedResponse } from "../../api/http/index.ts";
 import { IncomingBody, OutgoingBody } from "../protocol/bodies.ts";
 import type { MessageOf, StreamHeaders, StreamMessage } from "../protocol/messages.ts";
 
@@ -109,7 +110,7 @@ export class RequestSender {
       pending.done({
         kind: "answer",
         index,
-        response: new Response(BODILESS.has(status) ? null : content, { status, headers: given }),
+        response: sizedResponse(BODILESS.has(status) ? null : content, { status, headers: given }),
       });
     if (!hasMore) {
       this.#pending.delete(number);

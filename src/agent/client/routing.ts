@@ -1,4 +1,4 @@
-import { mayWait, type AtClient, type Endpoint } from "../../api/http/index.ts";
+import { mayWait, needsMetering, readBytes, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   AUDIT_HEADER,
@@ -6,6 +6,7 @@ import {
   Caller,
   Failure,
   hashSecret,
+  mayDoNothing,
   type Context,
   type RequestContext,
 } from "../../app/index.ts";
@@ -26,6 +27,8 @@ export interface RequestRouterOptions extends ForwardOptions {
 
 /** Parameters that the cache cannot satisfy. */
 const FOR_SERVERS = ["consistent", "max_stale", "detail"];
+/** More than any route accepts that runs here or on a server. */
+const LOCAL_BODY_BYTES_MAX = 1024 * 1024;
 
 /** A route that a client agent may handle itself. */
 type Local = Extract<Endpoint, { readonly atClient: AtClient }>;
@@ -47,6 +50,8 @@ export class RequestRouter {
 
   /** @throws Failure */
   async execute(endpoint: Endpoint, context: Context, incoming: RequestContext): Promise<Response> {
+    if (incoming.effect !== "read" && needsMetering(incoming.request))
+      await this.#rejectEarly(endpoint, context, incoming);
     switch (endpoint.atClient) {
       case "process":
         return this.#inProcess(endpoint, context, incoming);
@@ -68,6 +73,16 @@ export class RequestRouter {
       default:
         return this.#forward(endpoint, incoming);
     }
+  }
+
+  /** A caller that may do nothing need not send a large body to a server. For a small one, the server decides. */
+  async #rejectEarly({ authorize }: Endpoint, context: Context, incoming: RequestContext): Promise<void> {
+    const { acl, access, cache, link } = this.#options;
+    if (!access.isEnabled || authorize === undefined || !cache.isReady) return;
+    const isKnown = await acl.resolve(hashSecret(incoming.caller.secret) ?? "");
+    // Without a server, a token that is not known here may be valid.
+    if ((isKnown || link.server !== undefined) && mayDoNothing(context, incoming.caller))
+      await authorize(context, incoming);
   }
 
   async #inProcess(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
@@ -95,7 +110,7 @@ export class RequestRouter {
   async #locallyOrForward(endpoint: Local, context: Context, incoming: RequestContext): Promise<Response> {
     const { request, url } = incoming;
     const { method, headers } = request;
-    const body = await request.bytes();
+    const body = await readBytes(request, LOCAL_BODY_BYTES_MAX);
     const again = (signal: AbortSignal | null = null): RequestContext => {
       const given = body.length === 0 ? {} : { body };
       const repeated = new Request(request.url, { method, headers: [...headers], signal, ...given });

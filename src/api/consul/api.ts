@@ -1,6 +1,6 @@
 import type { ApiRequest, RequestUrl } from "../../app/index.ts";
 import { OutputGate, type KvRow } from "../../fsm/index.ts";
-import { bearerOf, type Api, type FastReadContext, type Placement } from "../http/index.ts";
+import { bearerOf, type Api, type Endpoint, type FastReadContext, type Placement } from "../http/index.ts";
 import { describe } from "./describe.ts";
 import { errorResponse } from "./error-response.ts";
 import { keyFields } from "./key-fields.ts";
@@ -10,7 +10,7 @@ import { json } from "./reply.ts";
 import { respond } from "./respond.ts";
 import type { Route } from "./route.ts";
 import { CONSUL_ROUTES } from "./routes.ts";
-import { runRoute } from "./run-route.ts";
+import { authorizeRoute, runRoute } from "./run-route.ts";
 import { joinAddress } from "./servers.ts";
 
 const PREFIX = "/v1/";
@@ -27,7 +27,8 @@ export const CONSUL_API: Api = {
       const { method, path, effect, takesLong } = route;
       const waits = method === "GET" ? BLOCKING : undefined;
       const endpoint = { ...placementOf(route), effect, waits, takesLong, isOperatorAction: isOperatorAction(route) };
-      routes.add(method, PREFIX + path, endpoint, describe(route));
+      const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(route, context, incoming);
+      routes.add(method, PREFIX + path, { ...endpoint, authorize }, describe(route));
     }
   },
   secretOf,

@@ -27,8 +27,12 @@ export async function readFields(request: ApiRequest, isOptional = false): Promi
 }
 
 /** Like `readFields`, for policies and tokens, which must not have duplicate field names. @throws ConsulError */
-export async function readAclFields(request: ApiRequest, isOptional = false): Promise<Fields> {
-  const bytes = await readBytes(request, JSON_BYTES_MAX);
+export async function readAclFields(
+  request: ApiRequest,
+  isOptional = false,
+  bytesMax = JSON_BYTES_MAX,
+): Promise<Fields> {
+  const bytes = await readBytes(request, bytesMax);
   const fields = fieldsOf(bytes, isOptional);
   const problem = repetitionIn(fromUtf8(bytes));
   if (problem !== undefined) throw badRequest(`Request decode failed: ${problem}`);

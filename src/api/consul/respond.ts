@@ -1,6 +1,6 @@
 import type { ApiRequest, Context } from "../../app/index.ts";
 import type { Freshness } from "../../replica/index.ts";
-import { CommonHeaders } from "../http/index.ts";
+import { CommonHeaders, sizedResponse } from "../http/index.ts";
 import type { Reply } from "./reply.ts";
 import type { Query } from "./query.ts";
 
@@ -34,7 +34,7 @@ export function respond(reply: Reply, { request, requestId, query, isFiltered, c
   common.write("X-Consul-Default-Acl-Policy", isAllowed ? "allow" : "deny");
   common.headers.set("X-Request-Id", requestId);
   const isZipped = typeof content === "string" && content.length >= GZIP_BYTES_MIN && acceptsGzip(request);
-  const response = new Response(isZipped ? Bun.gzipSync(content, { level: 1 }) : content, {
+  const response = sizedResponse(isZipped ? Bun.gzipSync(content, { level: 1 }) : content, {
     status,
     headers: common.headers,
   });

@@ -1,3 +1,4 @@
+import type { Resource } from "../../acl/index.ts";
 import {
   ConsulAccess,
   isServer,
@@ -39,6 +40,18 @@ export function runRoute<C extends Context>(
   return reply instanceof Promise ? reply.then(made) : made(reply);
 }
 
+/** What `runRoute` checks before the body is read. @throws Failure (or rejects with one) */
+export function authorizeRoute(
+  route: RouteOptions,
+  context: Context,
+  incoming: RequestContext,
+): undefined | Promise<undefined> {
+  const { url, caller, rawName } = incoming;
+  const [query, access] = [new Query(url.search.slice(1)), new ConsulAccess(context, caller)];
+  const call: Call = { ...incoming, context, query, access, name: decodeName(rawName) };
+  return caller.whenKnown(() => authorize(route, call));
+}
+
 /** There is one datacenter, one namespace and one partition. @throws ConsulError */
 function checkScope({ context, request, query }: Call): void {
   for (const [name, header, feature] of ENTERPRISE) {
@@ -72,10 +85,17 @@ function decodeName(raw: string): string {
   return name;
 }
 
-function authorizeAndHandle<C extends Context>({ needs, handle }: Route<C>, call: Call<C>): Reply | Promise<Reply> {
+function authorizeAndHandle<C extends Context>(route: Route<C>, call: Call<C>): Reply | Promise<Reply> {
+  authorize(route, call);
+  return route.handle(call);
+}
+
+function authorize({ needs, body, path }: RouteOptions, call: Call): undefined {
   const { access, caller, context, name } = call;
   if (needs === "nothing") caller.open();
-  else if (needs !== "checked-by-handler") {
+  else if (needs === "checked-by-handler") {
+    if (body !== undefined && !isSmallTransaction(path, call)) access.demandAny(resourceOf(path));
+  } else {
     const [resource, level] = needs;
     // These permissions have no name. The agent permission uses the agent's name, whatever the path contains.
     const isNameless = resource === "acl" || resource === "operator";
@@ -85,5 +105,16 @@ function authorizeAndHandle<C extends Context>({ needs, handle }: Route<C>, call
       name: isNameless ? "" : resource === "agent" ? localNode(context, call) : name,
     });
   }
-  return handle(call);
+}
+
+/** Without a token, Consul responds to a transaction that reads a tree with 200 and no rows. */
+function isSmallTransaction(path: string, { caller, request }: Call): boolean {
+  return path === "txn" && caller.isAnonymous && Number(request.headers.get("content-length") ?? Infinity) <= 512;
+}
+
+/** What a body of this route is most likely about, for the message of a denial. */
+function resourceOf(path: string): Resource {
+  if (path === "txn") return "key";
+  if (path.startsWith("session/")) return "session";
+  return path.includes("/service/") ? "service" : "node";
 }

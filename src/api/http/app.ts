@@ -2,7 +2,7 @@ import { FROM_CLIENT, isServer, type ApiRequest, type Context, type Origin } fro
 import { endpointOf, type PathRoutes, type Routed, type Stage } from "./api.ts";
 import { audited, type AuditLine } from "./audit.ts";
 import { createDispatch, type Execute } from "./dispatch.ts";
-import { effectOf, mayTakeLong } from "./endpoint.ts";
+import { effectOf, isAlwaysLong, mayTakeLong } from "./endpoint.ts";
 import { guarded, type Guards } from "./guard/guard.ts";
 import type { App, Listener } from "./listener.ts";
 import { ReadFastPath } from "./read-fast-path.ts";
@@ -46,8 +46,8 @@ export function createApp(context: Context, options: AppOptions): NodeApp {
       const response = ofFullRequest(outer(routed));
       const isSilent = routed.endpoint?.isStream === true && routed.endpoint.waits === true;
       if (isSilent) listener?.keepStreamOpen?.(request);
-      if (isSilent || response instanceof Response || !mayTakeLong(routed.endpoint, routed.url)) return response;
-      return listener?.keepOpen?.(request, response) ?? response;
+      if (isSilent || !mayTakeLong(routed.endpoint, routed.url)) return response;
+      return listener?.keepOpen?.(request, Promise.resolve(response), isAlwaysLong(routed.endpoint)) ?? response;
     },
     fetchForwarded: (request, origin) => ofFullRequest(inner(route(request, origin, undefined))),
     fetchLight: (request, listener) => outer(route(request, FROM_CLIENT, listener)),

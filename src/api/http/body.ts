@@ -1,8 +1,18 @@
 import { ApiError, type ApiRequest, type Failure } from "../../app/index.ts";
-import { countNested, encodingProblem, fromUtf8, messageOf, parseExact, readStream } from "../../base/index.ts";
+import {
+  countCommas,
+  countNested,
+  encodingProblem,
+  fromUtf8,
+  messageOf,
+  parseExact,
+  readStream,
+} from "../../base/index.ts";
 
 /** Several times the nesting of the largest transaction or policy. */
 const NESTED_MAX = 4096;
+/** Of all lists and objects together. */
+const ELEMENTS_MAX = 65_536;
 
 function tooLarge(sizeMax: number): ApiError {
   return new ApiError("too_large", `The body has more than the ${sizeMax} bytes that are allowed`);
@@ -13,7 +23,20 @@ const read = new WeakMap<ApiRequest, Promise<Uint8Array>>();
 
 /** The body of a request, also after `readBytes`; undefined: it was read as a stream. */
 export async function bodyOf(request: ApiRequest): Promise<Uint8Array | undefined> {
-  return read.get(request) ?? (request.bodyUsed ? undefined : request.bytes());
+  return read.get(request) ?? (request.bodyUsed ? undefined : readDeclared(request));
+}
+
+/** Whether a route waits for the rest of a body that it reads at once. */
+export function isBodyAwaited(request: ApiRequest): boolean {
+  const bytes = read.get(request);
+  return bytes !== undefined && Bun.peek.status(bytes) === "pending";
+}
+
+/** For a body whose declared length has been checked. The server itself holds it to that length. */
+export function readDeclared(request: ApiRequest): Promise<Uint8Array> {
+  const bytes = request.bytes();
+  read.set(request, bytes);
+  return bytes;
 }
 
 /**
@@ -29,8 +52,8 @@ export function readBytes(
   const declared = headers.get("content-length");
   const isDeclared = declared !== null && !headers.has("transfer-encoding");
   if (isDeclared && Number(declared) > sizeMax) throw refuse(Number(declared));
-  // The server itself holds a body to its declared length.
-  const bytes = isDeclared ? request.bytes() : readStream(request, sizeMax, refuse);
+  if (isDeclared) return readDeclared(request);
+  const bytes = readStream(request, sizeMax, refuse);
   read.set(request, bytes);
   return bytes;
 }
@@ -54,6 +77,8 @@ export function parseJson(bytes: Uint8Array): unknown {
     const text = fromUtf8(bytes).replace(/^\ufeff/, "");
     if (countNested(text) > NESTED_MAX)
       throw new ApiError("too_large", `The body has more than the ${NESTED_MAX} lists and objects that are allowed`);
+    if (text.length > 2 * ELEMENTS_MAX && countCommas(text) > ELEMENTS_MAX)
+      throw new ApiError("too_large", `The body has more than the ${ELEMENTS_MAX} elements that are allowed`);
     return parseExact(text);
   } catch (cause) {
     if (cause instanceof ApiError) throw cause;

@@ -3,8 +3,9 @@ import { assert } from "../../base/index.ts";
 import type { Tracing } from "../../telemetry/index.ts";
 import type { Routed, Stage } from "./api.ts";
 import { rejectContentEncoding } from "./body.ts";
+import { sizeOfResponse } from "./budget/response-size.ts";
 import { DenialLog, type Denial } from "./denial-log.ts";
-import { hasBody, type Endpoint } from "./endpoint.ts";
+import { hasBody, mayTakeLong, type Endpoint } from "./endpoint.ts";
 import type { ApiResponse } from "./light.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
@@ -24,8 +25,9 @@ export type Execute = (endpoint: Endpoint, incoming: RequestContext) => ApiRespo
  */
 export function createDispatch(context: Context, metrics: RequestMetrics, execute: Execute): Stage {
   const denials = new DenialLog(context);
-  const finish = (routed: Routed, incoming: RequestContext, response: ApiResponse): ApiResponse => {
+  const finish = (routed: Routed, incoming: RequestContext, made: ApiResponse): ApiResponse => {
     metrics.inFlight -= 1;
+    const response = withinBudget(context, routed, incoming, made);
     const { status } = response;
     const { method, effect, endpoint, target } = routed;
     if (status === 401 || status === 403) {
@@ -94,6 +96,9 @@ function run(execute: Execute, routed: Routed, incoming: RequestContext): ApiRes
   const { endpoint, method, request } = routed;
   if (endpoint === undefined) throw noEndpoint(routed);
   if (hasBody(method)) rejectContentEncoding(request);
+  const isLong = mayTakeLong(endpoint, routed.url);
+  const refusal = isLong ? routed.listener?.admitLong?.(request, endpoint.isStream === true) : undefined;
+  if (refusal !== undefined) throw refusal;
   const response = execute(endpoint, incoming);
   return response instanceof Promise ? response.then((late) => checked(incoming, late)) : checked(incoming, response);
 }
@@ -102,6 +107,13 @@ function checked({ method, url, effect, caller }: RequestContext, response: ApiR
   assert(caller.isDecided, () => `Nothing asked whether ${method} ${url.pathname} is allowed`);
   if (effect === "read") caller.confirm();
   return response;
+}
+
+/** Only a read can be refused for the size of its response: anything else has happened. */
+function withinBudget(context: Context, routed: Routed, incoming: RequestContext, response: ApiResponse): ApiResponse {
+  const size = sizeOfResponse(response);
+  const refusal = size && routed.listener?.admitResponse?.(routed.request, size, routed.effect === "read");
+  return refusal === undefined ? response : errorResponse(context, routed, incoming.requestId, refusal);
 }
 
 /** The same read by the token with this accessor. @throws ApiError */

@@ -48,6 +48,8 @@ export type Endpoint = RouteTraits &
   Placement & {
     /** Each request is logged with its actor and outcome. */
     readonly isOperatorAction?: boolean;
+    /** The checks that the handler makes before it reads the body, for a client agent. @throws Failure */
+    readonly authorize?: Handler<Context, undefined>;
   };
 
 export function hasBody(method: string): boolean {
@@ -62,10 +64,17 @@ export function effectOf(endpoint: RouteTraits | undefined, method: string): Eff
 export function mayWait(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {
   const waits = endpoint?.waits;
   if (waits === undefined || waits === true) return waits === true;
-  return url.search !== "" && waits.some((name) => url.searchParams.has(name));
+  // A closure here would be allocated for every request.
+  if (url.search !== "") for (const name of waits) if (url.searchParams.has(name)) return true;
+  return false;
 }
 
 /** Such a request has no idle timeout, and is not logged as slow. */
 export function mayTakeLong(endpoint: RouteTraits | undefined, url: RequestUrl): boolean {
-  return endpoint?.takesLong === true || endpoint?.isStream === true || mayWait(endpoint, url);
+  return isAlwaysLong(endpoint) || mayWait(endpoint, url);
+}
+
+/** Its response may be a stream that lasts. */
+export function isAlwaysLong(endpoint: RouteTraits | undefined): boolean {
+  return endpoint?.takesLong === true || endpoint?.isStream === true || endpoint?.waits === true;
 }

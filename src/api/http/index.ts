@@ -10,7 +10,9 @@ export {
 } from "./api.ts";
 export { createApp, type NodeApp } from "./app.ts";
 export type { AuditLine } from "./audit.ts";
-export { bodyOf, isJson, parseJson, readBytes } from "./body.ts";
+export { bodyOf, isJson, parseJson, readBytes, readDeclared } from "./body.ts";
+export { needsMetering } from "./budget/metered-body.ts";
+export { sizedResponse } from "./budget/response-size.ts";
 export { CommonHeaders } from "./common-headers.ts";
 export {
   describeOperation,

@@ -1,12 +1,17 @@
-import type { ApiRequest } from "../../app/index.ts";
+import type { ApiError, ApiRequest } from "../../app/index.ts";
+import type { ResponseSize } from "./budget/response-size.ts";
 import type { ApiResponse, LightRequest } from "./light.ts";
 
 /** The listener that received a request. */
 export interface Listener {
   /** The client's address. It is slow: call it only when needed. */
   requestIP(request: ApiRequest): { readonly address: string } | null;
-  /** Suspends the idle timeout of the request's connection until the response is ready. */
-  keepOpen?(request: Request, response: Promise<Response>): Promise<Response>;
+  /** Suspends the idle timeout of the request's connection until the response is ready. `isStreamed`: it goes on then. */
+  keepOpen?(request: Request, response: Promise<Response>, isStreamed?: boolean): Promise<Response>;
+  /** Counts a request that may take long. Returns why the budget has no room for it. */
+  admitLong?(request: ApiRequest, isDuplex: boolean): ApiError | undefined;
+  /** Counts a large response until the caller has read it. Returns why the budget has no room for it. */
+  admitResponse?(request: ApiRequest, size: ResponseSize, mayRefuse: boolean): ApiError | undefined;
   /** Disables the idle timeout, for a response that may be silent for any time. */
   keepStreamOpen?(request: Request): void;
 }

@@ -1,5 +1,6 @@
 import { asciiKey, type ServerContext } from "../../app/index.ts";
 import type { KeyRoute, PathRoutes, Routed } from "./api.ts";
+import { UNCOUNTED_BYTES_MAX } from "./budget/response-size.ts";
 import { recordResponse } from "./record-response.ts";
 import { requestId } from "./request-id.ts";
 
@@ -37,6 +38,8 @@ export class ReadFastPath {
     const row = replica.fsm.kv.get(key);
     // The route also tells when the key expires.
     if (row === undefined || row.lease !== undefined) return undefined;
+    // The route counts a large response.
+    if (row.value.length > UNCOUNTED_BYTES_MAX) return undefined;
     const id = requestId(request);
     const response = this.#show(name, row, { context, request, requestId: id });
     if (response === undefined) return undefined;

@@ -1,12 +1,19 @@
 import type { PortBudget } from "../../base/index.ts";
-import type { App, Listener } from "./listener.ts";
-import { withNormalUrl } from "./request-url.ts";
+import { watchConnections } from "./budget/connection-watch.ts";
+import { kernelSockets, type Address } from "./budget/kernel-sockets.ts";
+import { OpenRequests } from "./budget/open-requests.ts";
+import type { App } from "./listener.ts";
+import { Receiver } from "./receiver.ts";
 
 /** A backup may be that large; every other route stops reading far earlier. */
 const BODY_BYTES_MAX = 64 * 1024 ** 3;
 
 /** How often a server that stops checks for requests in flight. */
 const IDLE_MS = 100;
+/** For connections that are being established when the listener closes. */
+const ACCEPT_MS = 20;
+/** The drain ends with the first `IDLE_MS` without a request, or after so many. */
+const DRAIN_ROUNDS_MAX = 10;
 
 export interface HttpServer {
   readonly port: number;
@@ -45,33 +52,20 @@ export interface ListenOptions {
 
 type Server = ReturnType<typeof Bun.serve>;
 
-function listenerOf(server: Server, idleSeconds: number, original?: Request): Listener {
-  return {
-    requestIP: (request) => (request instanceof Request ? server.requestIP(original ?? request) : null),
-    keepStreamOpen: (request) => server.timeout(original ?? request, 0),
-    keepOpen: async (request, response) => {
-      server.timeout(original ?? request, 0);
-      return response.finally(() => server.timeout(original ?? request, idleSeconds));
-    },
-  };
-}
-
 /** Listens. @throws Error when the address is taken */
 export function startHttpServer(first: App, listening: ListenOptions): HttpServer {
   const { host, port, tls, idleSeconds = 255 } = listening;
-  let app = first;
+  const budgeted = listening.budget && {
+    budget: listening.budget,
+    requests: new OpenRequests(listening.budget, { requestIP: (request) => server.requestIP(request) }),
+  };
+  const receiver = new Receiver(first, { idleSeconds, ...budgeted });
   const listen = (at: number): Server => {
-    let listener: Listener | undefined;
     return Bun.serve({
       ...(tls === undefined ? {} : { tls: tls() }),
       hostname: host,
       port: at,
-      fetch: (request, own) => {
-        const named = withNormalUrl(request);
-        // The server knows the connection of its own request object, but not that of a copy.
-        if (named !== request) return app.fetch(named, listenerOf(own, idleSeconds, request));
-        return app.fetch(request, (listener ??= listenerOf(own, idleSeconds)));
-      },
+      fetch: (request, own) => receiver.fetch(request, own),
       development: false,
       reusePort: false,
       // A host that vanishes closes no connection, so only this time-out does.
@@ -81,6 +75,8 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
   };
   let server = listen(port);
   const listeningAt = server.port ?? port;
+  const at = addressOf(server);
+  const unwatch = budgeted && watchConnections({ ...budgeted, at, isPlain: tls === undefined });
   /**
    * Servers with an earlier certificate that still have requests in flight. The promise resolves when they have ended.
    */
@@ -95,8 +91,9 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
       server = listen(listeningAt);
     },
     serve: (next) => {
-      app = next;
+      receiver.app = next;
     },
+    drain: async () => (receiver.count === 0 ? undefined : drain(receiver, at)),
     stop: async (isForced) => {
       const all = [server, ...earlier.keys()];
       const end = (): void => {
@@ -110,6 +107,23 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
       }, IDLE_MS);
       await ended;
       clearInterval(look);
+      unwatch?.();
     },
   };
+}
+
+/** The address that the host name resolved to. The runtime's types lack it. */
+function addressOf(server: Server): Address {
+  const bound: unknown = Reflect.get(server, "address");
+  const address = typeof bound === "object" && bound !== null && "address" in bound ? String(bound.address) : "";
+  return { address, port: server.port ?? 0 };
+}
+
+async function drain(receiver: Receiver, at: Address): Promise<void> {
+  await kernelSockets()?.stopListening(at, async () => Bun.sleep(ACCEPT_MS));
+  receiver.isDraining = true;
+  for (let [rounds, count] = [0, -1]; rounds < DRAIN_ROUNDS_MAX && count !== receiver.count; rounds += 1) {
+    count = receiver.count;
+    await Bun.sleep(IDLE_MS);
+  }
 }

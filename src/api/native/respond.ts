@@ -1,6 +1,6 @@
 import type { ApiError } from "../../app/index.ts";
 import type { Replica } from "../../replica/index.ts";
-import { CommonHeaders } from "../http/index.ts";
+import { CommonHeaders, sizedResponse } from "../http/index.ts";
 
 const NO_MORE: Readonly<Record<string, string>> = {};
 
@@ -39,7 +39,7 @@ export class Responder {
     common.write("X-Konsul-Cluster", lineage);
     common.write("X-Konsul-Known-Leader", hasLeader);
     common.write("X-Konsul-Last-Contact", Math.round(Math.min(lastContactMs, 2 ** 31)));
-    const response = new Response(body, { status: more.status ?? 200, headers: common.headers });
+    const response = sizedResponse(body, { status: more.status ?? 200, headers: common.headers });
     for (const name in more.headers) response.headers.set(name, more.headers[name] ?? "");
     return response;
   }

@@ -1,9 +1,9 @@
 import type { Context } from "../../app/index.ts";
-import type { AtClient, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
+import type { AtClient, Endpoint, Handler, Method, Placement, Routes, RouteTraits } from "../http/index.ts";
 import { describeRoute } from "./describe-route.ts";
 import { isOperatorAction } from "./permissions.ts";
 import type { Handle, RouteOptions } from "./route.ts";
-import { runRoute } from "./run-route.ts";
+import { authorizeRoute, runRoute } from "./run-route.ts";
 
 type ForAllAgents = readonly [handle: Handle<Context>, options: RouteOptions & { readonly atClient: AtClient }];
 type ForServers = readonly [handle: Handle, options: RouteOptions & { readonly atClient?: undefined }];
@@ -48,7 +48,9 @@ export class Router {
     const waits = options.waits ?? (parameters?.includes("index") === true ? ["index"] : undefined);
     const traits: RouteTraits = options;
     const isMonotonic = parameters?.includes("consistent") === true ? (true as const) : undefined;
-    const endpoint = { ...traits, ...placement, waits, isMonotonic, isOperatorAction: isOperatorAction(needs) };
+    const authorize: Endpoint["authorize"] = (context, incoming) => authorizeRoute(options, context, incoming);
+    const derived = { waits, isMonotonic, isOperatorAction: isOperatorAction(needs), authorize };
+    const endpoint = { ...traits, ...placement, ...derived };
     this.#routes.add(method, path, endpoint, isHidden === true ? undefined : describeRoute(options));
     return this;
   }

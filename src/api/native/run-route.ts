@@ -43,6 +43,15 @@ async function runOrForward<C extends Context>(route: Route<C>, context: C, call
   }
 }
 
+/** What `runRoute` checks before the body is read. @throws ApiError (or rejects with one) */
+export function authorizeRoute(
+  route: Pick<Route<Context>, "needs">,
+  { replica }: Context,
+  incoming: RequestContext,
+): undefined | Promise<undefined> {
+  return demand(route, { ...incoming, respond: new Responder(replica, incoming.requestId) });
+}
+
 /** Checks the permissions, then runs the handler. @throws ApiError */
 function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Response> {
   if (call.effect !== "read" && route.idempotencyKey === undefined) refuseIdempotencyKey(call.request);
@@ -51,7 +60,7 @@ function run<C>(route: Route<C>, context: C, call: Call): Response | Promise<Res
 }
 
 /** Checks the permissions that do not depend on the body. Undefined: allowed. @throws ApiError (or rejects with one) */
-function demand<C>({ needs }: Route<C>, call: Call): undefined | Promise<undefined> {
+function demand({ needs }: Pick<Route<Context>, "needs">, call: Call): undefined | Promise<undefined> {
   const { caller } = call;
   if (needs === "open" || caller.isOff) {
     caller.open();

@@ -1,7 +1,9 @@
+import { mayDoNothing } from "../../../app/index.ts";
 import { isObject, truthOf, unreachable } from "../../../base/index.ts";
 import { serverError } from "../consul-error.ts";
 import type { Call } from "../route.ts";
 import { parseExpression, type Expression, type Match } from "./expression.ts";
+import { checkCost, costOf } from "./pattern-cost.ts";
 import { Pattern } from "./pattern.ts";
 import type { Shape } from "./shape.ts";
 
@@ -16,11 +18,19 @@ export class InvalidFilter extends Error {
 /** Compiles a filter expression for rows of this shape. @throws InvalidFilter */
 export function compileFilter(text: string, shape: Shape): Filter {
   try {
-    return compile(parseExpression(text), shape);
+    const expression = parseExpression(text);
+    checkCost(patternCostOf(expression));
+    return compile(expression, shape);
   } catch (cause) {
     if (cause instanceof SyntaxError) throw new InvalidFilter(cause.message, { cause });
     throw cause;
   }
+}
+
+function patternCostOf(expression: Expression): number {
+  if (expression.kind === "match") return expression.operator === "matches" ? costOf(expression.value) : 0;
+  if (expression.kind === "not") return patternCostOf(expression.part);
+  return expression.parts.reduce((sum, part) => sum + patternCostOf(part), 0);
 }
 
 function compile(expression: Expression, shape: Shape): Filter {
@@ -143,9 +153,14 @@ function textOf(value: unknown): string {
  * The predicate for `?filter=`; without one, every row matches. A filter is never ignored. @throws ConsulError if it
  * cannot be parsed
  */
-export function filterOf({ query }: Call, shape: Shape): Filter {
+export function filterOf({ query, context, caller }: Call, shape: Shape): Filter {
   const text = query.text("filter");
   if (text === undefined) return () => true;
+  // It sees no row, so its filter is not worth compiling. An unknown token is rejected here.
+  if (mayDoNothing(context, caller)) {
+    caller.judged(true);
+    return () => false;
+  }
   try {
     return compileFilter(text, shape);
   } catch (cause) {

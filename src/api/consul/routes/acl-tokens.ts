@@ -97,7 +97,8 @@ export const TOKEN_ROUTES: readonly Route[] = [
 const ALL = { all: "acl" } as const;
 
 async function bootstrap(call: Call): Promise<Reply> {
-  const fields = await readAclFields(call.request, true);
+  // It needs no token, so its limit is low.
+  const fields = await readAclFields(call.request, true, 4096);
   fields.rejectUnknown("BootstrapSecret");
   const secret = chosenSecret(fields, "BootstrapSecret");
   const accessor = crypto.randomUUID();

@@ -76,8 +76,8 @@ function policiesOf({ policies }: Readonly<Record<string, unknown>>): readonly s
  * @throws ApiError that names the field
  */
 export async function readBootstrapSecret(request: ApiRequest): Promise<string | undefined> {
-  // The body is optional, and may come without a `Content-Length`.
-  const bytes = await readBytes(request, BODY_BYTES_MAX);
+  // The body is optional, and may come without a `Content-Length`. It needs no token, so its limit is low.
+  const bytes = await readBytes(request, 4096);
   if (bytes.length === 0) return undefined;
   const { secret } = fieldsOf(bytes, BOOTSTRAP_BODY);
   if (secret === undefined) return undefined;

@@ -9,6 +9,7 @@ import {
 import {
   errorResponse,
   isJson,
+  readDeclared,
   recordResponse,
   requestId,
   type RequestMetrics,
@@ -53,8 +54,7 @@ export class WriteFastPath {
       return response;
     };
     let hint: string | undefined;
-    return request
-      .bytes()
+    return readDeclared(request)
       .then((value) => {
         hint = contentTypeHint(request, value);
         // Leadership may have changed while the body arrived.

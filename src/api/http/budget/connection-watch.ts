@@ -1,0 +1,119 @@
+import { repeat, type Clock, type PortBudget } from "../../../base/index.ts";
+import { inTurns } from "./in-turns.ts";
+import { isAt, kernelSockets, type KernelSockets } from "./kernel-sockets.ts";
+import { WatchedConnection, type WatchedListener } from "./watched-connection.ts";
+
+const REST_MS = 250;
+/** While connections arrive at the limit, descriptors may run out between two rounds. */
+const CROWDED_REST_MS = 10;
+/** With many connections, the rest is this multiple of a round's work. */
+const REST_FACTOR = { calm: 50, crowded: 4 };
+
+interface Known {
+  readonly id: number;
+  /** Undefined: the socket belongs to no HTTP listener. */
+  readonly own: { readonly connection: WatchedConnection; readonly listener: WatchedListener } | undefined;
+}
+
+const watches = new WeakMap<PortBudget, ConnectionWatch>();
+
+/** Counts the connections of a listener, and ends those that the budget evicts. Returns a function that stops this. */
+export function watchConnections(listener: WatchedListener): () => void {
+  const { budget } = listener;
+  const watch = watches.get(budget) ?? new ConnectionWatch(budget);
+  watches.set(budget, watch);
+  return watch.add(listener);
+}
+
+/** Examines all descriptors of the process in rounds, for all HTTP listeners of an agent together. */
+class ConnectionWatch {
+  readonly #budget: PortBudget;
+  readonly #clock: Clock;
+  readonly #listeners = new Set<WatchedListener>();
+  /** By descriptor. */
+  readonly #known = new Map<number, Known>();
+  #isCrowded = false;
+  #restMs = REST_MS;
+  #stop: (() => void) | undefined;
+
+  constructor(budget: PortBudget) {
+    this.#budget = budget;
+    this.#clock = budget.connections.options.clock;
+  }
+
+  add(listener: WatchedListener): () => void {
+    this.#listeners.add(listener);
+    this.#stop ??= repeat(
+      this.#clock,
+      () => this.#restMs,
+      async () => this.#round(),
+    );
+    return () => {
+      this.#listeners.delete(listener);
+      listener.requests.closeAll();
+      for (const [fd, { own }] of this.#known) if (own?.listener === listener) this.#forget(fd);
+      if (this.#listeners.size > 0) return;
+      this.#stop?.();
+      this.#stop = undefined;
+    };
+  }
+
+  async #round(): Promise<void> {
+    const clock = this.#clock;
+    this.#isCrowded = false;
+    let workMs = -clock.now();
+    for (const _ of this.#turns()) {
+      workMs += clock.now();
+      await new Promise<void>((resolve) => clock.defer(resolve));
+      workMs -= clock.now();
+    }
+    workMs += clock.now();
+    this.#restMs = this.#isCrowded
+      ? Math.max(CROWDED_REST_MS, REST_FACTOR.crowded * workMs)
+      : Math.max(REST_MS, REST_FACTOR.calm * workMs);
+  }
+
+  *#turns(): Generator<undefined, void> {
+    for (const { requests } of this.#listeners) yield* requests.closeEnded();
+    const kernel = kernelSockets();
+    if (kernel === undefined) return;
+    // The closed ones go first, or a new connection would evict another in vain.
+    const end = kernel.descriptorsEnd();
+    yield* inTurns(end, (fd) => {
+      const known = this.#known.get(fd);
+      if (known !== undefined && kernel.idOf(fd) !== known.id) this.#forget(fd);
+    });
+    yield* inTurns(end, (fd) => this.#examine(kernel, fd));
+  }
+
+  #examine(kernel: KernelSockets, fd: number): void {
+    let known = this.#known.get(fd);
+    if (known !== undefined && known.own === undefined) return;
+    const id = kernel.idOf(fd);
+    if (id === undefined) return;
+    if (known?.id !== id) {
+      this.#forget(fd);
+      known = { id, own: this.#adopt(kernel, fd, id) };
+      this.#known.set(fd, known);
+    }
+    known.own?.connection.examine();
+  }
+
+  #adopt(kernel: KernelSockets, fd: number, id: number): Known["own"] {
+    const local = kernel.addressOf(fd, "getsockname");
+    const from = kernel.addressOf(fd, "getpeername");
+    if (local === undefined || from === undefined) return undefined;
+    for (const listener of this.#listeners) {
+      if (!isAt(local, listener.at)) continue;
+      const { pool, limit } = this.#budget.connections;
+      this.#isCrowded ||= pool.used >= limit;
+      return { connection: new WatchedConnection({ kernel, fd, id, from }, listener), listener };
+    }
+    return undefined;
+  }
+
+  #forget(fd: number): void {
+    this.#known.get(fd)?.own?.connection.release();
+    this.#known.delete(fd);
+  }
+}

@@ -1,0 +1,161 @@
+// The runtime's HTTP server neither reports its connections nor lets one be closed. Linux does both, by descriptor.
+import { dlopen, FFIType, ptr as pointerOf } from "bun:ffi";
+import { openSync, readSync } from "node:fs";
+
+const [SOL_SOCKET, SO_LINGER, SO_COOKIE, SOL_TCP, TCP_INFO] = [1, 13, 57, 6, 11];
+const [AF_INET, AF_INET6, SHUT_RDWR, TCP_LISTEN] = [2, 10, 2, 10];
+/** `MSG_DONTWAIT | MSG_NOSIGNAL` */
+const AT_ONCE = 0x40 | 0x4000;
+const [MSG_PEEK, MSG_TRUNC, O_CLOEXEC, SO_ATTACH_FILTER] = [0x2, 0x20, 0x80000, 26];
+/** A socket filter: load the TCP flags, drop the packet if SYN is set, and otherwise keep it. */
+const DROP_SYN = Uint32Array.of(0x30, 13, 0x0100_0045, 0x02, 0x06, 0, 0x06, 0xffff_ffff);
+/** Offsets in `struct tcp_info`, and the size that includes them. */
+const INFO = { acked: 120, received: 128, unsent: 144, size: 148 };
+
+export interface Address {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** The byte counters of a TCP connection. */
+export interface Traffic {
+  readonly received: number;
+  /** Acknowledged by the other side. */
+  readonly sent: number;
+  /** Written, but without room at the other side. */
+  readonly unsent: number;
+}
+
+let opened: { readonly sockets: KernelSockets | undefined } | undefined;
+
+/** Undefined: this is not Linux. */
+export function kernelSockets(): KernelSockets | undefined {
+  const open = (name: string): KernelSockets | undefined => {
+    try {
+      return new KernelSockets(openLibc(name));
+    } catch {
+      // The other C library, or another system.
+      return undefined;
+    }
+  };
+  opened ??= { sockets: open("libc.so.6") ?? open(`libc.musl-${process.arch === "x64" ? "x86_64" : "aarch64"}.so.1`) };
+  return opened.sockets;
+}
+
+/** The sockets of this process. A descriptor stays with its owner, which closes it. */
+export class KernelSockets {
+  readonly #libc: Libc;
+  /** Stays open, since it is needed most when no descriptor is left. */
+  readonly #status = openSync("/proc/self/status", "r");
+  readonly #out = Buffer.alloc(1024);
+  readonly #size = new Uint32Array(1);
+
+  constructor(libc: Libc) {
+    this.#libc = libc;
+  }
+
+  /** All descriptors are below this number. */
+  descriptorsEnd(): number {
+    const text = this.#out.toString("latin1", 0, readSync(this.#status, this.#out, 0, this.#out.length, 0));
+    return Number(/^FDSize:\s*(\d+)/m.exec(text)?.[1] ?? 0);
+  }
+
+  /** Unlike a descriptor, it is never reused. Undefined: this is no socket. */
+  idOf(fd: number): number | undefined {
+    return this.#option(fd, SOL_SOCKET, SO_COOKIE, 8) ? this.#u64(0) : undefined;
+  }
+
+  /** Undefined: this is no TCP connection. */
+  trafficOf(fd: number): Traffic | undefined {
+    if (!this.#option(fd, SOL_TCP, TCP_INFO, INFO.size) || this.#out[0] === TCP_LISTEN) return undefined;
+    const unsent = this.#out.readUInt32LE(INFO.unsent);
+    return { received: this.#u64(INFO.received), sent: this.#u64(INFO.acked), unsent };
+  }
+
+  addressOf(fd: number, side: "getsockname" | "getpeername"): Address | undefined {
+    const out = this.#out;
+    this.#size[0] = out.length;
+    if (this.#libc[side](fd, out, this.#size) !== 0) return undefined;
+    const [family, port] = [out.readUInt16LE(0), out.readUInt16BE(2)];
+    if (family === AF_INET) return { address: out.subarray(4, 8).join("."), port };
+    if (family !== AF_INET6) return undefined;
+    return { address: canonicalAddress(out.toString("hex", 8, 24).replaceAll(/.{4}(?!$)/g, "$&:")), port };
+  }
+
+  hasUnread(fd: number): boolean {
+    return this.#libc.recv(fd, this.#out, 1, AT_ONCE | MSG_PEEK) > 0;
+  }
+
+  send(fd: number, text: string): void {
+    const bytes = Buffer.from(text);
+    this.#libc.send(fd, bytes, bytes.length, AT_ONCE);
+  }
+
+  /** The owner sees the end of the connection, and closes it. `dropsUnsent`: the kernel then frees its buffer too. */
+  shutDown(fd: number, dropsUnsent: boolean): void {
+    if (dropsUnsent) this.#libc.setsockopt(fd, SOL_SOCKET, SO_LINGER, Int32Array.of(1, 0), 8);
+    this.#libc.shutdown(fd, SHUT_RDWR);
+    // A request that has just arrived must not run, since it gets no response. This flag discards without copying.
+    this.#libc.recv(fd, null, 2 ** 30, AT_ONCE | MSG_TRUNC);
+  }
+
+  /**
+   * Closes a listening socket without the runtime, which would close idle connections too. New connections are held
+   * off during `accepted`, since closing resets those that are not accepted yet.
+   */
+  async stopListening(at: Address, accepted: () => Promise<void>): Promise<void> {
+    const fd = Array.from({ length: this.descriptorsEnd() }).findIndex((_, one) => this.#listensAt(one, at));
+    const id = this.idOf(fd);
+    if (id === undefined) return;
+    const program = BigUint64Array.of(BigInt(DROP_SYN.length / 2), BigInt(pointerOf(DROP_SYN)));
+    this.#libc.setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, program, program.byteLength);
+    await accepted();
+    // The runtime will close the descriptor, so it must stay taken.
+    if (this.idOf(fd) === id) this.#libc.dup3(this.#status, fd, O_CLOEXEC);
+  }
+
+  #listensAt(fd: number, at: Address): boolean {
+    if (!this.#option(fd, SOL_TCP, TCP_INFO, INFO.size) || this.#out[0] !== TCP_LISTEN) return false;
+    const local = this.addressOf(fd, "getsockname");
+    return local?.port === at.port && local.address === canonicalAddress(at.address);
+  }
+
+  #option(fd: number, level: number, name: number, size: number): boolean {
+    this.#size[0] = size;
+    return this.#libc.getsockopt(fd, level, name, this.#out, this.#size) === 0 && this.#size[0] === size;
+  }
+
+  #u64(at: number): number {
+    return this.#out.readUInt32LE(at) + this.#out.readUInt32LE(at + 4) * 2 ** 32;
+  }
+}
+
+/** Whether a listener at `bound` gets the connections to `local`. */
+export function isAt(local: Address, bound: Address): boolean {
+  return local.port === bound.port && ["0.0.0.0", "::", local.address].includes(canonicalAddress(bound.address));
+}
+
+/** An IPv6 address can be written in many ways. */
+export function canonicalAddress(address: string): string {
+  if (!address.includes(":")) return address;
+  const short = new URL(`http://[${address.replace(/%.*/, "")}]`).hostname.slice(1, -1);
+  const [, high, low] = /^::ffff:(\w+):(\w+)$/.exec(short) ?? [];
+  if (high === undefined || low === undefined) return short;
+  return Buffer.from(high.padStart(4, "0") + low.padStart(4, "0"), "hex").join(".");
+}
+
+type Libc = ReturnType<typeof openLibc>;
+
+function openLibc(name: string) {
+  const { i32, u64, ptr } = FFIType;
+  return dlopen(name, {
+    getsockopt: { args: [i32, i32, i32, ptr, ptr], returns: i32 },
+    setsockopt: { args: [i32, i32, i32, ptr, i32], returns: i32 },
+    getsockname: { args: [i32, ptr, ptr], returns: i32 },
+    getpeername: { args: [i32, ptr, ptr], returns: i32 },
+    send: { args: [i32, ptr, u64, i32], returns: i32 },
+    recv: { args: [i32, ptr, u64, i32], returns: i32 },
+    dup3: { args: [i32, i32, i32], returns: i32 },
+    shutdown: { args: [i32, i32], returns: i32 },
+  }).symbols;
+}
