@@ -9,12 +9,14 @@ const OWN_FILES = 64;
 /** The rest is for health checks, and for what each port is guaranteed beyond the limit. */
 const PART_OF_FILES = 3 / 4;
 const MEMORY_PER_CONNECTION = 128 * KIB;
+/** A connection of a client agent needs a quarter of that. */
+const SAVED_BY_PEER = 3 / 4;
 const MEMORY_PER_STREAM = 32 * KIB;
 /** More would delay Raft when they open or end together. */
 const STREAMS_MAX = 50_000;
 /** Buffers are copied while they grow and are decoded, and the garbage collector frees them late. */
 const PART_OF_MEMORY = 1 / 16;
-const BUFFERED_BYTES_MAX = KIB ** 3;
+const BUFFERED_BYTES = { min: 32 * KIB ** 2, max: KIB ** 3 };
 /** At most one warning for each port and limit in this time. */
 const WARNING_MS = 10_000;
 
@@ -27,9 +29,10 @@ export interface BudgetParts {
 /** The one budget of all listeners, with its settings, log lines and metrics. */
 export function createBudget(parts: BudgetParts, metrics: Metrics): Budget {
   const warn = rejectionLog(parts);
-  const budget = new Budget({
+  const machine = { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() };
+  const budget: Budget = new Budget({
     clock: parts.clock,
-    limitOf: budgetLimits(parts.config.limits, { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() }),
+    limitOf: budgetLimits(parts.config.limits, machine, () => lightCount(budget)),
     onRejection: (rejection) => {
       metrics.increase("konsul_budget_rejections_total", { port: rejection.port, limit: rejection.limit });
       warn(rejection);
@@ -47,17 +50,25 @@ export function createBudget(parts: BudgetParts, metrics: Metrics): Budget {
   return budget;
 }
 
+/** Connections that need less memory than is planned for one, and so raise the default limit. */
+function lightCount({ ports: { http, peer } }: Budget): number {
+  // A blocking query has a connection to itself, and its memory is that of a stream.
+  return http.streams.used + (peer.connections.used - peer.connections.waiting.size) * SAVED_BY_PEER;
+}
+
 /** The settings are read at each call, since they can be reloaded. */
 export function budgetLimits(
   limits: Config["limits"],
   { memoryBytes, filesMax }: { readonly memoryBytes: number; readonly filesMax: number },
+  moreConnections: () => number = () => 0,
 ): (resource: Resource) => number {
   const byFiles = Math.max(1, (filesMax - OWN_FILES) * PART_OF_FILES);
-  const connections = Math.floor(Math.min(byFiles, memoryBytes / MEMORY_PER_CONNECTION));
+  const connections = (): number =>
+    Math.floor(Math.min(byFiles, memoryBytes / MEMORY_PER_CONNECTION + moreConnections()));
   const streams = Math.floor(Math.min(STREAMS_MAX, memoryBytes / MEMORY_PER_STREAM));
-  const bytes = Math.floor(Math.min(BUFFERED_BYTES_MAX, memoryBytes * PART_OF_MEMORY));
+  const bytes = Math.floor(Math.min(BUFFERED_BYTES.max, Math.max(BUFFERED_BYTES.min, memoryBytes * PART_OF_MEMORY)));
   return (resource) => {
-    if (resource === "connections") return limits.connectionsMax || connections;
+    if (resource === "connections") return limits.connectionsMax || connections();
     if (resource === "streams") return limits.streamsMax || Math.max(streams, 2 * limits.watchersMax);
     return limits.bufferedBytesMax || bytes;
   };

@@ -5,6 +5,7 @@ import {
   VERSION,
   type BootId,
   type Clock,
+  type PortBudget,
   type Result,
   messageOf,
 } from "../base/index.ts";
@@ -30,6 +31,7 @@ export interface PeerPortOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
+  readonly budget: PortBudget;
   readonly boot: BootId;
   readonly self: Member;
   readonly peerKey: PeerKey;
@@ -60,6 +62,7 @@ export function createPeerPort(
       clock,
       random: Math.random,
       bind,
+      budget: options.budget,
       peerKey: options.peerKey,
       clusterVersion: () => ownCluster()?.clusterVersion ?? 0,
       self: () => introduce(options, ownCluster()),

@@ -1,6 +1,6 @@
 import { DnsAccess } from "../acl/index.ts";
 import { startDnsServer, type DnsServer } from "../api/dns/index.ts";
-import { messageOf, type Clock } from "../base/index.ts";
+import { messageOf, type Clock, type PortBudget } from "../base/index.ts";
 import type { Config } from "../config/index.ts";
 import { OutputGate } from "../fsm/index.ts";
 import type { Replica } from "../replica/index.ts";
@@ -10,6 +10,7 @@ import type { ClusterInfo } from "./client/cluster-info.ts";
 export interface DnsParts {
   readonly config: Config;
   readonly replica: Replica;
+  readonly budget: PortBudget;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;

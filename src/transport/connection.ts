@@ -1,6 +1,15 @@
 import type { X509Certificate } from "node:crypto";
 import type { Socket } from "bun";
-import { ByteWriter, copyBytes, SpareWriter, type Clock, type Timer, messageOf } from "../base/index.ts";
+import {
+  ByteWriter,
+  copyBytes,
+  SpareWriter,
+  type Clock,
+  type PortBudget,
+  type Timer,
+  messageOf,
+} from "../base/index.ts";
+import { CallerClaims } from "./caller-claims.ts";
 import {
   FRAME_BYTES_MAX,
   FRAME_HEAD_BYTES,
@@ -37,6 +46,8 @@ export interface ConnectionOptions {
   readonly remote: string;
   readonly clock: Clock;
   readonly events: ConnectionEvents;
+  /** For an accepted connection. */
+  readonly budget?: PortBudget | undefined;
   /** Only asked with TLS. */
   readonly isCertificateFor: (certificate: X509Certificate, peer: Introduction) => boolean;
 }
@@ -49,9 +60,12 @@ export class Connection {
   readonly #isCertificateFor: ConnectionOptions["isCertificateFor"];
   readonly #handshake: DialerHandshake | AcceptorHandshake;
   readonly #parser = new FrameParser(HANDSHAKE_FRAME_BYTES_MAX);
+  readonly #claims: CallerClaims | undefined;
   #socket: Socket<Connection> | undefined;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
+  /** What has left the queue, and what was received while it was empty. */
+  #movedBytes = 0;
   #peer: Introduction | undefined;
   /** The certificate that the other side proved; undefined: without TLS. */
   #certificate: X509Certificate | undefined;
@@ -69,8 +83,11 @@ export class Connection {
     this.#heardAt = options.clock.now();
     this.#saidAt = this.#heardAt;
     this.#timer = this.#clock.at(this.#heardAt + HANDSHAKE_MS_MAX, () => {
-      if (this.#peer === undefined) this.#reject("timeout", "the handshake took too long", false);
+      if (this.#peer !== undefined) return;
+      this.#claims?.onLateHandshake(HANDSHAKE_MS_MAX);
+      this.#reject("timeout", "the handshake took too long", false);
     });
+    this.#claims = options.budget && new CallerClaims(this, options.budget);
   }
 
   get peer(): Introduction | undefined {
@@ -132,6 +149,7 @@ export class Connection {
 
   onData(chunk: Uint8Array): void {
     this.#heardAt = this.#clock.now();
+    if (this.#queuedBytes === 0) this.#movedBytes += chunk.length;
     if (this.#peer === undefined && startsTls(chunk)) {
       return this.#reject("certificate", "the other side speaks TLS, and this node does not (raft.tls.enabled)", false);
     }
@@ -158,6 +176,7 @@ export class Connection {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#timer.cancel();
+    this.#claims?.release();
     this.#queue = [];
     this.#queuedBytes = 0;
     this.#events.onClosed(this);
@@ -209,6 +228,17 @@ export class Connection {
     this.onClose();
   }
 
+  /** Closes without sending what the socket still holds. */
+  terminate(): void {
+    this.#socket?.terminate();
+    this.onClose();
+  }
+
+  /** Charges the budget for a transfer that has stalled since the last call. */
+  examineTransfers(): void {
+    this.#claims?.examine(this.#queuedBytes + this.#parser.pendingBytes, this.#movedBytes);
+  }
+
   /** Sends a frame. The bytes that the socket does not accept are copied into the queue. */
   #sendNow(socket: Socket<Connection>, out: ByteWriter): void {
     const taken = Math.max(0, socket.write(out.view()));
@@ -224,6 +254,7 @@ export class Connection {
       const taken = socket.write(next);
       if (taken <= 0) return;
       this.#queuedBytes -= taken;
+      this.#movedBytes += taken;
       if (taken < next.length) {
         this.#queue[0] = next.subarray(taken);
         return;
@@ -247,6 +278,8 @@ export class Connection {
       const shown = certificate.subjectAltName ?? "without a name";
       return this.#reject("certificate", `${peer.id} showed a certificate for another node (${shown})`, true);
     }
+    const refusal = this.#claims?.admit(peer.purpose === "agent");
+    if (refusal !== undefined) return this.#reject("limit", refusal, true);
     if (send !== undefined) this.sendFrame(send.frame, (out) => out.raw(send.body));
     this.#peer = peer;
     this.#parser.allow(FRAME_BYTES_MAX);
@@ -259,10 +292,7 @@ export class Connection {
   #watch(): void {
     this.#timer = this.#clock.at(this.#clock.now() + KEEP_ALIVE_MS, () => {
       const now = this.#clock.now();
-      if (now - this.#heardAt > SILENCE_MS_MAX) {
-        this.#socket?.terminate();
-        return this.onClose();
-      }
+      if (now - this.#heardAt > SILENCE_MS_MAX) return this.terminate();
       if (now - this.#saidAt >= KEEP_ALIVE_MS) this.sendFrame("messages", () => undefined);
       this.#watch();
     });

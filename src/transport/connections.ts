@@ -12,7 +12,7 @@ const PLAIN_MS = 5000;
 
 export interface ConnectionsOptions extends Pick<
   TcpTransportOptions,
-  "clock" | "self" | "peerKey" | "clusterVersion" | "tokens" | "tls"
+  "clock" | "self" | "peerKey" | "clusterVersion" | "tokens" | "tls" | "budget"
 > {
   /** The key of a pair in the membership; empty: the membership has none for it. */
   readonly publicKeyOf: (key: MemberKey) => string;
@@ -70,12 +70,14 @@ export class Connections {
     return this.#options.tls()?.isPlainAccepted === true;
   }
 
-  /** Closes the connections of client agents whose join token is no longer accepted. */
-  closeRevokedAgents(): void {
+  /** Closes the connections of client agents whose join token is no longer accepted, and examines the others. */
+  examineAgents(): void {
     let tokens: readonly string[] | undefined;
     for (const connection of this.#all) {
       const { peer, provenToken } = connection;
-      if (peer?.purpose !== "agent" || provenToken === undefined) continue;
+      if (peer?.purpose !== "agent") continue;
+      connection.examineTransfers();
+      if (provenToken === undefined) continue;
       tokens ??= this.#options.tokens("agent");
       if (tokens.length > 0 && !tokens.includes(provenToken)) connection.close();
     }
@@ -99,6 +101,7 @@ export class Connections {
   #connect(handshake: AcceptorHandshake | DialerHandshake, remote: string, events: ConnectionEvents): Connection {
     const connection = new Connection(handshake, {
       remote,
+      budget: handshake instanceof AcceptorHandshake ? this.#options.budget : undefined,
       clock: this.#options.clock,
       isCertificateFor: (certificate, peer) => {
         const { isNameChecked = true, peerName = "" } = this.#options.tls() ?? {};

@@ -54,6 +54,11 @@ export class FrameParser {
     this.#sizeMax = sizeMax;
   }
 
+  /** Of a frame that is not complete. */
+  get pendingBytes(): number {
+    return this.#pendingSize;
+  }
+
   /** After the handshake larger frames are welcome. */
   allow(sizeMax: number): void {
     this.#sizeMax = sizeMax;

@@ -32,6 +32,7 @@ export type RejectReason =
   | "identity"
   | "certificate"
   | "timeout"
+  | "limit"
   | "refused-by-peer";
 
 export type HandshakeStep =

@@ -1,5 +1,6 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { TCPSocketListener } from "bun";
+import type { PortBudget } from "../base/index.ts";
 import type { Connection } from "./connection.ts";
 import { startsTls } from "./first-bytes.ts";
 import type { HostPort } from "./host-port.ts";
@@ -15,13 +16,16 @@ const SILENCE_MS_MAX = 10_000;
  * of a connection tell its kind, and each kind has its own listener behind the port. @throws if the address is in use
  * or not on this machine
  */
-export function listenForBoth(at: HostPort, tls: PeerTls, accept: Accept): PeerListener {
+export function listenForBoth(at: HostPort, tls: PeerTls, accept: Accept, budget?: PortBudget): PeerListener {
   // `Server.listen` would report a taken port too late.
   const probe = Bun.listen({ hostname: at.host, port: at.port, socket: { data: () => undefined } });
   const { port } = probe;
   probe.stop(true);
   const [secured, plain] = [listen(INSIDE, tls, accept), listen(INSIDE, undefined, accept)];
-  const server = createServer((socket) => passOn(socket, { secured, plain }));
+  const server = createServer((socket) => {
+    if (budget !== undefined) claimUntilFirstBytes(socket, budget);
+    passOn(socket, { secured, plain });
+  });
   server.listen({ host: at.host, port });
   return {
     port,
@@ -34,6 +38,14 @@ export function listenForBoth(at: HostPort, tls: PeerTls, accept: Accept): PeerL
 
 function closeServer(server: Server): void {
   server.close();
+}
+
+/** After that, the connection behind the port counts. */
+function claimUntilFirstBytes(socket: Socket, { connections }: PortBudget): void {
+  const claim = connections.open({ address: socket.remoteAddress ?? "", evict: () => void socket.destroy() });
+  claim.force(1);
+  claim.wait("a handshake", Infinity);
+  for (const event of ["data", "close"]) socket.once(event, () => claim.release());
 }
 
 function passOn(

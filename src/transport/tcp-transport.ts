@@ -89,7 +89,9 @@ class Hub implements TcpTransport {
   #listenAt(at: HostPort): PeerListener {
     const tls = this.#options.tls();
     const accept = (remote: string): Connection => this.#connections.accept(remote, this.#peerEvents());
-    return tls?.isPlainAccepted === true ? listenForBoth(at, tls, accept) : listen(at, tls, accept);
+    return tls?.isPlainAccepted === true
+      ? listenForBoth(at, tls, accept, this.#options.budget)
+      : listen(at, tls, accept);
   }
 
   start(receiver: TransportReceiver): void {
@@ -107,7 +109,7 @@ class Hub implements TcpTransport {
 
   serveAgents(events: AgentEvents): void {
     this.#agents = events;
-    this.#endTokenChecks ??= repeat(this.#options.clock, TOKEN_CHECK_MS, () => this.#connections.closeRevokedAgents());
+    this.#endTokenChecks ??= repeat(this.#options.clock, TOKEN_CHECK_MS, () => this.#connections.examineAgents());
   }
 
   setMembers(members: readonly Member[]): void {

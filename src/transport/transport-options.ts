@@ -1,4 +1,4 @@
-import type { Clock, MemberKey } from "../base/index.ts";
+import type { Clock, MemberKey, PortBudget } from "../base/index.ts";
 import type { Transport } from "../node/index.ts";
 import type { CallHandler, CallOutcome, CallRequest } from "./calls.ts";
 import type { RejectReason } from "./handshake.ts";
@@ -25,6 +25,8 @@ export interface TcpTransportOptions {
   readonly tokens: (purpose: Purpose) => readonly string[];
   /** The certificates; undefined: plain TCP. Called for each new connection. */
   readonly tls: () => PeerTls | undefined;
+  /** Missing: callers have no limits. */
+  readonly budget?: PortBudget;
   readonly warn: (message: string, fields: Readonly<Record<string, string>>) => void;
   readonly debug: TcpTransportOptions["warn"];
   readonly onRejected: (reason: RejectReason) => void;

@@ -209,7 +209,12 @@ class ClientAgent implements Agent {
     const { config, clock, logger } = this.#options;
     const parts = { config, clock, logger, replica: this.#replica, metrics: this.#files.metrics };
     return startDns(
-      { ...parts, cluster: this.#cluster, hasPermissions: () => this.#acl.hasAnonymous },
+      {
+        ...parts,
+        budget: this.#options.budget.ports.dns,
+        cluster: this.#cluster,
+        hasPermissions: () => this.#acl.hasAnonymous,
+      },
       this.#halt.emit,
     );
   }

@@ -104,7 +104,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   const machines = acceptClientAgents(parts);
   const stops = [
     machines.stop,
-    startDns({ config, replica, clock, metrics, logger }, halt.emit),
+    startDns({ config, replica, clock, metrics, logger, budget: parts.options.budget.ports.dns }, halt.emit),
     ...warnOfConditions(parts, clocks),
     startHistory(parts, clocks),
     shareHistory(parts),

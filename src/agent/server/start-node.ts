@@ -64,8 +64,9 @@ export async function startNode(options: NodeStart): Promise<Result<NodeAgent, s
   const promised = isDev ? ok(createFormationMemory()) : openFormationFile(config.dataDir, known !== undefined);
   if (!promised.ok) return promised;
   const [formations, formerCluster] = [promised.value, lost.value?.clusterId ?? ""];
+  const budget = options.budget.ports.peer;
   const peers = config.raft.isEnabled
-    ? Peers.open({ config, clock, logger, metrics, boot, self, peerKey, formerCluster, formations, tls: peer })
+    ? Peers.open({ config, clock, logger, metrics, budget, boot, self, peerKey, formerCluster, formations, tls: peer })
     : ok(undefined);
   if (!peers.ok) return peers;
   const returned = lost.value === undefined ? undefined : await rejoin(options, lost.value, peers.value);

@@ -13,7 +13,7 @@ export interface DnsServer {
 
 /** Listens on UDP and TCP at each address. @throws Error if one of them is in use */
 export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
-  const { hosts, port, clock } = options;
+  const { hosts, port, clock, budget } = options;
   const responder = new DnsResponder(options);
   const closers: (() => void)[] = [];
   const stop = (): void => {
@@ -21,7 +21,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   };
   try {
     for (const hostname of hosts) {
-      const handlers = TcpQueries.handlers((bytes) => responder.overTcp(bytes));
+      const handlers = TcpQueries.handlers({ clock, budget, answer: (bytes) => responder.overTcp(bytes) });
       const tcp = Bun.listen({ hostname, port, allowHalfOpen: true, socket: handlers });
       closers.push(() => tcp.stop(true));
       const answer = (bytes: Uint8Array, client: string): ReturnType<DnsResponder["overUdp"]> =>

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { copyBytes, type Clock } from "../../base/index.ts";
+import { copyBytes, type Clock, type PortBudget, type Share } from "../../base/index.ts";
 import type { Logger } from "../../telemetry/index.ts";
 import { exchange, rcodeOf, type HostPort, type Transport } from "./exchange.ts";
 import { RCODE } from "./record-types.ts";
@@ -9,13 +9,24 @@ const TIMEOUT_MS = 2000;
 const SILENT_TIMEOUT_MS = 300;
 /** The number of queries in flight. Further ones fail. */
 const PENDING_MAX = 1000;
+/** Equal queries share a request, but each of them holds memory. */
+const WAITING_MAX = 4 * PENDING_MAX;
+/** The address of a UDP query proves nothing, and a wait for a recursor is never evicted. */
+const ANYBODY = { address: "", evict: (): void => undefined };
 const DEFAULT_PORT = 53;
+
+export interface RecursorOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly budget: PortBudget;
+}
 
 /** Forwards queries for other domains to the recursors, in order, until one resolves them. */
 export class Recursors {
   readonly #servers: readonly HostPort[];
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #streams: Share;
   readonly #silent = new Set<HostPort>();
   /**
    * By transport and query. Equal queries share one request, which spares the recursors, and ends the loop if one of
@@ -24,7 +35,8 @@ export class Recursors {
   readonly #pending = new Map<string, Promise<Uint8Array | undefined>>();
 
   /** `servers`: addresses, with or without a port. */
-  constructor(servers: readonly string[], { clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(servers: readonly string[], { clock, logger, budget }: RecursorOptions) {
+    this.#streams = budget.streams;
     this.#servers = servers.map(hostPort);
     this.#clock = clock;
     this.#logger = logger;
@@ -36,11 +48,21 @@ export class Recursors {
 
   /** The response, with the client's ID; undefined: no server responded in time. */
   async ask(question: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
-    const own = copyBytes(question);
+    const streams = this.#streams;
+    if (streams.used >= WAITING_MAX) return this.#refuse(WAITING_MAX);
+    const claim = streams.take(ANYBODY);
+    return claim && this.#askShared(copyBytes(question), transport).finally(() => claim.release());
+  }
+
+  #refuse(countMax: number): undefined {
+    this.#streams.report("streams", "", `${countMax} queries wait for the servers in dns.recursors`);
+  }
+
+  async #askShared(own: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
     const key = transport + Buffer.from(own).toString("latin1", 2);
     let pending = this.#pending.get(key);
     if (pending === undefined) {
-      if (this.#pending.size >= PENDING_MAX) return undefined;
+      if (this.#pending.size >= PENDING_MAX) return this.#refuse(PENDING_MAX);
       pending = this.#askEach(own, transport).finally(() => this.#pending.delete(key));
       this.#pending.set(key, pending);
     }

@@ -1,4 +1,4 @@
-import { copyBytes, type Clock } from "../../base/index.ts";
+import { copyBytes, type Clock, type PortBudget } from "../../base/index.ts";
 import { OutputDenied } from "../../fsm/index.ts";
 import type { BoundCounter, BoundHistogram, Logger, Metrics } from "../../telemetry/index.ts";
 import { plain, type Answer } from "./answer.ts";
@@ -19,6 +19,7 @@ export interface ResponderOptions extends Omit<ZoneOptions, "wallMs" | "random">
   readonly answersPerAddress: number;
   /** Changes whenever the anonymous token's permissions change. */
   readonly aclVersion: () => number;
+  readonly budget: PortBudget;
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly logger: Logger;

@@ -27,7 +27,7 @@ export interface ClientAgents {
 }
 
 export interface AcceptOptions {
-  readonly options: Pick<NodeStart, "clock" | "config" | "files" | "logger">;
+  readonly options: Pick<NodeStart, "budget" | "clock" | "config" | "files" | "logger">;
   readonly node: RaftNode;
   readonly replica: Replica;
   readonly identity: Identity;
@@ -59,7 +59,7 @@ export function acceptClientAgents({ options, node, replica, identity, peers }: 
   const delay = metrics.histogram("konsul_agent_stream_delay_seconds", {});
   const onDelay = delay.observe.bind(delay);
   const terms = { clock, node, replica, cluster, reportToLeader, onSent, onDelay };
-  const hub = peers && new ClientAgentHub({ ...terms, transport: peers.transport });
+  const hub = peers && new ClientAgentHub({ ...terms, transport: peers.transport, budget: options.budget.ports.peer });
   const endMetrics = metrics.onScrape(() => {
     metrics.set("konsul_agent_connections", hub?.connectionCount ?? 0);
     // A former leader must not keep reporting its old values.

@@ -6,6 +6,7 @@ import {
   pause,
   repeat,
   type Clock,
+  type PortBudget,
   type Timer,
 } from "../../../base/index.ts";
 import { asciiLower, SERF_HEALTH, type RegistryChange } from "../../../fsm/index.ts";
@@ -67,6 +68,7 @@ export interface HubOptions {
   readonly node: Pick<RaftNode, "status" | "observe">;
   readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness">;
   readonly transport: Pick<TcpTransport, "serveAgents">;
+  readonly budget?: PortBudget;
   readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
   readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
   /** Counts the bytes sent to keep the client agents' caches up to date. */
@@ -174,9 +176,10 @@ export class ClientAgentHub {
   #onReady(connection: Connection, { name, id, boot, publicKey, commandVersion }: Introduction): void {
     // The handshake has proved the key.
     if (id !== machineId(publicKey)) return connection.close();
-    const { clock, replica } = this.#options;
+    const { clock, replica, budget } = this.#options;
     const requests = new RequestReceiver({
       clock,
+      limits: budget && { budget, connection },
       send: (message) => sendMessage(connection, message),
       fetch: (request) => {
         session.fetch ??= this.#fetchFor?.(name) ?? ((): Response => new Response(null, { status: 503 }));

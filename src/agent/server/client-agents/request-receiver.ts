@@ -1,12 +1,19 @@
-import { EMPTY_BYTES, type Clock } from "../../../base/index.ts";
+import { EMPTY_BYTES, PROGRESS_BYTES, type Clock, type PortBudget } from "../../../base/index.ts";
+import type { Connection } from "../../../transport/index.ts";
 import { IncomingBody, OutgoingBody } from "../../protocol/bodies.ts";
 import type { MessageOf, StreamMessage } from "../../protocol/messages.ts";
 
 /** Longer responses are sent in parts. */
 const WHOLE_BYTES_MAX = 1024 * 1024;
+/** While a client agent has this much to read, its large reads are refused. */
+const UNREAD_BYTES_MAX = 24 * 1024 * 1024;
 
 export interface RequestReceiverOptions {
   readonly clock: Pick<Clock, "defer">;
+  /** Missing: there are none. */
+  readonly limits?:
+    | { readonly budget: PortBudget; readonly connection: Pick<Connection, "remote" | "queuedBytes"> }
+    | undefined;
   readonly send: (message: StreamMessage) => boolean;
   /** Handles a request of the client agent's clients. */
   readonly fetch: (request: Request) => Response | Promise<Response>;
@@ -16,6 +23,7 @@ export interface RequestReceiverOptions {
 }
 
 interface RunningRequest {
+  readonly isRead: boolean;
   readonly abort: AbortController;
   readonly received: IncomingBody | undefined;
   sent: OutgoingBody | undefined;
@@ -44,7 +52,7 @@ export class RequestReceiver {
   }
 
   async #handle({ number, method, path, headers, body, hasMore }: MessageOf<"request">): Promise<void> {
-    const { send, fetch } = this.#options;
+    const { send, fetch, limits } = this.#options;
     const abort = new AbortController();
     const received = hasMore
       ? new IncomingBody({
@@ -53,18 +61,22 @@ export class RequestReceiver {
         })
       : undefined;
     received?.take(body, true);
-    const answered: RunningRequest = { abort, received, sent: undefined };
+    const answered: RunningRequest = { isRead: method === "GET", abort, received, sent: undefined };
     this.#running.set(number, answered);
     const given: [string, string][] = headers.map(([name, value]) => [name, value]);
     const content = received?.stream ?? (body.length === 0 ? undefined : Buffer.from(body));
     const sent = content === undefined ? {} : { body: content };
     const request = new Request(`http://machine${path}`, { method, headers: given, signal: abort.signal, ...sent });
+    const streams = limits?.budget.streams;
+    const claim = streams?.take({ address: limits?.connection.remote ?? "", evict: () => undefined });
     try {
-      await this.#reply(number, answered, await fetch(request));
+      const isRefused = streams !== undefined && claim === undefined;
+      await this.#reply(number, answered, isRefused ? refusal(streams.refusal) : await fetch(request));
     } catch {
       // The application turns its failures into responses, so only a body can fail here.
       send({ kind: "broken", number });
     }
+    claim?.release();
     this.#running.delete(number);
   }
 
@@ -75,6 +87,13 @@ export class RequestReceiver {
     const head = { kind: "answer", number, status, headers: [...headers], ...indexes } as const;
     const body: ReadableStream<Uint8Array> = response.body ?? new Response("").body ?? new ReadableStream();
     const begun = await beginning(body, clock);
+    const { limits } = this.#options;
+    const isLargeRead = answered.isRead && begun.isWhole && begun.bytes.length > PROGRESS_BYTES;
+    if (isLargeRead && limits !== undefined && limits.connection.queuedBytes > UNREAD_BYTES_MAX) {
+      const reason = "the client agent has not read the server's earlier responses";
+      limits.budget.buffered_bytes.report("buffered_bytes", limits.connection.remote, reason);
+      return this.#reply(number, answered, refusal(reason));
+    }
     if (begun.isWhole) return void send({ ...head, body: begun.bytes, hasMore: false });
     send({ ...head, body: EMPTY_BYTES, hasMore: true });
     const sent = new OutgoingBody(begun.stream);
@@ -90,6 +109,11 @@ export class RequestReceiver {
     answered.received?.fail("the client disconnected");
     answered.sent?.cancel();
   }
+}
+
+function refusal(reason: string): Response {
+  const message = `Nothing was done, because ${reason}: try again later`;
+  return Response.json({ code: "overloaded", message }, { status: 429, headers: { "Retry-After": "1" } });
 }
 
 type Beginning =
