@@ -385,6 +385,27 @@ tests:
       - alertname: KonsulOldCopy
         eval_time: 10m
         exp_alerts: []
+  - name: KonsulCallersRejected fires
+    interval: 30s
+    input_series:
+      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="connections"}', values: '0+5x60' }
+    alert_rule_test:
+      - alertname: KonsulCallersRejected
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: konsul, instance: a, port: http, limit: connections }
+            exp_annotations:
+              action: "Find their addresses in the log line Rejected a caller. Fix or block these clients, or raise limits.max_connections, limits.max_streams or limits.max_buffered_bytes"
+              summary: "a rejects callers on its http port (limit: connections)"
+  - name: KonsulCallersRejected is silent
+    interval: 30s
+    input_series:
+      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="http",limit="deadline"}', values: '0+5x60' }
+      - { series: 'konsul_budget_rejections_total{job="konsul",instance="a",port="dns",limit="streams"}', values: '0x17 90x40' }
+    alert_rule_test:
+      - alertname: KonsulCallersRejected
+        eval_time: 10m
+        exp_alerts: []
   - name: KonsulLargeLog fires
     interval: 30s
     input_series:

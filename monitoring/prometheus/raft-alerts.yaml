@@ -122,6 +122,14 @@ groups:
         annotations:
           summary: "The local cache of the client agent {{ $labels.instance }} is stale"
           action: "Check the agent's log for the cause: unreachable servers, no leader, a wrong join token, or a release that is too old"
+      - alert: KonsulCallersRejected
+        # Missed deadlines are left out: port scanners and clients that vanish cause them.
+        expr: sum by (job, instance, port, limit) (rate(konsul_budget_rejections_total{limit!="deadline"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} rejects callers on its {{ $labels.port }} port (limit: {{ $labels.limit }})"
+          action: "Find their addresses in the log line Rejected a caller. Fix or block these clients, or raise limits.max_connections, limits.max_streams or limits.max_buffered_bytes"
       - alert: KonsulLargeLog
         expr: max by (job, instance) (konsul_raft_log_size_bytes) > 1e9
         for: 15m
