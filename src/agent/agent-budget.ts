@@ -27,9 +27,12 @@ export interface BudgetParts {
 }
 
 /** The one budget of all listeners, with its settings, log lines and metrics. */
-export function createBudget(parts: BudgetParts, metrics: Metrics): Budget {
+export function createBudget(
+  parts: BudgetParts,
+  metrics: Metrics,
+  machine = { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() },
+): Budget {
   const warn = rejectionLog(parts);
-  const machine = { memoryBytes: availableMemoryBytes(), filesMax: openFilesMax() };
   const budget: Budget = new Budget({
     clock: parts.clock,
     limitOf: budgetLimits(parts.config.limits, machine, () => lightCount(budget)),

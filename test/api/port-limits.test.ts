@@ -1,4 +1,4 @@
-// The budget on the DNS and peer ports. `test/e2e/overload` loads all ports.
+// The budget on the DNS and peer ports.
 import { afterEach, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
