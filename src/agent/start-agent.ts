@@ -18,6 +18,8 @@ import { StickyEvent } from "./sticky-event.ts";
 
 /** How long running requests may delay the transfer of leadership. */
 const TRANSFER_MS = 250;
+/** The first attempt to transfer it, during the drain. */
+const HAND_OVER_MS = 1000;
 
 /**
  * Opens the HTTP port and starts the node. If the disk loses data that was synced, the node is stopped and started
@@ -101,11 +103,13 @@ class RestartingAgent implements Agent {
   async stop(deadline: number): Promise<void> {
     const { clock } = this.#options;
     const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
-    await Promise.race([this.#server.drain?.(), late]);
+    // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
+    const handedOver = deadline > clock.now() && this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS));
+    await Promise.race([Promise.all([handedOver, this.#server.drain?.()]), late]);
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.
-    const slow = clock.at(clock.now() + TRANSFER_MS, () => this.#node?.handOver(deadline));
+    const slow = clock.at(clock.now() + TRANSFER_MS, () => void this.#node?.handOver(deadline));
     await Promise.race([requestsEnded, late]);
     slow.cancel();
     await this.#server.stop(true);

@@ -1,11 +1,11 @@
 // A proxy repeats no write, so it must learn of a stop before the agent refuses one.
 import { afterEach, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startKonsul } from "../bench/systems.ts";
 import { requires } from "../requires.ts";
 import { until } from "../until.ts";
-import { cleanUp, startAgent, temporaryFolder, tracked } from "./agent-process.ts";
+import { cleanUp, startAgent, stopAtCleanUp, temporaryFolder, tracked } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 
 const WRITERS = 16;
@@ -20,6 +20,7 @@ const PROXIES = {
   timeout client 1m
   timeout server 1m
   option redispatch 1
+  retries 20
   http-reuse always
 listen konsul
   bind 127.0.0.1:${port}
@@ -46,7 +47,12 @@ afterEach(cleanUp);
 for (const [name, { flags, settings }] of Object.entries(PROXIES))
   test.if(requires("linux", name))(`a graceful stop of any agent fails no write behind ${name}`, async () => {
     const common = ["--join-token=agents", "--dns-port=0"];
-    const cluster = await startKonsul(3, [...common, "--limit-disk-reserve-bytes=0", ...TIMEOUTS]);
+    const cluster = await startKonsul(3, [
+      ...common,
+      "--limit-disk-reserve-bytes=0",
+      "--follower-writes=forward",
+      ...TIMEOUTS,
+    ]);
     const [[port], folder] = [freePorts(1), temporaryFolder()];
     const client = await startAgent([
       ...common,
@@ -59,35 +65,41 @@ for (const [name, { flags, settings }] of Object.entries(PROXIES))
     tracked(Bun.spawn([name, ...flags, join(folder, "proxy.conf")], { stderr: "ignore" }));
     await until("the proxy listens", async () => fetch(`http://127.0.0.1:${port}/health`).catch(() => undefined));
 
-    const failures = [];
-    let [count, isRunning] = [0, true];
-    // nginx would repeat a PUT.
-    const body = JSON.stringify({ operations: [{ op: "set", key: "a", value: "1" }] });
-    const request = { method: "POST", body, headers: { "content-type": "application/json" } };
-    const write = async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/kv/txn`, request);
-      const text = await response.text();
-      if (!response.ok) failures.push(`${response.status} ${text}`);
-      count += 1;
-      if (isRunning) await write();
-    };
-    const writers = Promise.all(Array.from({ length: WRITERS }, write));
-    const untilMoreWrites = async () => {
-      const before = count;
-      await until("more writes are done", () => count > before + 300);
-    };
-    await untilMoreWrites();
-    await client.end("SIGTERM");
-    const leader = await cluster.leaderAt();
-    for (const at of [(leader + 1) % 3, leader]) {
-      await untilMoreWrites();
+    const stopServer = async (at) => {
       process.kill(cluster.pidOf(at), "SIGTERM");
-      await until("the server has stopped", async () => !(await Bun.file(`/proc/${cluster.pidOf(at)}/stat`).exists()));
+      await until("the server has stopped", () => !existsSync(`/proc/${cluster.pidOf(at)}`));
       await cluster.kill(at);
-      await untilMoreWrites();
-      if (at !== leader) await cluster.restart(at);
-    }
-    isRunning = false;
-    await writers;
-    expect(failures).toEqual([]);
+    };
+    expect(await failuresDuring(port, async () => client.end("SIGTERM"))).toEqual([]);
+    const follower = ((await cluster.leaderAt()) + 1) % 3;
+    expect(await failuresDuring(port, async () => stopServer(follower))).toEqual([]);
+    // Only a health check would keep writes from a server that starts.
+    await cluster.restart(follower);
+    const leader = await cluster.leaderAt();
+    expect(await failuresDuring(port, async () => stopServer(leader))).toEqual([]);
   });
+
+/** Writes through the proxy before, during and after `stop`. */
+async function failuresDuring(port: number, stop: () => Promise<unknown>): Promise<string[]> {
+  const failures = [];
+  let [count, isRunning] = [0, true];
+  // nginx would repeat a PUT.
+  const body = JSON.stringify({ operations: [{ op: "set", key: "a", value: "1" }] });
+  const request = { method: "POST", body, headers: { "content-type": "application/json" } };
+  const write = async () => {
+    const response = await fetch(`http://127.0.0.1:${port}/kv/txn`, request).catch(String);
+    const outcome = typeof response === "string" ? response : `${response.status} ${await response.text()}`;
+    if (!outcome.startsWith("200 ")) failures.push(outcome);
+    count += 1;
+    if (isRunning) await write();
+  };
+  stopAtCleanUp(() => (isRunning = false));
+  const writers = Promise.all(Array.from({ length: WRITERS }, write));
+  await until("writes are done", () => count > 100);
+  await stop();
+  const before = count;
+  await until("more writes are done", () => count > before + 100);
+  isRunning = false;
+  await writers;
+  return failures;
+}

@@ -63,7 +63,7 @@ export interface NodeAgent {
   /** Ends waiting requests and all background tasks. */
   release(): void;
   /** Transfers leadership to another member, if there is one. */
-  handOver(deadline: number): void;
+  handOver(deadline: number): Promise<void>;
   /** Transfers leadership and closes the stores by `deadline`. The HTTP port stays open. */
   stop(deadline: number): Promise<void>;
   /** The node cannot continue, and the process should exit. */
@@ -146,7 +146,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
       process.stop();
       forgetRaft();
     },
-    handOver: (deadline) => node.transfer(undefined, deadline, () => undefined),
+    handOver: async (deadline) => new Promise((resolve) => node.transfer(undefined, deadline, () => resolve())),
     stop: async (deadline) => {
       await new Promise<void>((resolve) => node.stop(deadline, resolve));
       await Promise.all([history?.close(deadline), file?.settle()]);

@@ -12,8 +12,11 @@ const BODY_BYTES_MAX = 64 * 1024 ** 3;
 const IDLE_MS = 100;
 /** For connections that are being established when the listener closes. */
 const ACCEPT_MS = 20;
-/** The drain ends with the first `IDLE_MS` without a request, or after so many. */
-const DRAIN_ROUNDS_MAX = 10;
+/** The drain ends after this time without a request. A busy proxy pauses too, while its clients wait for a disk. */
+const QUIET_MS = 500;
+const QUIET_ROUNDS_MAX = 4;
+/** A listener that has had fewer requests has no busy proxy, and waits only `IDLE_MS`. */
+const BUSY_COUNT = 50;
 
 export interface HttpServer {
   readonly port: number;
@@ -122,8 +125,8 @@ function addressOf(server: Server): Address {
 async function drain(receiver: Receiver, at: Address): Promise<void> {
   await kernelSockets()?.stopListening(at, async () => Bun.sleep(ACCEPT_MS));
   receiver.isDraining = true;
-  for (let [rounds, count] = [0, -1]; rounds < DRAIN_ROUNDS_MAX && count !== receiver.count; rounds += 1) {
+  for (let [rounds, count] = [0, -1]; rounds < QUIET_ROUNDS_MAX && count !== receiver.count; rounds += 1) {
     count = receiver.count;
-    await Bun.sleep(IDLE_MS);
+    await Bun.sleep(count < BUSY_COUNT ? IDLE_MS : QUIET_MS);
   }
 }
