@@ -49,7 +49,6 @@ const TIMEOUTS = [
   "test/e2e/lock-failover.test.ts",
   "test/e2e/machines",
   "test/e2e/network-faults",
-  "test/e2e/overload",
   "test/e2e/sabotage",
 ];
 /** Bun gives neighbouring files to one process. The disk faults take long, and would end minutes after all other files. */
