@@ -12,6 +12,7 @@ import { Services } from "./pages/services.tsx";
 import { redirect, page, query, to } from "./router.ts";
 import { mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
 import { hasPolled, authError, pollError } from "./state/poll.ts";
+import { isLoginOpen } from "./state/token.ts";
 
 const Access = lazy(async () => (await import("./pages/access.tsx")).Access);
 const Backups = lazy(async () => (await import("./pages/backups.tsx")).Backups);
@@ -57,7 +58,7 @@ export function redirectToPermittedPage(): void {
 }
 
 export function App(): JSX.Element {
-  if (authError.value !== undefined) {
+  if (authError.value !== undefined || isLoginOpen.value) {
     return (
       <Layout isLoggedIn={false}>
         <Login />

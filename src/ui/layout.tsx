@@ -5,8 +5,8 @@ import { StatusIcon } from "./components/status-icon.tsx";
 import { KeyboardHelp, UndoDialog } from "./keyboard.tsx";
 import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
-import { impersonation } from "./state/token.ts";
-import { mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
+import { impersonation, isLoginOpen, token } from "./state/token.ts";
+import { hasAcls, mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
 import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
@@ -149,6 +149,11 @@ export function Layout({
           </button>
         )}
         {isLoggedIn && <Clock />}
+        {isLoggedIn && hasAcls() && token.value === "" && (
+          <button type="button" class="text-button" onClick={() => (isLoginOpen.value = true)}>
+            Log in
+          </button>
+        )}
       </header>
       {impersonation.value !== undefined && (
         <aside class="banner as" aria-label="Viewing as another token">

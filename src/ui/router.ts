@@ -30,7 +30,8 @@ let entry = entryId(history.state);
 
 function entryId(state: unknown): string {
   if (typeof state === "object" && state !== null && "id" in state) return String(state.id);
-  const id = crypto.randomUUID();
+  // Not `crypto.randomUUID`, which a page without HTTPS lacks.
+  const id = crypto.getRandomValues(new Uint32Array(2)).join("-");
   history.replaceState({ id }, "");
   return id;
 }

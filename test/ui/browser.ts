@@ -8,6 +8,9 @@ export const EXECUTABLE = process.env["KONSUL_BROWSER"] ?? BROWSERS.map((name) =
 export const hasBrowser = EXECUTABLE !== "";
 export const BROWSER = ["chromium, or a browser in KONSUL_BROWSER", hasBrowser] as const;
 
+/** Resolves to 127.0.0.1. Unlike that address it is no secure context, as a server's own address is none without HTTPS. */
+export const INSECURE_HOST = "konsul.test";
+
 let browser: Browser | undefined;
 const complaints: string[] = [];
 
@@ -22,7 +25,10 @@ export interface Look {
 /** Opens a tab that shares nothing with the others. */
 export async function openTab({ width = 1280, height = 800, isDark = false, zone = "UTC" }: Look = {}): Promise<Page> {
   // As root, Chromium starts only without its sandbox. It loads nothing but the page under test.
-  browser ??= await chromium.launch({ executablePath: EXECUTABLE, args: ["--no-sandbox"] });
+  browser ??= await chromium.launch({
+    executablePath: EXECUTABLE,
+    args: ["--no-sandbox", `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1`],
+  });
   const context = await browser.newContext({
     viewport: { width, height },
     colorScheme: isDark ? "dark" : "light",
@@ -35,6 +41,8 @@ export async function openTab({ width = 1280, height = 800, isDark = false, zone
   page.on("pageerror", (error) => complaints.push(String(error.stack)));
   page.on("console", (message) => {
     const text = message.text();
+    // The header is meant for HTTPS, which a proxy may add.
+    if (text.startsWith("The Cross-Origin-Opener-Policy header has been ignored")) return;
     // Some tests cause failed requests on purpose. A refusal by the content security policy is always a fault.
     if (message.type() === "error" && !text.startsWith("Failed to load resource")) complaints.push(text);
   });

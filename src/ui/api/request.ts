@@ -109,3 +109,8 @@ export function errorMessage(cause: unknown): string {
     return "The key has changed in the meantime, so nothing was written";
   return cause instanceof Error ? cause.message : String(cause);
 }
+
+/** A request without a token gets 401 where one with a token gets 403. */
+export function isDenial(error: unknown): boolean {
+  return error instanceof RequestError && (error.status === 401 || error.status === 403);
+}

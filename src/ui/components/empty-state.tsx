@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { RequestError } from "../api/request.ts";
+import { isDenial, RequestError } from "../api/request.ts";
 import { to } from "../router.ts";
 
 /** Shown instead of an empty list, with the next step. */
@@ -28,7 +28,7 @@ export function Placeholder({ error }: { readonly error: Error | undefined }): J
     const timer = setTimeout(() => setLate(true), LOADING_DELAY_MS);
     return () => clearTimeout(timer);
   }, []);
-  if (error instanceof RequestError && error.status === 403) {
+  if (error !== undefined && isDenial(error)) {
     return (
       <EmptyState title="Permission denied">
         <p>

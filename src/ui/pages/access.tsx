@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { deleteToken, readOwnToken, readPolicies, readTokens, type Policy, type Token } from "../api/acl.ts";
-import { RequestError } from "../api/request.ts";
+import { isDenial, RequestError } from "../api/request.ts";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { ConfirmDialog } from "../components/confirm-dialog.tsx";
 import { width } from "../components/virtual-list.ts";
@@ -43,7 +43,7 @@ function nameOf({ accessor_id: id, description }: Token): string {
 function TokensAndPolicies({ own }: { readonly own: Token }): JSX.Element {
   const tokens = useLive({ name: "tokens", kind: "acl", load: readTokens });
   const policies = useLive({ name: "policies", kind: "acl", load: readPolicies });
-  const isDenied = tokens.error instanceof RequestError && tokens.error.status === 403;
+  const isDenied = isDenial(tokens.error);
   // A user who followed a "Why?" link sees the permission check first.
   const [isWhy] = useState(() => query.value.get("resource") !== null);
   const permissionCheck = (

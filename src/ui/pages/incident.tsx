@@ -4,7 +4,7 @@ import { RecentChanges } from "../components/recent-changes.tsx";
 import { ServiceNames } from "../components/service-names.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { to } from "../router.ts";
-import { mayView } from "../state/permissions.ts";
+import { hasAcls, mayView } from "../state/permissions.ts";
 import { causeText } from "../text/causes.ts";
 import { Time } from "../text/times.tsx";
 
@@ -39,8 +39,12 @@ export function IncidentItem({ incident }: { readonly incident: Incident }): JSX
   );
 }
 
+/** The server omits the keys that the token may not read, so an empty list is no all-clear. */
 export function NoChanges(): JSX.Element {
-  return <p>No key changes found in the 30 minutes before.</p>;
+  if (!mayView(["kv"])) return <p>Your token may not read keys, so key changes are not shown.</p>;
+  return (
+    <p>No key changes found in the 30 minutes before{hasAcls() && ", among the keys that your token may read"}.</p>
+  );
 }
 
 /** What is registered at the address that the failing checks name. */

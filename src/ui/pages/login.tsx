@@ -4,7 +4,7 @@ import { Command } from "../components/copy.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { clearCache } from "../state/live.ts";
 import { attention, poll, authError } from "../state/poll.ts";
-import { impersonation, storeToken, token } from "../state/token.ts";
+import { impersonation, isLoginOpen, storeToken, token } from "../state/token.ts";
 
 /** Asks for a token. The URL is kept, so that a shared link opens its page after the login. */
 export function Login(): JSX.Element {
@@ -44,8 +44,15 @@ export function Login(): JSX.Element {
           </p>
         )}
       </form>
+      {authError.value === undefined && (
+        <p>
+          <button type="button" class="text-button" onClick={() => (isLoginOpen.value = false)}>
+            Continue without a token
+          </button>
+        </p>
+      )}
       <p class="muted">An administrator can create a token:</p>
-      <Command text="konsul acl token create --policy read-all --ttl 12h" />
+      <Command text="konsul acl token create --policy POLICY --ttl 12h" />
     </div>
   );
 }

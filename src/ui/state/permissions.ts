@@ -23,6 +23,10 @@ export const RESOURCES_BY_PAGE: ReadonlyMap<string, readonly ResourceKind[]> = n
   ],
 );
 
+export function hasAcls(): boolean {
+  return attention.value?.open !== undefined;
+}
+
 /** Whether the token may read any part of one of these resources. True without ACLs. */
 export function mayView(kinds: readonly ResourceKind[]): boolean {
   const open = attention.value?.open;

@@ -1,6 +1,6 @@
 import { computed, signal } from "@preact/signals";
 import { readAttention, type Attention } from "../api/cluster.ts";
-import { RequestError } from "../api/request.ts";
+import { isDenial, RequestError } from "../api/request.ts";
 import { ownChanges } from "./own-changes.ts";
 import { identity } from "./token.ts";
 import { setServerTime, serverTime } from "./server-time.ts";
@@ -73,7 +73,7 @@ async function pollOnce(): Promise<void> {
       return;
     }
     if (requester !== identity.peek()) return;
-    if (cause instanceof RequestError && (cause.status === 401 || cause.status === 403)) authError.value = cause;
+    if (cause instanceof RequestError && isDenial(cause)) authError.value = cause;
     else pollError.value = cause instanceof Error ? cause : new Error(String(cause));
   }
   lastResponseAt.value = serverTime();

@@ -24,9 +24,13 @@ if (token.peek() === "") tabs.postMessage("");
 export function storeToken(secret: string): void {
   token.value = secret;
   isLoggedOut = secret === "";
+  isLoginOpen.value = false;
   if (secret === "") sessionStorage.removeItem(STORAGE_KEY);
   else sessionStorage.setItem(STORAGE_KEY, secret);
 }
+
+/** An anonymous user has asked for the login form. */
+export const isLoginOpen = signal(false);
 
 export interface Impersonation {
   readonly accessor: string;
