@@ -11,6 +11,8 @@ export interface TimeContext {
   readonly now: number;
   /** An IANA name. It applies to texts without a zone, and is not read for others. */
   readonly timeZone: string;
+  /** Replaces `timeZone` for a date without a time of day. */
+  readonly dateZone?: string;
   /** The newest index, if known. A higher number that looks like a date or a Unix time is rejected. */
   readonly lastIndex?: number;
 }
@@ -115,7 +117,8 @@ function timeAgoOf(text: string): Result<number, string> | undefined {
 // Below, a "wall time" is what a clock on the wall shows, held as the ms at which UTC shows the same.
 
 function timeOf(fields: DateFields, context: TimeContext): Result<number, string> {
-  const zone = zoneOf(fields.zone, context);
+  const dateZone = fields.timeOfDayMs === undefined ? context.dateZone : undefined;
+  const zone = zoneOf(fields.zone, dateZone === undefined ? context : { timeZone: dateZone });
   if (!zone.ok) return zone;
   const day = dayOf(fields, zone.value, context.now);
   if (!day.ok) return day;

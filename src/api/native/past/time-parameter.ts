@@ -22,8 +22,8 @@ export const POINT_IN_TIME = "an index, a time such as 2026-05-01T22:00:00Z, or 
 const AHEAD_MS_MAX = 60_000;
 
 /**
- * The point in time that a parameter names; undefined: it is missing. A time without a zone is in this server's zone.
- * Only the end of a range, `until`, may be in the future.
+ * The point in time that a parameter names; undefined: it is missing. Without a zone, a date is in UTC, and a time of
+ * day is in this server's zone. Only the end of a range, `until`, may be in the future.
  * @throws ApiError
  */
 export function timeParameter({ clock, replica }: Context, query: Query, name: string): PointInTime | undefined {
@@ -33,6 +33,7 @@ export function timeParameter({ clock, replica }: Context, query: Query, name: s
   const point = parsePointInTime(text, {
     now,
     lastIndex: replica.fsm.stateIndex,
+    dateZone: "UTC",
     // Loading the zone is slow, and an index needs none.
     get timeZone(): string {
       return new Intl.DateTimeFormat().resolvedOptions().timeZone;
