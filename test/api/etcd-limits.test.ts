@@ -50,14 +50,22 @@ test("requests above the limits are refused as etcd refuses them, and the connec
   });
 });
 
-test("nested transactions cannot multiply the limit of operations", async () => {
-  const { client } = await start();
-  const inner = (part: number) => Array.from({ length: 128 }, (_, at) => ({ request_put: key(`${part}/${at}`) }));
-  const success = Array.from({ length: 128 }, (_, part) => ({ request_txn: { success: inner(part) } }));
-  expect(await client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], { success })).toEqual({
-    code: 3,
-    message: "etcdserver: too many operations in txn request",
-  });
+test("each nested transaction may have 128 operations, over gRPC and JSON", async () => {
+  const { client, etcd } = await start();
+  const puts = (part: number, length: number) =>
+    Array.from({ length }, (_, at) => ({ request_put: key(`${part}/${at}`) }));
+  const nested = (part: number, length: number) => ({ request_txn: { success: puts(part, length) } });
+  const ask = async (success) => client.ask("KV/Txn", [M.TxnRequest, M.TxnResponse], { success });
+  expect((await ask([...puts(0, 100), nested(1, 100)])).responses).toHaveLength(101);
+  expect((await ask(Array.from({ length: 128 }, (_, part) => nested(part, 128)))).responses).toHaveLength(128);
+  expect(await ask([nested(0, 129)])).toEqual({ code: 3, message: "etcdserver: too many operations in txn request" });
+  const statusOf = async (length: number) => {
+    const list = (part: string, count: number) =>
+      Array.from({ length: count }, (_, at) => ({ request_put: { key: btoa(`${part}/${at}`) } }));
+    const body = JSON.stringify({ success: [...list("a", 100), { request_txn: { success: list("b", length) } }] });
+    return (await fetch(`${etcd}/v3/kv/txn`, { method: "POST", body })).status;
+  };
+  expect([await statusOf(100), await statusOf(129)]).toEqual([200, 400]);
 });
 
 test("what is neither HTTP/2 nor HTTP/1.1 ends its own connection alone", async () => {

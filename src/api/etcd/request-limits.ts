@@ -1,7 +1,8 @@
 import { invalid } from "./errors.ts";
 import type { DecodeLimits } from "./protobuf.ts";
 
-export const OPERATIONS_MAX = 128;
+/** In each list. Unlike in etcd, a nested transaction has its own: programs written against 0.3.0 rely on that. */
+const OPERATIONS_MAX = 128;
 const NESTED_TRANSACTIONS_MAX = 15;
 
 /** Decoding stops at the first of these; JSON has its own limit on nesting. The only lists of messages in requests are operations. */

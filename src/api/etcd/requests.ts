@@ -5,7 +5,6 @@ import type { EtcdBranches, EtcdComparison, EtcdOperation, KeyRead } from "../..
 import { CODE, EtcdError, invalid } from "./errors.ts";
 import type { ValueOf } from "./message.ts";
 import type * as M from "./messages.ts";
-import { OPERATIONS_MAX } from "./request-limits.ts";
 
 export type RangeRequest = ValueOf<typeof M.RangeRequest>;
 export type PutRequest = ValueOf<typeof M.PutRequest>;
@@ -115,19 +114,16 @@ interface TxnOptions {
 
 /** @throws EtcdError, ApiError */
 export function toTxn(request: M.TxnRequestValue, options: TxnOptions): EtcdBranches {
-  const branches = toBranches(request, options, OPERATIONS_MAX);
+  const branches = toBranches(request, options);
   for (const branch of [branches.success, branches.failure]) writtenBy(branch);
   return branches;
 }
 
-/** As in etcd, a nested transaction may have only as many operations as the enclosing ones leave of the limit. */
-function toBranches(request: M.TxnRequestValue, options: TxnOptions, countMax: number): EtcdBranches {
+function toBranches(request: M.TxnRequestValue, options: TxnOptions): EtcdBranches {
   const { compare, success, failure } = request;
-  const countLeft = countMax - Math.max(compare.length, success.length, failure.length);
-  if (countLeft < 0) throw invalid("too many operations in txn request");
   const comparisons = compare.map(toComparison);
   const toOperations = (all: readonly M.RequestOpValue[]): readonly EtcdOperation[] =>
-    all.map((one) => toOperation(one, options, countLeft));
+    all.map((one) => toOperation(one, options));
   return { comparisons, success: toOperations(success), failure: toOperations(failure) };
 }
 
@@ -149,11 +145,11 @@ function toComparison(request: ValueOf<typeof M.Compare>): EtcdComparison {
   return { ...boundsOf(key, range_end), of, is, number: BigInt.asUintN(64, BigInt(numbers[of])), value };
 }
 
-function toOperation(request: M.RequestOpValue, options: TxnOptions, countMax: number): EtcdOperation {
+function toOperation(request: M.RequestOpValue, options: TxnOptions): EtcdOperation {
   const { request_range: range, request_put: put, request_delete_range: deletion, request_txn: txn } = request;
   if (put !== undefined) return toPut(put, options.context);
   if (deletion !== undefined) return toDelete(deletion);
-  if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, options, countMax) };
+  if (txn !== undefined) return { kind: "txn", txn: toBranches(txn, options) };
   if (range === undefined) throw invalid("key not found");
   const read = toRead(range);
   if (range.revision > 0) options.revisions.set(read, range.revision);

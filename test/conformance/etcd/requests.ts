@@ -259,7 +259,7 @@ export const CASES: Readonly<Record<string, readonly Request[]>> = {
     txn([doRange("a", { serializable: true })], [], [doRange("b", { revision: "@1", serializable: true })]),
     all(),
   ],
-  "the limit of operations in nested transactions": [126, 127].map((count) =>
+  "the limit of operations in nested transactions": [126, 129].map((count) =>
     txn([doRange("a"), doTxn(Array.from({ length: count }, () => doRange("a")))]),
   ),
   "watches that cannot begin": [
