@@ -95,6 +95,7 @@ const OTHER: Readonly<Record<string, string>> = {
   "limits.max_state_bytes": "1MiB",
   "limits.max_recursive_delete": "1",
   "limits.max_watchers": "1",
+  "limits.max_etcd_watches": "1",
   "limits.max_connections": "1",
   "limits.max_streams": "1",
   "limits.max_buffered_bytes": "1MiB",

@@ -21,7 +21,6 @@ export class BlockingQueries {
   readonly #limits: Pick<ReplicaLimits, "watchersMax">;
   readonly #queue: TurnQueue;
   readonly #ends = new Set<(failure?: ReadFailure) => void>();
-  #watchCount = 0;
 
   constructor(limits: Pick<ReplicaLimits, "watchersMax">, clock: Pick<Clock, "defer">) {
     this.#limits = limits;
@@ -29,18 +28,7 @@ export class BlockingQueries {
   }
 
   get count(): number {
-    return this.#ends.size + this.#watchCount;
-  }
-
-  /** Counts a watch that follows the change feed itself. False: the limit is reached. */
-  reserveWatch(): boolean {
-    if (this.count >= this.#limits.watchersMax) return false;
-    this.#watchCount += 1;
-    return true;
-  }
-
-  releaseWatch(): void {
-    this.#watchCount -= 1;
+    return this.#ends.size;
   }
 
   /** Waits until `end` is called, the client disconnects, or this node stops. Undefined: no failure. */

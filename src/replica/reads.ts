@@ -62,10 +62,6 @@ export class Reads {
     return this.#blocking.count;
   }
 
-  get watchSlots(): Pick<BlockingQueries, "reserveWatch" | "releaseWatch"> {
-    return this.#blocking;
-  }
-
   /**
    * Undefined: the state may be read now, synchronously. A stale read gets this result without a promise, which keeps
    * it cheap.

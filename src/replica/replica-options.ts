@@ -8,6 +8,8 @@ export interface ReplicaLimits {
   readonly requestTimeoutMs: number;
   readonly waitMsMax: number;
   readonly watchersMax: number;
+  /** 0 or missing: the default. */
+  readonly etcdWatchesMax?: number;
   readonly stateBytesMax: number;
 }
 

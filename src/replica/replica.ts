@@ -8,6 +8,7 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import { Retractions } from "./retractions.ts";
 import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
+import { WatchSlots } from "./watch-slots.ts";
 import { Writes, type WriteOptions } from "./writes.ts";
 
 /**
@@ -21,6 +22,7 @@ export class Replica {
   readonly retractions: Retractions;
   readonly #options: ReplicaOptions;
   readonly #freshness: FreshnessTracker;
+  readonly watchSlots: WatchSlots;
   readonly #reads: Reads;
   readonly #writes: Writes;
   #isStopping = false;
@@ -31,6 +33,7 @@ export class Replica {
     this.retractions = new Retractions(options.fsm, options.clock);
     this.lists = new SharedLists(options.fsm, options.clock, this.retractions);
     this.#freshness = new FreshnessTracker(options.node, options.clock, options.lineage);
+    this.watchSlots = new WatchSlots(options.limits);
     this.#reads = new Reads(options, this.#freshness);
     this.#writes = new Writes(options);
     options.node.observe({
@@ -42,11 +45,6 @@ export class Replica {
   /** Number of reads that wait, for a change or for this node to catch up. */
   get watcherCount(): number {
     return this.#reads.waitingCount;
-  }
-
-  /** Counts the watches of etcd's API in `watcherCount` and its limit. */
-  get watchSlots(): Reads["watchSlots"] {
-    return this.#reads.watchSlots;
   }
 
   status(): NodeStatus {

@@ -91,8 +91,22 @@ test.if(requires("--long"))(
   },
 );
 
-test("limits.max_watchers counts the watches of all streams", async () => {
-  const { agent, client } = await start({ "limits.max_watchers": 2 });
+test("etcd's watches neither count against limits.max_watchers nor displace blocking queries", async () => {
+  const { agent, client } = await start({ "limits.max_watchers": 10 });
+  const streams = [0, 1, 2].map(() => watching(client, key("a")));
+  for (const stream of streams) for (let at = 1; at < 6; at += 1) stream.send({ create_request: key("a") });
+  const responses = () => streams.flatMap((stream) => stream.responses);
+  await until("all watches have a response", () => responses().length, { equals: 18 });
+  expect(responses().filter(({ canceled }) => canceled)).toEqual([]);
+  const { modify_index } = (await agent.call("PUT /kv/b", "1")).body;
+  const blocked = agent.call(`GET /kv/b?index=${modify_index}`);
+  await until("all are counted", async () => /^konsul_watchers 19$/m.test((await agent.call("GET /metrics")).text));
+  await agent.call("PUT /kv/b", "2");
+  expect((await blocked).body.value).toBe("2");
+});
+
+test("limits.max_etcd_watches counts the watches of all streams", async () => {
+  const { agent, client } = await start({ "limits.max_etcd_watches": 2 });
   const watches = [];
   for (let at = 0; at < 3; at += 1) {
     watches.push(watching(client, key("a")));

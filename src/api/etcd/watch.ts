@@ -112,7 +112,7 @@ export class WatchStream {
     const header = this.#call.header();
     if (reason !== undefined || !replica.watchSlots.reserveWatch()) {
       this.#call.caller.release(needs);
-      const cancel_reason = reason ?? "etcdserver: this server has as many watches as limits.max_watchers allows";
+      const cancel_reason = reason ?? "etcdserver: this server has as many watches as limits.max_etcd_watches allows";
       return this.#out.send({ header, watch_id: NO_WATCH, created: true, canceled: true, cancel_reason });
     }
     while (request.watch_id === 0 && this.#watchers.has(this.#nextId)) this.#nextId += 1;
