@@ -163,3 +163,16 @@ test("service files in JSON have either format, extensions any case, and other f
     problems: expect.stringContaining("prot"),
   });
 });
+
+test.concurrent("a node that the cluster knows rejoins with another datacenter, and a namesake does not", async () => {
+  const { peers } = await startCluster({ "dns.port": 0 }, 1);
+  const settings = { "raft.node_name": "m1", data_dir: temporaryFolder(), "dns.port": 0, "machine.leave": "no" };
+  await (await startMachine(peers, settings)).stop();
+  const other = { ...CLIENT, ...settings, "raft.join_addresses": peers, datacenter: "prod" };
+  const namesake = await openAgent({ ...other, data_dir: temporaryFolder() });
+  await untilLogged(namesake, /configured for .*prod/);
+  await namesake.stop();
+  const known = await openAgent(other);
+  await until("it is ready", async () => (await known.call("GET /health/ready")).status, { equals: 200 });
+  await untilLogged(known, /datacenter differs.*prod.*dc1/);
+});

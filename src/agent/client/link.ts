@@ -260,6 +260,9 @@ export class Link {
       this.#onClosed(server, mismatch);
       return server.closeWhen(() => true);
     }
+    const [configured, { datacenter }] = [this.#hello?.datacenter, welcome];
+    if (configured !== undefined && configured.toLowerCase() !== datacenter.toLowerCase())
+      logger.warn("The servers' datacenter differs, and applies: correct the setting", { configured, datacenter });
     // Whoever is told of the welcome may use the server at once.
     [this.#isWelcome, this.failures, this.#standbyBackoff] = [true, 0, 1];
     if (welcome.lineage !== this.#seen.lineage) this.#seen = { lineage: welcome.lineage, index: 0 };

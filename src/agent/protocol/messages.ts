@@ -45,6 +45,8 @@ export const messageFormat = union({
     datacenter: text(),
     hasAccessControl: flag,
     isAllowedByDefault: flag,
+    /** The catalog has a node with the identity of this agent. */
+    isKnown: added(flag),
   }),
   /** Server: the machine's node is in the catalog, or the reason why not. */
   listed: record({ refusal: text() }),
@@ -110,14 +112,14 @@ export const departureFormat = record({ awayMs: u32 });
 
 /**
  * Why an agent must not join this cluster; undefined: it may. The name guards against the wrong cluster, so an agent
- * that has a cache of this one follows when its datacenter is renamed.
+ * that this one knows, or that has a cache of it, joins under any name.
  */
 export function datacenterMismatch(
   { datacenter, lineage }: Pick<MessageOf<"hello">, "datacenter" | "lineage">,
-  cluster: Pick<MessageOf<"welcome">, "datacenter" | "clusterId">,
+  cluster: Pick<MessageOf<"welcome">, "datacenter" | "clusterId" | "isKnown">,
 ): string | undefined {
   if (datacenter === undefined || datacenter.toLowerCase() === cluster.datacenter.toLowerCase()) return undefined;
-  if (lineage.startsWith(`${cluster.clusterId}.`)) return undefined;
+  if (cluster.isKnown === true || lineage.startsWith(`${cluster.clusterId}.`)) return undefined;
   return `the server is in datacenter "${cluster.datacenter}", and this agent is configured for "${datacenter}"`;
 }
 

@@ -126,6 +126,11 @@ export class HeartbeatReports {
     else this.#onListed(name, session);
   }
 
+  /** Whether the catalog has the node of this agent. */
+  isKnown(session: Session): boolean {
+    return isNodeOf(this.#options.replica.fsm.registry.node(session.name), session);
+  }
+
   /** Whether another process uses the same identity. */
   isDuplicate({ id, boot }: Pick<Session, "id" | "boot">): boolean {
     return [...this.#duplicates.keys()].some((session) => session.id === id && session.boot === boot);

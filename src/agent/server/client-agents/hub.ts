@@ -69,7 +69,7 @@ export interface HubOptions {
   readonly replica: HeartbeatReportsOptions["replica"] & Pick<Replica, "freshness">;
   readonly transport: Pick<TcpTransport, "serveAgents">;
   readonly budget?: PortBudget;
-  readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage">;
+  readonly cluster: Omit<MessageOf<"welcome">, "kind" | "protocol" | "lineage" | "isKnown">;
   readonly reportToLeader: HeartbeatReportsOptions["reportToLeader"];
   /** Counts the bytes sent to keep the client agents' caches up to date. */
   readonly onSent: (bytes: number) => void;
@@ -282,10 +282,10 @@ export class ClientAgentHub {
     const { replica, cluster } = this.#options;
     // The client agent would take an old state for the current one.
     if (!replica.hasCaughtUp()) return connection.close();
-    const { lineage } = replica.freshness();
-    sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, ...cluster });
+    const [{ lineage }, isKnown] = [replica.freshness(), this.#reports.isKnown(session)];
+    sendMessage(connection, { kind: "welcome", protocol: STREAM_PROTOCOL, lineage, isKnown, ...cluster });
     // The agent sees the same in the welcome, and disconnects.
-    if (datacenterMismatch(hello, cluster) !== undefined) return;
+    if (datacenterMismatch(hello, { ...cluster, isKnown }) !== undefined) return;
     [session.hello, session.awayMs] = [hello, 0];
     sendMessage(connection, this.#members(session.readsForming));
     this.#catchUp(connection, session, hello.lineage === lineage ? hello.index : 0);
