@@ -11,8 +11,8 @@ afterAll(cleanUp);
 const PROMPT = "[y/N]";
 
 /** Runs `konsul kv` in a pseudo-terminal, and types `typed` at the prompt. */
-async function inTerminal(words: string, typed = "n\n") {
-  const child = Bun.spawn(["script", "-qec", `${KONSUL} kv ${words}`, "/dev/null"], {
+async function inTerminal(words: string, typed = "n\n", launcher = "exec") {
+  const child = Bun.spawn(["script", "-qec", `${launcher} ${KONSUL} kv ${words}`, "/dev/null"], {
     env: { PATH: process.env["PATH"] ?? "", TERM: "xterm", KONSUL_HTTP_ADDR: agent.url },
     stdin: "pipe",
     stdout: "pipe",
@@ -64,6 +64,16 @@ describe.if(requires("script"))("on a terminal", () => {
       expect([shown.includes(PROMPT), code], shown).toEqual([isAsked, Number(isAsked)]);
       expect((await keys()).includes("app/a")).toBe(isAsked || form.startsWith("erase"));
     }
+  });
+
+  test.each([
+    ["a script", `exec sh -c '"$@"; exit' sh`, false],
+    ["a CI job", "exec env CI=true", false],
+    ["an interactive shell", `exec bash --norc -ic '"$@"; exit' bash`, true],
+  ])("whether a command of %s asks", async (_, launcher, isAsked) => {
+    await put("who/a");
+    const { shown } = await inTerminal("delete who/ --recurse", "n\n", launcher);
+    expect([shown.includes(PROMPT), (await keys()).includes("who/a")], shown).toEqual([isAsked, isAsked]);
   });
 
   test("a dry run, and a revert that deletes nothing, do not ask", async () => {

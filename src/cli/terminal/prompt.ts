@@ -1,12 +1,29 @@
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed } from "../errors.ts";
 import { stderr, stdout } from "./standard-output.ts";
 
-/** Whether to ask before destroying data. A redirected stream is the sign of a script, which must not be held up. */
+/** Whether to ask before destroying data. Only a person is asked: a script must not be held up. */
 export function shouldPrompt(args: ParsedArgs): boolean {
   const isTerminal = process.stdin.isTTY && stdout.isTerminal && stderr.isTerminal;
-  return isTerminal && !args.has("yes") && !args.has("dry-run");
+  const isCi = !["", "0", "false"].includes(process.env["CI"] ?? "");
+  return isTerminal && !isCi && !args.has("yes") && !args.has("dry-run") && isGroupLeader();
+}
+
+/** An interactive shell gives each command a process group of its own, and a script does not. True if unknown. */
+function isGroupLeader(): boolean {
+  try {
+    const group =
+      process.platform === "linux"
+        ? /.*\) \S+ \d+ (\d+)/s.exec(readFileSync("/proc/self/stat", "utf8"))?.[1]
+        : Bun.spawnSync(["ps", "-o", "pgid=", "-p", String(process.pid)])
+            .stdout.toString()
+            .trim();
+    return group === undefined || group === "" || Number(group) === process.pid;
+  } catch {
+    return true;
+  }
 }
 
 /** Returns if the user agrees. @throws CommandFailed */
