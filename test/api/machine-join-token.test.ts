@@ -103,6 +103,16 @@ test("the cache of a client agent has no secrets of catalog checks, and a consis
   expect((await read("?consistent")).Definition).toEqual(Definition);
 });
 
+test("without ACLs, a client agent shows the header and body of a catalog check", async () => {
+  const { peers, leader } = await startCluster({ "dns.port": 0 }, 1);
+  await leader.call("PUT /v1/catalog/register", EXTERNAL);
+  const machine = await startMachine(peers, { "raft.node_name": "m1" });
+  await leader.call("PUT /v1/catalog/register", { ...EXTERNAL, Node: "later" });
+  const read = async () => (await machine.call("GET /v1/health/checks/db")).body;
+  const checks = await until("the cache has both checks", read, { is: (all) => all.length === 2 });
+  expect(checks.map((check) => check.Definition)).toEqual([Definition, Definition]);
+});
+
 test("an agent whose join token is revoked loses its connections, and the others keep theirs", async () => {
   const file = join(temporaryFolder(), "tokens");
   writeFileSync(file, "stolen\nkept\n");

@@ -8,13 +8,13 @@ import type { RegistryTables } from "./registry-tables.ts";
 /** Keys of rows, and names of marks. */
 export type ChangedKeys = Readonly<Record<"nodes" | "instances" | "checks" | "marks", Iterable<string>>>;
 
-/** The registry as other machines copy it. */
+/** The registry as other machines copy it. `isPublic`: there are no ACLs, so a catalog check's definition stays whole. */
 export interface RowSource {
   /** Nodes, instances and checks. */
   count(): number;
   /** As they are at the first step. */
-  all(): Generator<CopiedRow>;
-  changed(changed: ChangedKeys): Generator<CopiedRow>;
+  all(isPublic?: boolean): Generator<CopiedRow>;
+  changed(changed: ChangedKeys, isPublic?: boolean): Generator<CopiedRow>;
 }
 
 type Tables = Pick<RegistryTables, "nodes" | "instances" | "checks" | "marks">;
@@ -23,20 +23,24 @@ type Tables = Pick<RegistryTables, "nodes" | "instances" | "checks" | "marks">;
 export const OUTPUT_BYTES_MAX = 256;
 
 /** The present rows of all that changed, by their keys and marks. */
-export function* changedRows({ nodes, instances, checks, marks }: Tables, changed: ChangedKeys): Generator<CopiedRow> {
+export function* changedRows(
+  { nodes, instances, checks, marks }: Tables,
+  changed: ChangedKeys,
+  isPublic = false,
+): Generator<CopiedRow> {
   for (const key of changed.nodes) yield rowOf(nodes, key);
   for (const key of changed.instances) yield rowOf(instances, key);
-  for (const key of changed.checks) yield copiedCheck(rowOf(checks, key));
+  for (const key of changed.checks) yield copiedCheck(rowOf(checks, key), isPublic);
   for (const name of [...changed.marks, GONE]) yield rowOf(marks.table, name);
 }
 
 /** All rows, as they are at the first step. */
-export function* allRows({ nodes, instances, checks, marks }: Tables): Generator<CopiedRow> {
+export function* allRows({ nodes, instances, checks, marks }: Tables, isPublic = false): Generator<CopiedRow> {
   const all = [nodes, instances, checks, marks.table].map((table) => [table.number, table.moment().stored()] as const);
   for (const [section, rows] of all)
     for (const [key, row] of rows) {
       const copied = { section, key, row };
-      yield section === checks.number ? copiedCheck(copied) : copied;
+      yield section === checks.number ? copiedCheck(copied, isPublic) : copied;
     }
 }
 
@@ -66,9 +70,10 @@ function extraWithoutSecrets(extra: string): string {
   }
 }
 
-function copiedCheck({ section, key, row }: CopiedRow): CopiedRow {
+function copiedCheck({ section, key, row }: CopiedRow, isPublic: boolean): CopiedRow {
   if (row === undefined) return { section, key, row };
-  const check = withoutSecrets(checkRowFormat.read(new ByteReader(row)));
+  const whole = checkRowFormat.read(new ByteReader(row));
+  const check = isPublic ? { ...withoutSecrets(whole), extra: whole.extra } : withoutSecrets(whole);
   const writer = new ByteWriter(row.length);
   checkRowFormat.write(writer, { ...check, output: firstBytes(check.output, OUTPUT_BYTES_MAX) });
   return { section, key, row: writer.finish() };

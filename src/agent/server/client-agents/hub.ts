@@ -109,6 +109,7 @@ export class ClientAgentHub {
     this.#feed = new RegistryFeed({
       clock,
       fsm: replica.fsm,
+      isPublic: !options.cluster.hasAccessControl,
       send: (frame, since) => {
         // A client agent must learn of a revocation before the changes that follow it.
         if (this.#aclTimer !== undefined) this.#tellAclChange();

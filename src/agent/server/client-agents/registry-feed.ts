@@ -18,6 +18,8 @@ const ROW_BYTES_IN_FRAME = FRAME_BYTES_MAX / 2;
 export interface RegistryFeedOptions {
   readonly clock: Clock;
   readonly fsm: Pick<KonsulFsm, "registry" | "stateIndex">;
+  /** There are no ACLs. */
+  readonly isPublic?: boolean;
   /**
    * Sends a frame to every client agent whose cache is up to date. `since`: the wall clock time of its first change.
    */
@@ -113,7 +115,7 @@ export class RegistryFeed {
     [this.#changed, this.#since, this.#sentAt] = [new ChangedRows(), undefined, clock.now()];
     this.#sentTo = fsm.stateIndex;
     const terms = { from, to: this.#sentTo, since, hasMore: false };
-    const frame = rowsFrame([...fsm.registry.rows.changed(changed)], terms);
+    const frame = rowsFrame([...fsm.registry.rows.changed(changed, this.#options.isPublic)], terms);
     // No client agent accepts a longer frame. A full sync is sent in parts.
     if (frame.length > FRAME_BYTES_MAX) return this.#reset();
     this.#keep({ ...terms, frame });
@@ -142,7 +144,7 @@ export class RegistryFeed {
     const to = fsm.stateIndex;
     const { promise, resolve, reject } = Promise.withResolvers<readonly Uint8Array[]>();
     const frames: Uint8Array[] = [];
-    this.#steps.run(wholeFrames(fsm.registry.rows.all(), to, frames), (failure) =>
+    this.#steps.run(wholeFrames(fsm.registry.rows.all(this.#options.isPublic), to, frames), (failure) =>
       failure === undefined ? resolve(frames) : reject(failure),
     );
     return { to, frames: promise };
