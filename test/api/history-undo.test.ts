@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { freePorts } from "../e2e/free-ports.ts";
 import { until } from "../until.ts";
@@ -185,4 +186,13 @@ test("the value from before the history begins is a version, and can be restored
   expect((await second.call(`PUT /kv/port?revert=${good - 1}`)).status).toBe(410);
   await second.call(`PUT /kv/port?revert=${good}`);
   expect((await second.call("GET /kv/port")).body.value).toBe("80");
+});
+
+test("a start with the history disabled deletes its file, and logs that", async () => {
+  const settings = { data_dir: temporaryFolder() };
+  await (await startAgent(settings)).stop();
+  const file = `${settings.data_dir}/history.db`;
+  expect(existsSync(file)).toBe(true);
+  const second = await startAgent({ ...settings, "history.keep": "0s" });
+  expect([existsSync(file), second.log()]).toEqual([false, expect.stringContaining("Deleted the history")]);
 });
