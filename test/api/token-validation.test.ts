@@ -107,6 +107,17 @@ test("an update or a clone cannot change what a token keeps", async () => {
   expect((await ask(`PUT /v1/acl/token/${brief.AccessorID}/clone`)).status).toBe(404);
 });
 
+test("what earlier releases and their migrations send without harm is accepted", async () => {
+  const copy = { CreateIndex: 7, Hash: "aGFzaA==" };
+  for (const body of [
+    { AccessorID: "app" },
+    service({ ServiceName: "Web.api" }),
+    { ...copy, SecretID: "from-a-login", AuthMethod: "kubernetes" },
+  ])
+    expect([body, (await ask("PUT /v1/acl/token", body)).status]).toEqual([body, 200]);
+  expect((await ask("GET /v1/acl/token/app")).body.AccessorID).toBe("app");
+});
+
 test("zero values are accepted, and any token can be read and written back", async () => {
   const zero = {
     CreateIndex: 0,

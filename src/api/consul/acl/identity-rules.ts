@@ -23,22 +23,15 @@ export type IdentityList = "ServiceIdentities" | "NodeIdentities" | "TemplatedPo
 /** A pattern for names, and its description. */
 type NameRule = readonly [RegExp, string];
 
-const SERVICE_NAME: NameRule = [
-  /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/,
-  "lowercase letters and digits, with - and _ between them",
-];
-/** Wider than Consul's rule, because a node is named after its host by default. */
-const NODE_NAME: NameRule = [
-  /^[a-z0-9](?:[\w.-]{0,254}[a-z0-9])?$/i,
-  "letters and digits, with . - and _ between them",
-];
+/** Wider than Consul's rule: a node is named after its host by default, and services may have such names too. */
+const NAME: NameRule = [/^[a-z0-9](?:[\w.-]{0,254}[a-z0-9])?$/i, "letters and digits, with . - and _ between them"];
 const DATACENTER: NameRule = [/^[\w-]{1,64}$/, "letters, digits, - and _"];
 
 /** The templates that have the variable `Name`. */
 const TEMPLATE_NAMES: ReadonlyMap<string, NameRule> = new Map([
-  ["builtin/service", SERVICE_NAME],
-  ["builtin/api-gateway", SERVICE_NAME],
-  ["builtin/node", NODE_NAME],
+  ["builtin/service", NAME],
+  ["builtin/api-gateway", NAME],
+  ["builtin/node", NAME],
 ]);
 
 /** Validates an entry of one of the lists. @throws ConsulError that names the field */
@@ -50,13 +43,13 @@ export function checkIdentity(list: IdentityList, identity: Fields): void {
   };
   if (list === "NodeIdentities") {
     identity.rejectUnknown("NodeName Datacenter");
-    check("NodeName", identity.text("NodeName"), NODE_NAME);
+    check("NodeName", identity.text("NodeName"), NAME);
     return check("Datacenter", identity.text("Datacenter"), DATACENTER);
   }
   for (const name of identity.strings("Datacenters")) check("an entry of Datacenters", name, DATACENTER);
   if (list === "ServiceIdentities") {
     identity.rejectUnknown("ServiceName Datacenters");
-    return check("ServiceName", identity.text("ServiceName"), SERVICE_NAME);
+    return check("ServiceName", identity.text("ServiceName"), NAME);
   }
   // Consul adds `TemplateID` to its responses.
   identity.rejectUnknown("TemplateName TemplateID TemplateVariables Datacenters");

@@ -12,7 +12,8 @@ const RESPONSE_FIELDS = "CreateTime Hash ExpandedPolicies ExpandedRoles";
 const TOKEN_FIELDS = `AccessorID SecretID Description Local ExpirationTTL ExpirationTime Roles AuthMethod
   ${GRANT_FIELDS} ${RESPONSE_FIELDS}`;
 
-const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+/** Wider than Consul's UUID, as earlier releases accepted names. It must be usable in a path. */
+const ACCESSOR = /^\w[\w.:@-]{0,254}$/;
 /** That of the built-in tokens and policies. */
 const RESERVED_PREFIX = "00000000-0000-0000-0000-0000000000";
 /** A shorter TTL is a number of seconds that was sent as nanoseconds. */
@@ -33,12 +34,12 @@ export interface NewToken {
 export function readNewToken(fields: Fields, now: number): NewToken {
   rejectUnsupported(fields, TOKEN_FIELDS);
   const accessor = fields.text("AccessorID") || crypto.randomUUID();
-  if (!UUID.test(accessor)) throw serverError("Invalid Token: AccessorID is not a valid UUID");
+  if (!ACCESSOR.test(accessor) || accessor === "self" || accessor === ANONYMOUS)
+    throw serverError("Invalid Token: AccessorID is not a valid UUID");
   rejectReserved("AccessorID", accessor);
-  // A migration sends a token as another cluster returned it. Applications depend on its secret, however short.
-  const isCopy = ["CreateIndex", "Hash", "SecretID"].every((name) => fields.isSet(name));
   const given = fields.text("SecretID");
-  const secret = isCopy && ![HIDDEN, ANONYMOUS].includes(given) ? given : chosenSecret(fields, "SecretID");
+  // Applications depend on the secret of a migrated token, however short.
+  const secret = isCopy(fields) && !["", HIDDEN, ANONYMOUS].includes(given) ? given : chosenSecret(fields, "SecretID");
   if (secret === accessor) throw serverError("Invalid Token: SecretID must differ from AccessorID, which is public");
   return { accessor, secret, expiresAt: expiryOf(fields, now), isLocal: fields.boolean("Local") };
 }
@@ -72,6 +73,11 @@ export function chosenSecret(fields: Fields, name: string): string {
   return secret;
 }
 
+/** A migration sends a token as another cluster returned it. */
+function isCopy(fields: Fields): boolean {
+  return fields.isSet("CreateIndex") && fields.isSet("Hash");
+}
+
 function rejectReserved(name: string, id: string): void {
   if (id.startsWith(RESERVED_PREFIX))
     throw serverError(`Invalid Token: ${name}: UUIDs with the prefix "${RESERVED_PREFIX}" are reserved`);
@@ -81,7 +87,9 @@ function rejectUnsupported(fields: Fields, known: string): void {
   fields.rejectUnknown(known);
   const [role] = fields.objects("Roles");
   if (role !== undefined) throw serverError(`No such ACL role with name "${role.text("Name") || role.text("ID")}"`);
-  if (fields.isSet("AuthMethod")) throw serverError("AuthMethod field is disallowed outside of login");
+  // In a copy it only says where the token came from.
+  if (!isCopy(fields) && fields.isSet("AuthMethod"))
+    throw serverError("AuthMethod field is disallowed outside of login");
 }
 
 function expiryOf(fields: Fields, now: number): number {
