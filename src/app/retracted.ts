@@ -1,4 +1,4 @@
-import type { KeyRange, LogIndex } from "../base/index.ts";
+import { retainedBy, retaining, type KeyRange, type LogIndex } from "../base/index.ts";
 import { keysOf, type Replica } from "../replica/index.ts";
 import type { StateScope } from "../fsm/index.ts";
 import type { Caller } from "./caller.ts";
@@ -67,7 +67,7 @@ export function recheckOfList(
 export function rechecked(body: Uint8Array | ReadableStream<Uint8Array>, recheck: Recheck): typeof body {
   if (body instanceof Uint8Array) return body;
   const reader = body.getReader();
-  return new ReadableStream<Uint8Array>(
+  const stream = new ReadableStream<Uint8Array>(
     {
       pull: async (controller) => {
         const { value } = await reader.read();
@@ -86,6 +86,8 @@ export function rechecked(body: Uint8Array | ReadableStream<Uint8Array>, recheck
     },
     { highWaterMark: 0 },
   );
+  const retainedBytes = retainedBy(body);
+  return retainedBytes === undefined ? stream : retaining(stream, retainedBytes);
 }
 
 export function erasedMeanwhile(): ApiError {

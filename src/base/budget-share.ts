@@ -13,7 +13,7 @@ const LARGE_PART = 7 / 8;
 /** No claim counts for more, so that one response larger than the limit is served, and keeps nobody out. */
 const SINGLE_PART = 1 / 2;
 /** A large claim evicts only those that have waited this long. Otherwise none would finish under load. */
-const LARGE_GRACE_MS = 1000;
+const GRACE_MS = 1000;
 
 /** A caller was refused or evicted, or has missed a deadline. */
 export interface Rejection {
@@ -101,7 +101,7 @@ export class Share {
     const { pool, limit } = this;
     const usedMax = isLarge ? limit * LARGE_PART : limit;
     while (pool.used - claim.amount + amount > usedMax && this.used - claim.amount >= limit * GUARANTEED_PART) {
-      const victim = this.#victimFor(claim, isLarge ? this.options.clock.now() - LARGE_GRACE_MS : Infinity);
+      const victim = this.#victimFor(claim, isLarge ? this.options.clock.now() - GRACE_MS : Infinity);
       if (victim === undefined) return false;
       victim.evict(pool.resource, `${this.refusal}, and has waited longest for ${victim.awaited}`);
     }
@@ -111,12 +111,18 @@ export class Share {
   #victimFor(claim: Claim, sinceMax: number): Claim | undefined {
     const guaranteed = this.limit * GUARANTEED_PART;
     const shares = this.pool.shares.filter(({ used }) => used >= guaranteed).toSorted((a, b) => b.used - a.used);
-    for (const kind of ["waiting", "idle"] as const)
-      for (const share of shares)
-        for (const other of share[kind]) {
-          if (other.waitsSince > sinceMax) break;
-          if (other !== claim && other.amount > 0) return other;
-        }
+    const stalledSince = Math.min(sinceMax, this.options.clock.now() - GRACE_MS);
+    // A handshake that has just begun on another port, such as a server's, comes last.
+    const queues = [
+      ...shares.map((share) => [share.waiting, share === this ? sinceMax : stalledSince] as const),
+      ...shares.map(({ idle }) => [idle, sinceMax] as const),
+      ...shares.map(({ waiting }) => [waiting, sinceMax] as const),
+    ];
+    for (const [queue, since] of queues)
+      for (const other of queue) {
+        if (other.waitsSince > since) break;
+        if (other !== claim && other.amount > 0) return other;
+      }
     return undefined;
   }
 }

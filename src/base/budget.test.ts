@@ -55,6 +55,16 @@ test("a newcomer evicts the longest wait, then an idle claim, and is refused whe
   });
 });
 
+test("an idle connection is evicted before a handshake that has just begun on another port", () => {
+  const { http, peer, holder, evicted, jump } = setUp(4);
+  peer.connections.take(holder("handshake")).wait("a handshake", 5000);
+  for (const name of ["a", "b", "c"]) http.connections.take(holder(name)).idle();
+  http.connections.take(holder("first"));
+  jump(1000);
+  http.connections.take(holder("second"));
+  expect(evicted).toEqual(["a", "handshake"]);
+});
+
 test("a port that holds everything closes no other, and evicts nothing of its guaranteed part", () => {
   const { etcd, peer, holder, evicted } = setUp(64);
   for (let at = 0; at < 64; at += 1) etcd.connections.take(holder("busy"));

@@ -50,6 +50,16 @@ test("a stream that the server works on, and an idle connection, have no deadlin
   expect(server.rejections).toEqual([]);
 });
 
+test("a stream of messages has no deadline before its first byte", async () => {
+  const server = new TestServer(async (stream) => {
+    stream.kind = "expendable";
+    await stream.body.untilUnread(5);
+  });
+  server.connect().send(open(1, "/"), open(3, "/"), data(3, new Uint8Array(1)));
+  await server.passSeconds(50);
+  expect(server.rejections).toMatchObject([{ limit: "deadline" }]);
+});
+
 test("a client that never reads its socket is disconnected", async () => {
   const server = new TestServer(testHandler, { keepAliveMs: 1e9 });
   const peer = server.connect();

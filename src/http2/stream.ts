@@ -234,9 +234,10 @@ export class Stream implements Http2Stream, Sender, BodyOwner, Holder {
     const { body, kind } = this;
     if (this.#queuedBytes > 0) return kind === "call" ? WAITS.response : WAITS.followed;
     if (body.awaited === "window") return WAITS.idle;
-    const isOwed = kind === "call" || body.consumedCount === 0 || body.unread.length > 0;
-    if (body.awaited === "client" && isOwed) return WAITS.request;
-    return kind === "expendable" ? WAITS.idle : undefined;
+    if (body.awaited === "client" && (kind === "call" || body.unread.length > 0)) return WAITS.request;
+    // A client may open a stream long before it has a message for it.
+    const isUnused = body.awaited === "client" && body.consumedCount === 0;
+    return kind === "expendable" || isUnused ? WAITS.idle : undefined;
   }
 
   #dropQueue(): void {

@@ -138,7 +138,7 @@ test("a read whose response has no room is refused, and a write gets its respons
   const value = new Uint8Array(MIB);
   await client.ask("KV/Put", PUT, { ...key("a"), value });
   const reads = await Promise.all(Array.from({ length: 20 }, async () => client.ask("KV/Range", RANGE, key("a"))));
-  expect(new Set(reads.map(({ code, count }) => code ?? count))).toEqual(new Set([1, 8]));
+  expect(new Set(reads.map(({ code, count }) => code ?? count))).toEqual(new Set([1, 14]));
   const { prev_kv } = await client.ask("KV/Put", PUT, { ...key("a"), value, prev_kv: true });
   expect(prev_kv.value).toHaveLength(MIB);
 });

@@ -114,7 +114,9 @@ class GrpcCall {
     this.#request = request;
     const response = await this.#client.fetchLight(request);
     const body = response instanceof LightResponse ? response.body : await response.bytes();
-    if (isRead && !this.#stream.reserve(body.length)) throw overLimit(this.#client.budget.buffered_bytes.refusal);
+    // With this code, clients repeat a read by themselves. Waiting for room would keep the response in memory.
+    if (isRead && !this.#stream.reserve(body.length))
+      throw new EtcdError(CODE.unavailable, overLimit(this.#client.budget.buffered_bytes.refusal).message);
     if (body.length > 0 && this.#respond()) this.#stream.write(body);
     if (response instanceof LightResponse) this.#end("0", "");
     else this.#endAs(response);

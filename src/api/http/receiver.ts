@@ -36,7 +36,11 @@ export class Receiver {
   fetch(original: Request, server: Server): Response | Promise<Response> {
     this.count += 1;
     const delay = this.#turns?.delay();
-    return delay === undefined ? this.#receive(original, server) : this.#receiveAfter(delay, original, server);
+    if (delay === undefined) return this.#receive(original, server);
+    const response = this.#receiveAfter(delay, original, server);
+    // Or its connection could be evicted as idle, with a response that says that nothing was done.
+    this.#options.requests?.note(original, original, response);
+    return response;
   }
 
   async #receiveAfter(delay: Promise<void>, original: Request, server: Server): Promise<Response> {
