@@ -10,7 +10,7 @@ const STORAGE_KEY = "konsul-letters";
 export const isHelpShown = signal(false);
 const isUndoOpen = signal(false);
 /** Single-letter shortcuts can be disabled: screen readers and voice control need those keys. */
-const hasLetterShortcuts = signal(localStorage.getItem(STORAGE_KEY) !== "off");
+export const hasLetterShortcuts = signal(localStorage.getItem(STORAGE_KEY) !== "off");
 
 const PAGES: Readonly<Record<string, string>> = {
   o: "",
@@ -24,27 +24,6 @@ const PAGES: Readonly<Record<string, string>> = {
   b: "backups",
 };
 
-const SHORTCUTS = [
-  ["Ctrl K", "search everything"],
-  ["/", "filter this page"],
-  ["j k", "next, previous"],
-  ["Enter", "open"],
-  ["u", "up"],
-  ["e", "edit"],
-  ["Ctrl S", "save"],
-  ["Esc", "leave a field"],
-  ["g o", "overview"],
-  ["g s", "services"],
-  ["g k", "keys"],
-  ["g m", "machines"],
-  ["g h", "history"],
-  ["g b", "backups"],
-  ["g l", "sessions"],
-  ["g a", "access"],
-  ["z", "undo your last action"],
-  ["?", "keyboard shortcuts"],
-] as const;
-
 let previousKey = "";
 
 export function startKeyboard(): void {
@@ -56,6 +35,11 @@ export function startKeyboard(): void {
     else if (event.key === "Escape") leave();
     else if (!event.ctrlKey && !event.metaKey && !event.altKey && !isField(event.target)) letter(event);
   });
+}
+
+export function toggleLetterShortcuts(): void {
+  hasLetterShortcuts.value = !hasLetterShortcuts.value;
+  localStorage.setItem(STORAGE_KEY, hasLetterShortcuts.value ? "on" : "off");
 }
 
 function isField(target: EventTarget | null): boolean {
@@ -139,29 +123,6 @@ export function UndoDialog(): JSX.Element | null {
       >
         {last.text} {last.name} at {clock(last.at, true)}
       </ConfirmDialog>
-    </aside>
-  );
-}
-
-export function KeyboardHelp(): JSX.Element | null {
-  if (!isHelpShown.value) return null;
-  const change = (): void => {
-    hasLetterShortcuts.value = !hasLetterShortcuts.value;
-    localStorage.setItem(STORAGE_KEY, hasLetterShortcuts.value ? "on" : "off");
-  };
-  return (
-    <aside class="bottom-panel" aria-label="Keyboard shortcuts">
-      {SHORTCUTS.map(([keys, does]) => (
-        <span key={keys}>
-          {keys.split(" ").map((key) => (
-            <kbd key={key}>{key}</kbd>
-          ))}{" "}
-          {does}
-        </span>
-      ))}
-      <button type="button" class="text-button" onClick={change}>
-        {hasLetterShortcuts.value ? "Disable" : "Enable"} single-letter shortcuts
-      </button>
     </aside>
   );
 }

@@ -2,7 +2,7 @@ import { computed } from "@preact/signals";
 import type { ComponentChildren, JSX } from "preact";
 import { lazy } from "./components/lazy.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
-import { KeyboardHelp, UndoDialog } from "./keyboard.tsx";
+import { isHelpShown, UndoDialog } from "./keyboard.tsx";
 import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation, isLoginOpen, token } from "./state/token.ts";
@@ -12,6 +12,7 @@ import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
 
 const CommandPalette = lazy(async () => (await import("./command-palette.tsx")).CommandPalette, true);
+const KeyboardHelp = lazy(async () => (await import("./keyboard-help.tsx")).KeyboardHelp, true);
 
 /** The navigation tabs, each with the pages that belong to it. */
 const TABS: readonly TabOptions[] = [
@@ -172,7 +173,7 @@ export function Layout({
       )}
       <main tabIndex={-1}>{children}</main>
       {isLoggedIn && isPaletteOpen.value && <CommandPalette />}
-      <KeyboardHelp />
+      {isHelpShown.value && <KeyboardHelp />}
       <UndoDialog />
     </>
   );
