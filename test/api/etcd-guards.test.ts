@@ -62,12 +62,13 @@ test("a caller that may do nothing is refused at the headers of every call that 
     expect(await response).toStartWith("HTTP/1.1 401");
     socket.destroy();
   }
-  // Its clients expect the denial in a response. After that, the stream does not stay.
+  // Its clients expect the denial in a response. After a hundred, the stream ends.
   const responses = [];
   const watch = connect(etcd).stream("Watch/Watch", [M.WatchRequest, M.WatchResponse], (one) => responses.push(one));
-  watch.send({ create_request: key("a") });
+  for (let count = 0; count < 150; count += 1) watch.send({ create_request: key("a") });
   expect(await watch.ended).toMatchObject({ "grpc-status": "3" });
-  expect(responses).toMatchObject([{ canceled: true, cancel_reason: expect.stringContaining("user name is empty") }]);
+  expect(responses).toHaveLength(100);
+  expect(responses[0]).toMatchObject({ canceled: true, cancel_reason: expect.stringContaining("user name is empty") });
 });
 
 test("a call that anybody may make has a small message, compressed or not", async () => {

@@ -32,6 +32,9 @@ import { pacerOf, screen, SOME_KEYS, type MethodNeed } from "./screening.ts";
 import { WatchStream } from "./watch.ts";
 import * as M from "./messages.ts";
 
+/** A client puts all its watches on one stream, and each must learn of its denial. */
+const DENIED_REQUESTS_MAX = 100;
+
 interface Running<Request> {
   /** Called for each request in turn, when the client has room for a response. */
   take(request: Request): Promise<void>;
@@ -64,7 +67,7 @@ interface StreamDeclaration<Q, QG, R, RG> extends Pick<StreamMethod, "effect" | 
   readonly response: Message<R, RG>;
   /** The stream ends after the response to the last request. */
   readonly endsWithRequests: boolean;
-  /** A caller that may make no request gets a response to its first one, because clients look for the denial there. */
+  /** A caller that may make no request gets responses to its first ones, because clients look for the denial there. */
   readonly answersDenial?: true;
   readonly start: (call: Call, out: Output<R, RG>) => Running<ValueOf<Message<Q, QG>>>;
 }
@@ -90,13 +93,17 @@ function stream<Q, QG, R, RG>(name: string, path: string, declared: StreamDeclar
     });
     const running: Running<ValueOf<Message<Q, QG>>> = start(call, out);
     const work = async (): Promise<void> => {
-      const denial = await denialOf(call, traits.needs);
+      let denial = await denialOf(call, traits.needs);
+      let deniedCount = 0;
       if (denial !== undefined && answersDenial !== true) return out.fail(denial);
       for await (const one of requestsOf(call, request)) {
         await out.untilRoom();
         if (out.isEnded) return;
         await running.take(one);
-        if (denial !== undefined) return isGrpc(call.request) ? out.fail(denial) : out.end();
+        if (denial === undefined) continue;
+        if (!isGrpc(call.request)) return out.end();
+        denial = await denialOf(call, traits.needs);
+        if (denial !== undefined && (deniedCount += 1) >= DENIED_REQUESTS_MAX) return out.fail(denial);
       }
       await running.finish?.();
       if (endsWithRequests) out.end();
