@@ -1,4 +1,4 @@
-import { mayWait, needsMetering, readBytes, type AtClient, type Endpoint } from "../../api/http/index.ts";
+import { hasBody, mayWait, needsMetering, readBytes, type AtClient, type Endpoint } from "../../api/http/index.ts";
 import {
   ApiError,
   AUDIT_HEADER,
@@ -50,7 +50,7 @@ export class RequestRouter {
 
   /** @throws Failure */
   async execute(endpoint: Endpoint, context: Context, incoming: RequestContext): Promise<Response> {
-    if (incoming.effect !== "read" && needsMetering(incoming.request))
+    if (hasBody(incoming.request.method) && needsMetering(incoming.request))
       await this.#rejectEarly(endpoint, context, incoming);
     switch (endpoint.atClient) {
       case "process":

@@ -24,6 +24,7 @@ export {
 } from "./describe-route.ts";
 export { errorResponse, type Execute } from "./dispatch.ts";
 export {
+  hasBody,
   mayWait,
   type AtClient,
   type Endpoint,
