@@ -1,5 +1,5 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
-import { err, ok, type Result } from "../base/index.ts";
+import { err, ok, pause, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
 import { createBudget } from "./agent-budget.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
@@ -102,15 +102,16 @@ class RestartingAgent implements Agent {
 
   async stop(deadline: number): Promise<void> {
     const { clock } = this.#options;
-    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
+    // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
+    const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
     const handedOver = deadline > clock.now() && this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS));
-    await Promise.race([Promise.all([handedOver, this.#server.drain?.()]), late]);
+    await Promise.race([Promise.all([handedOver, this.#server.drain?.()]), late()]);
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.
     const slow = clock.at(clock.now() + TRANSFER_MS, () => void this.#node?.handOver(deadline));
-    await Promise.race([requestsEnded, late]);
+    await Promise.race([requestsEnded, late()]);
     slow.cancel();
     await this.#server.stop(true);
     await this.#node?.stop(deadline);

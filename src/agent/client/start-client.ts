@@ -144,12 +144,13 @@ class ClientAgent implements Agent {
 
   async stop(deadline: number): Promise<void> {
     const { clock, config, logger } = this.#options;
-    const late = new Promise<void>((resolve) => void clock.at(deadline, resolve));
-    await Promise.race([this.#server.drain?.(), late]);
+    // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
+    const late = async (): Promise<void> => pause(clock, deadline - clock.now());
+    await Promise.race([this.#server.drain?.(), late()]);
     this.#stopDns();
     this.#replica.stop();
     this.#services.stop();
-    await Promise.race([this.#server.stop(false), late]);
+    await Promise.race([this.#server.stop(false), late()]);
     await this.#server.stop(true);
     await this.#audit?.settle();
     const isLeaving = this.#isAskedToLeave || (await leavesCluster(config.machine, logger));
