@@ -32,6 +32,7 @@ const has = (text, marker) => text.includes(marker) || text.includes(base64(mark
 const bearer = (secret) => (secret === "" ? {} : { authorization: `Bearer ${secret}` });
 
 let agents, cluster, made;
+const leases = {};
 
 const urlOf = (agent, path) => (path.includes("/v3/") ? agent.etcd : agent.url);
 const send = async (agent, request, body?, secret = cluster.token) =>
@@ -66,8 +67,9 @@ beforeAll(async () => {
     session: (await ask("PUT /v1/session/create", { Node: "ext", NodeChecks: [] })).ID,
     accessor: (await ask("PUT /v1/acl/token", {})).AccessorID,
     policy,
-    lease: (await ask("POST /v3/lease/grant", { TTL: 3600 })).ID,
   };
+  // A lock's key is named after its lease, and a request that ends removes it.
+  for (const place of PLACES) leases[place] = (await ask("POST /v3/lease/grant", { TTL: 3600 })).ID;
 });
 afterAll(stopAgents);
 
@@ -106,24 +108,26 @@ const REVOCATIONS = {
 /** Opens every waiting request at both places. */
 async function openAll(secret, mayHaveExpired = false) {
   const opened = PLACES.flatMap((place) =>
-    Object.entries(waitingOf(made)).map(async ([route, { path, body, isStream, shows }]) => {
-      const agent = agents[place];
-      let query = "";
-      if (isStream !== true) {
-        const { status, headers } = await send(agent, `GET ${path}`, undefined, secret);
-        if (!mayHaveExpired) expect([place, route, status]).toEqual([place, route, 200]);
-        const [hash, index] = [
-          headers.get("x-consul-contenthash"),
-          headers.get("x-consul-index") ?? headers.get("x-konsul-index"),
-        ];
-        query = `${path.includes("?") ? "&" : "?"}wait=5m&${hash === null ? `index=${index}` : `hash=${hash}`}`;
-      }
-      const request = { path: path + query, body: body && JSON.stringify(body) };
-      const exchange = sendHttp(urlOf(agent, path), route.split(" ")[0], request, secret);
-      const one = { name: `${place} ${route}`, shows, exchange, isEnded: false };
-      void exchange.ended.then(() => (one.isEnded = true));
-      return one;
-    }),
+    Object.entries(waitingOf({ ...made, lease: leases[place] })).map(
+      async ([route, { path, body, isStream, shows }]) => {
+        const agent = agents[place];
+        let query = "";
+        if (isStream !== true) {
+          const { status, headers } = await send(agent, `GET ${path}`, undefined, secret);
+          if (!mayHaveExpired) expect([place, route, status]).toEqual([place, route, 200]);
+          const [hash, index] = [
+            headers.get("x-consul-contenthash"),
+            headers.get("x-consul-index") ?? headers.get("x-konsul-index"),
+          ];
+          query = `${path.includes("?") ? "&" : "?"}wait=5m&${hash === null ? `index=${index}` : `hash=${hash}`}`;
+        }
+        const request = { path: path + query, body: body && JSON.stringify(body) };
+        const exchange = sendHttp(urlOf(agent, path), route.split(" ")[0], request, secret);
+        const one = { name: `${place} ${route}`, shows, exchange, isEnded: false };
+        void exchange.ended.then(() => (one.isEnded = true));
+        return one;
+      },
+    ),
   );
   const all = await Promise.all(opened);
   // A request that arrives late is rejected as a new one, so a busy machine only makes the test see less.
