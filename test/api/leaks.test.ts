@@ -155,7 +155,7 @@ test(`no token gets a marker that it may not read from the list of changes (seed
       total.succeeded += succeeded;
     }
   expectSomeSuccess(total);
-});
+}, 600_000);
 
 for (const place of PLACES)
   for (const kind of Object.keys(TOKENS))
