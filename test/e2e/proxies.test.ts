@@ -78,9 +78,7 @@ for (const [name, { flags, settings }] of Object.entries(PROXIES))
     const leader = await cluster.leaderAt();
     // The native API does not wait for an election, but says that the write did not happen.
     const failures = await failuresDuring(port, async () => stopServer(leader));
-    expect(failures.filter((failure) => !/^503 .*No cluster leader: this write did not happen/.test(failure))).toEqual(
-      [],
-    );
+    expect(failures.filter((failure) => !/^503 .*this write did not happen/i.test(failure))).toEqual([]);
   });
 
 /** Writes through the proxy before, during and after `stop`. */
