@@ -64,6 +64,7 @@ export function withoutIdempotency(context: Context, call: WriteCall): WriteOpti
   const { request, caller } = call;
   return {
     forwards: () => forwardsWrites(context, call),
+    awaitsLeader: true,
     by: caller.accessor,
     secret: caller.secret ?? "",
     confirm: () => {

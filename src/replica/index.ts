@@ -28,4 +28,4 @@ export { cacheKeyOf, keysOf, SharedLists, type FoundList } from "./shared-lists.
 export { StepQueue } from "./step-queue.ts";
 export { TimeKeeper } from "./time-keeper.ts";
 export { TokenKeeper } from "./token-keeper.ts";
-export type { WriteOptions } from "./writes.ts";
+export type { WriteOptions } from "./own-write.ts";

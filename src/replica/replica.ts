@@ -9,7 +9,8 @@ import { Retractions } from "./retractions.ts";
 import { retryMembershipChange } from "./retry-membership-change.ts";
 import { SharedLists } from "./shared-lists.ts";
 import { WatchSlots } from "./watch-slots.ts";
-import { Writes, type WriteOptions } from "./writes.ts";
+import type { WriteOptions } from "./own-write.ts";
+import { Writes } from "./writes.ts";
 
 /**
  * The replicated state as the APIs and other modules use it: writes, reads, blocking queries and membership changes.

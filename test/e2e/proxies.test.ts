@@ -45,7 +45,7 @@ http {
 afterEach(cleanUp);
 
 for (const [name, { flags, settings }] of Object.entries(PROXIES))
-  test.if(requires("linux", name))(`a graceful stop loses no write behind ${name}`, async () => {
+  test.if(requires("linux", name))(`a graceful stop of any agent fails no write behind ${name}`, async () => {
     const common = ["--join-token=agents", "--dns-port=0"];
     const cluster = await startKonsul(3, [
       ...common,
@@ -76,9 +76,7 @@ for (const [name, { flags, settings }] of Object.entries(PROXIES))
     // Only a health check would keep writes from a server that starts.
     await cluster.restart(follower);
     const leader = await cluster.leaderAt();
-    // The native API does not wait for an election, but says that the write did not happen.
-    const failures = await failuresDuring(port, async () => stopServer(leader));
-    expect(failures.filter((failure) => !/^503 .*this write did not happen/i.test(failure))).toEqual([]);
+    expect(await failuresDuring(port, async () => stopServer(leader))).toEqual([]);
   });
 
 /** Writes through the proxy before, during and after `stop`. */

@@ -62,6 +62,7 @@ export class WriteFastPath {
           { kind: "kv-set", key, value, flags: 0n },
           {
             forwards: () => forwardsWrites(this.#context, routed),
+            awaitsLeader: true,
             onWrite: AuditTrail.of(request)?.noteFor(replica.fsm),
           },
         );
