@@ -9,7 +9,7 @@ const COMMON_FLAGS = [JSON_FLAG, ...AGENT_FLAGS];
 
 const DESCRIPTION = [
   "Konsul is a key-value store with service discovery and health checks, replicated with Raft. One executable is both the agent and the CLI.",
-  "Data goes to standard output, and messages to standard error. Durations need a unit, as in 500ms, 30s or 1h. Every command accepts --help and --no-color.",
+  "Data goes to standard output, and messages to standard error. Durations need a unit, as in 500ms, 30s or 7d. Every command accepts --help and --no-color.",
 ];
 const ENVIRONMENT = [
   "Each setting of the agent has an environment variable, such as KONSUL_DATA_DIR. Precedence: flag, environment variable, configuration file, default.",

@@ -1,4 +1,5 @@
 import { POINT_IN_TIME_FORMS, readDateFields, type DateFields } from "./date-fields.ts";
+import { NANOSECONDS_PER_MS, readDuration } from "./duration.ts";
 import { err, ok, type Result } from "./result.ts";
 import { instantsOf, offsetText, wallTimeOf, zoneOf, type Zone } from "./time-zone.ts";
 
@@ -23,16 +24,6 @@ const DAY_MS = 86_400_000;
 const YEAR_MS = 366 * DAY_MS;
 const LENGTH_MAX = 128;
 const WEEKDAYS = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
-const UNITS: readonly (readonly [names: RegExp, ms: number])[] = [
-  [/^ns$/, 1e-6],
-  [/^[uµμ]s$/, 1e-3],
-  [/^(ms|milliseconds?)$/, 1],
-  [/^(s|secs?|seconds?)$/, 1000],
-  [/^(m|mins?|minutes?)$/, 60_000],
-  [/^(h|hrs?|hours?)$/, 3_600_000],
-  [/^(d|days?)$/, DAY_MS],
-  [/^(w|weeks?)$/, 7 * DAY_MS],
-];
 
 /**
  * The one grammar for points in time. It never guesses. The error is a clause with the cause and the way out, for
@@ -94,24 +85,12 @@ function unixTimeOf(text: string): Result<PointInTime, string> {
 
 /** In ms. Undefined: the text is no duration. */
 function timeAgoOf(text: string): Result<number, string> | undefined {
-  const lower = text.toLowerCase();
-  if (lower === "now") return ok(0);
-  const [, lead, amounts = ""] = /^(now ?- ?|-|\+|in )?(.*?)(?: ?ago)?$/.exec(lower) ?? [];
-  const part = /(\d+(?:\.\d*|,\d{1,2})?|\.\d+|an? ) ?([a-zµμ]+)(?:,? (?:and )?)?/y;
-  let [at, sum] = [0, 0];
-  while (at < amounts.length) {
-    const [, count = "", unit = ""] = part.exec(amounts) ?? [];
-    if (/^(mo|months?|y|yrs?|years?)$/.test(unit)) return err("months and years vary in length; use days, such as 30d");
-    const ms = UNITS.find(([names]) => names.test(unit))?.[1];
-    if (ms === undefined) return undefined;
-    sum += (count.startsWith("a") ? 1 : Number(count.replace(",", "."))) * ms;
-    at = part.lastIndex;
-  }
-  if (at === 0) return undefined;
-  if (lead === "+" || lead === "in ") return err("it is in the future; a duration such as 2h means so long ago");
-  if (/^[^a-zA-Z]*M\b/.test(text)) return err("M may be minutes or months; use m for minutes, or days such as 30d");
-  if (sum > 290 * YEAR_MS) return err("it is more than 290 years ago");
-  return ok(Math.ceil(Math.round(sum * 1e6) / 1e6));
+  if (/^now$/i.test(text)) return ok(0);
+  const [, lead = "", amounts = ""] = /^(now ?- ?|-|\+|in )?(.*?)(?: ?ago)?$/i.exec(text) ?? [];
+  const read = readDuration(amounts);
+  if (read?.ok !== true) return read;
+  if (/^(\+|in )$/i.test(lead)) return err("it is in the future; a duration such as 2h means so long ago");
+  return ok(Math.ceil(read.value / NANOSECONDS_PER_MS));
 }
 
 // Below, a "wall time" is what a clock on the wall shows, held as the ms at which UTC shows the same.

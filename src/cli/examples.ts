@@ -107,7 +107,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   recover: { lines: ["konsul recover --from /var/lib/konsul"], notRun: STOPPED },
   "acl bootstrap": { lines: ["export KONSUL_TOKEN=$(konsul acl bootstrap)"], notRun: SETUP },
   "acl token create": {
-    lines: ["konsul acl token create --policy app --ttl 720h --description deploy > deploy.token"],
+    lines: ["konsul acl token create --policy app --ttl 30d --description deploy > deploy.token"],
   },
   "acl token list": { lines: ["konsul acl token list"] },
   "acl token get": { lines: ["konsul acl token get --token-file deploy.token"] },

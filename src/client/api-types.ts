@@ -119,15 +119,15 @@ export interface AttentionItem {
 export interface AutopilotConfiguration {
   /** Removes dead servers. */
   readonly cleanup_dead_servers: boolean;
-  /** A server that was silent for longer is not healthy; at least 100ms; a duration such as 30s, 1m30s or 24h. */
+  /** A server that was silent for longer is not healthy; at least 100ms; a duration such as 30s, 1m30s, 24h or 7d. */
   readonly last_contact_threshold: string;
   /** A server that is more entries behind is not healthy. */
   readonly max_trailing_logs: number;
   /** This many voters and standbys stay when dead servers are removed. */
   readonly min_quorum: number;
-  /** A server that was silent for this long counts as dead; at least 1s; a duration such as 30s, 1m30s or 24h. */
+  /** A server that was silent for this long counts as dead; at least 1s; a duration such as 30s, 1m30s, 24h or 7d. */
   readonly dead_server_after: string;
-  /** A server must be healthy for this long before it votes; a duration such as 30s, 1m30s or 24h. */
+  /** A server must be healthy for this long before it votes; a duration such as 30s, 1m30s, 24h or 7d. */
   readonly server_stabilization_time: string;
   /** One voter in each zone. */
   readonly redundancy_zones: boolean;

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from "../base/index.ts";
+import { err, formatDuration, ok, type Result } from "../base/index.ts";
 import { parseDuration, parseSize } from "./quantities.ts";
 import type { Setting, SettingDefinition, SettingKind } from "./setting.ts";
 
@@ -26,7 +26,7 @@ export function flag(entry: Checked<boolean>): Setting<boolean> {
 
 export function integer(entry: Checked<number>): Setting<number> {
   const parse = (raw: string): Result<number, string> =>
-    isWhole(raw) ? inRange(entry, Number(raw), "") : err("must be a whole number");
+    isWhole(raw) ? inRange(entry, Number(raw), String) : err("must be a whole number");
   return scalar(entry, { kind: "integer", fallback: Number.NaN, parse });
 }
 
@@ -49,7 +49,7 @@ export function duration(entry: Checked<number>): Setting<number> {
 export function size(entry: Checked<number>): Setting<number> {
   const parse = (raw: string): Result<number, string> => {
     const bytes = isWhole(raw) ? ok(Number(raw)) : parseSize(raw);
-    return bytes.ok ? inRange(entry, bytes.value, " bytes") : bytes;
+    return bytes.ok ? inRange(entry, bytes.value, (limit) => `${limit} bytes`) : bytes;
   };
   return scalar(entry, { kind: "size", fallback: Number.NaN, parse });
 }
@@ -172,13 +172,15 @@ function splitPair(pair: string): readonly [string, string] {
 
 function durationIn(entry: Pick<SettingDefinition<unknown>, "min" | "max">, raw: string): Result<number, string> {
   const ms = parseDuration(raw);
-  return ms.ok ? inRange(entry, ms.value, " ms") : ms;
+  return ms.ok ? inRange(entry, ms.value, (limit) => formatDuration(limit, "d")) : ms;
 }
 
 function inRange(
   { min = 0, max = Number.MAX_SAFE_INTEGER }: Pick<SettingDefinition<unknown>, "min" | "max">,
   value: number,
-  unit: string,
+  format: (limit: number) => string,
 ): Result<number, string> {
-  return value >= min && value <= max ? ok(value) : err(`must be from ${min} to ${max}${unit}`);
+  return value >= min && value <= max
+    ? ok(value)
+    : err(`must be from ${min === 0 ? 0 : format(min)} to ${format(max)}`);
 }

@@ -1,11 +1,11 @@
-import { err, ok, parseDuration as parseMs, type Result } from "../base/index.ts";
+import { durationProblem, err, ok, parseDuration as parseMs, type Result } from "../base/index.ts";
 
 const POWERS = ["B", "KiB", "MiB", "GiB"];
 
-/** `500ms`, `1.5s`, `1m30s`, `1h` in ms. The error completes "KEY …". */
+/** In ms. The error completes "KEY …". */
 export function parseDuration(text: string): Result<number, string> {
-  const ms = parseMs(text.trim());
-  return ms === undefined ? err("must be a number with one of the units ms, s, m, h, such as 500ms or 1m30s") : ok(ms);
+  const ms = parseMs(text);
+  return ms === undefined ? err(durationProblem(text)) : ok(ms);
 }
 
 /**

@@ -39,7 +39,7 @@ const INVALID: readonly (readonly [object, string])[] = [
   [{ ExpirationTTL: -1 }, "ExpirationTTL"],
   [{ ExpirationTTL: 3600 }, "ExpirationTTL"],
   [{ ExpirationTTL: 1e30 }, "ExpirationTTL"],
-  [{ ExpirationTTL: "30d" }, "ExpirationTTL"],
+  [{ ExpirationTTL: "1mo" }, "ExpirationTTL"],
   [{ ExpirationTTL: "1h", ExpirationTime: FUTURE }, "ExpirationTime"],
   ...[
     "2020-01-01T00:00:00Z",

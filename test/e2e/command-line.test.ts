@@ -58,7 +58,7 @@ describe("konsul", () => {
     for (const [words, code, wanted] of [
       [["kv", "foo"], 2, 'Unknown command "kv foo": see konsul kv --help'],
       [["kv", "get", "a", "--http-addr=ftp://x"], 2, 'an http or https URL: it is "ftp://x"'],
-      [["kv", "get", "a", "--timeout=5"], 2, "--timeout must be a number with one of the units"],
+      [["kv", "get", "a", "--timeout=5"], 2, "--timeout must be a duration such as"],
       [["kv", "get", "a", "--ca-cert=/nowhere"], 1, "Cannot read /nowhere (--ca-cert): there is no such file"],
       [["kv", "put", "a", "@/nowhere"], 1, "Cannot read /nowhere: there is no such file"],
     ] as const) {

@@ -1,4 +1,4 @@
-import { foldName, isBase64, isObject, parseGoDuration, type LogIndex } from "../../base/index.ts";
+import { foldName, isBase64, isObject, parseNanoseconds, type LogIndex } from "../../base/index.ts";
 import { badRequest, type ConsulError } from "./consul-error.ts";
 
 /** Only `default` exists of each. */
@@ -139,12 +139,12 @@ export class Fields {
     return new Uint8Array(Buffer.from(text, "base64"));
   }
 
-  /** Nanoseconds, from a number or a Go duration string. Undefined: missing or empty. @throws ConsulError */
+  /** Nanoseconds, from a number or a duration string. Undefined: missing or empty. @throws ConsulError */
   duration(name: string): number | undefined {
     const value = this.value(name);
     if (value === undefined || value === "") return undefined;
     if (typeof value === "number" && Number.isFinite(value)) return Math.round(value);
-    const nanoseconds = typeof value === "string" ? parseGoDuration(value) : undefined;
+    const nanoseconds = typeof value === "string" ? parseNanoseconds(value) : undefined;
     // Go clients match this message.
     if (nanoseconds === undefined)
       throw badRequest(`Request decode failed: ${name}: time: invalid duration ${JSON.stringify(value)}`);

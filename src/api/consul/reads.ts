@@ -1,5 +1,5 @@
 import { retryWithoutLeader, untilReadable, untilReadableBy } from "../../app/index.ts";
-import { NANOSECONDS_PER_MS, parseGoDuration, type LogIndex } from "../../base/index.ts";
+import { NANOSECONDS_PER_MS, parseNanoseconds, type LogIndex } from "../../base/index.ts";
 import type { MarkedScope, StateScope } from "../../fsm/index.ts";
 import type { Reply, QueryMeta } from "./reply.ts";
 import { badRequest } from "./consul-error.ts";
@@ -98,7 +98,7 @@ export async function waitForChange(call: Call, scope: StateScope, end: number):
 
 function waitOf({ query }: Call): number {
   const text = query.text("wait");
-  const wait = text === undefined ? 0 : parseGoDuration(text);
+  const wait = text === undefined ? 0 : parseNanoseconds(text);
   if (wait === undefined || wait < 0) throw badRequest("Invalid wait time");
   return wait === 0 ? WAIT_MS : Math.min(wait / NANOSECONDS_PER_MS, WAIT_MS_MAX);
 }
@@ -115,7 +115,7 @@ export function consistencyOf({ query }: Call): QueryMeta["consistency"] {
 function maxStaleOf({ query }: Call): number {
   const text = query.text("max_stale");
   if (text === undefined) return Infinity;
-  const nanoseconds = parseGoDuration(text);
+  const nanoseconds = parseNanoseconds(text);
   if (nanoseconds === undefined) throw badRequest("Invalid max_stale value");
   return nanoseconds / NANOSECONDS_PER_MS;
 }

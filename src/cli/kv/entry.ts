@@ -1,4 +1,4 @@
-import { isBase64, parseDuration, parseExact, messageOf } from "../../base/index.ts";
+import { formatDuration, isBase64, parseDuration, parseExact, messageOf } from "../../base/index.ts";
 import { suggestion } from "../../config/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
@@ -63,8 +63,8 @@ export function holderOf({ session, leased }: Fields): "locked" | "leased" | und
 function ttlOf({ ttl }: Fields, named: string): Pick<Entry, "ttl"> {
   if (ttl === undefined) return {};
   const ms = typeof ttl === "string" ? (parseDuration(ttl) ?? 0) : 0;
-  if (typeof ttl === "string" && ms >= TTL_MS.min && ms <= TTL_MS.max) return { ttl };
-  throw new CommandFailed(`${named}: ttl must be a duration from "1s" to "8784h": it is ${JSON.stringify(ttl)}`);
+  if (ms >= TTL_MS.min && ms <= TTL_MS.max) return { ttl: formatDuration(ms) };
+  throw new CommandFailed(`${named}: ttl must be a duration from "1s" to "366d": it is ${JSON.stringify(ttl)}`);
 }
 
 /**

@@ -1,6 +1,13 @@
 import type { ConsulPermission } from "../../../acl/index.ts";
 import { ApiError, localNode, retryWithoutLeader, unexpectedResult } from "../../../app/index.ts";
-import { formatGoDuration, listText, NANOSECONDS_PER_MS, parseGoDuration, type Rows } from "../../../base/index.ts";
+import {
+  formatGoDuration,
+  inGoSyntax,
+  listText,
+  NANOSECONDS_PER_MS,
+  parseNanoseconds,
+  type Rows,
+} from "../../../base/index.ts";
 import type { SessionBinding, SessionEntry, SessionTerms } from "../../../fsm/index.ts";
 import { atLeader } from "../at-leader.ts";
 import { readFields } from "../body.ts";
@@ -190,7 +197,7 @@ function bindingOf(body: Fields, ownNode: string): SessionBinding {
     node: body.text("Node") || ownNode,
     nodeChecks: isGiven ? body.strings(given) : ["serfHealth"],
     serviceChecks: body.objects("ServiceChecks").map((check) => check.text("ID")),
-    ttl: body.text("TTL"),
+    ttl: inGoSyntax(body.text("TTL")),
   };
 }
 
@@ -203,7 +210,7 @@ function optionsOf(body: Fields): SessionTerms {
 }
 
 function ttlOf(text: string): number {
-  const nanoseconds = text === "" ? 0 : parseGoDuration(text);
+  const nanoseconds = text === "" ? 0 : parseNanoseconds(text);
   if (nanoseconds === undefined) throw serverError(`Session TTL '${text}' invalid: time: invalid duration "${text}"`);
   const ms = Math.ceil(nanoseconds / NANOSECONDS_PER_MS);
   if (nanoseconds === 0 || (ms >= TTL_MS_MIN && ms <= TTL_MS_MAX)) return ms;

@@ -1,4 +1,4 @@
-import { formatGoDuration, parseGoDuration } from "../../../../base/index.ts";
+import { formatGoDuration, parseNanoseconds } from "../../../../base/index.ts";
 import { plain } from "../../formats/printf.ts";
 import {
   anInteger,
@@ -56,7 +56,7 @@ export const SPRIG_NUMBERS: Functions = {
     const isKnown = typeof value === "string" || (value instanceof Int && value.type === "int64");
     return formatGoDuration(isKnown ? Number(toInteger(value)) * 1e9 : 0);
   }),
-  durationRound: unary(anything, (value) => rounded(typeof value === "string" ? (parseGoDuration(value) ?? 0) : 0)),
+  durationRound: unary(anything, (value) => rounded(typeof value === "string" ? (parseNanoseconds(value) ?? 0) : 0)),
   until: unary(anInteger, (to) => steps(0, to, to < 0 ? -1 : 1)),
   untilStep: ternary([anInteger, anInteger, anInteger], steps),
   seq: variadic(anInteger, { most: 3 }, (given) => {
