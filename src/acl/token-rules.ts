@@ -1,3 +1,4 @@
+// Token resolution: turns a token's policies into its authorizer.
 import { beginningsIn, grantOf, isAllowed, type AclIdentity, type AclNeed, type AclQueries } from "../fsm/index.ts";
 import { policyDetail, tokenDetail } from "./consul-details.ts";
 import type { ConsulPermission } from "./consul-permission.ts";

@@ -51,7 +51,9 @@ function tryNext(
     if (stored.base.index === 0) return done(ok({ snapshot: undefined, mustReset: false }));
     const first = stored.base.index + 1;
     return done(
-      err(`no snapshot is whole, and the log begins only at ${first}: the state cannot be rebuilt from this folder`),
+      err(
+        `no snapshot is intact, and the log begins only at ${first}: the state cannot be rebuilt from this data directory`,
+      ),
     );
   }
   restore(options, meta, (failure) => {

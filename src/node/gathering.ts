@@ -1,3 +1,4 @@
+// Group commit: the proposals of several clients share one transaction and one sync.
 import type { Clock, Timer } from "../base/index.ts";
 
 /**

@@ -2,7 +2,7 @@ import type { LogIndex } from "../base/index.ts";
 import type { SnapshotMeta } from "../raft/index.ts";
 import type { Driver } from "./driver.ts";
 
-/** Between two steps: at this rate the log is cut faster than it can grow. */
+/** Between two steps of log compaction: at this rate the log is cut faster than it can grow. */
 const STEP_EVERY_MS = 10;
 
 interface Wanted {

@@ -62,25 +62,25 @@ export function retire(s: State, { reason, at, boot }: Pick<Replaced, "reason" |
   s.isRetired = true;
   const isUnproven = reason === "rolled-back" && boot === "";
   s.out.observe({ kind: "distrusted", reason, at, ...(isUnproven ? { isUnproven } : {}) });
-  becomeFollower(s, s.hard.term, `this pair is ${reason}`);
+  becomeFollower(s, s.hard.term, `this member is ${reason}`);
   publishRole(s, reason);
 }
 
 function foreignReason(s: State, message: Message): string | undefined {
   const { clusterId, epoch } = s.options;
-  if (s.isRetired) return "this pair does not count any more";
+  if (s.isRetired) return "this member no longer counts";
   if (message.clusterId !== clusterId) return "another cluster";
   if (!isSameEpoch(message.epoch, epoch)) return "another epoch";
   // planted: meant-for-another
-  if (message.to !== s.self) return "meant for another pair";
-  if (message.from === s.self) return "from this very pair";
+  if (message.to !== s.self) return "meant for another member";
+  if (message.from === s.self) return "from this member itself";
   return undefined;
 }
 
 function responseProblem(s: State, message: Message): string | undefined {
   const known = s.peers.get(message.from)?.boot;
   if (known !== undefined && known !== message.fromBoot) return "from a process that is not current";
-  if (s.duplicates.has(message.from)) return "two processes claim this pair";
+  if (s.duplicates.has(message.from)) return "two processes claim this member";
   if (s.distrusted.has(message.from)) return "its disk was rolled back";
   return undefined;
 }
@@ -88,7 +88,7 @@ function responseProblem(s: State, message: Message): string | undefined {
 /** A vote for a pair that two processes claim would be one for each of them: both could lead in one term. */
 function isAskedByTwo(s: State, { kind, from }: Message): boolean {
   if (!s.duplicates.has(from) || (kind !== "vote" && kind !== "pre-vote")) return false;
-  s.out.observe({ kind: "dropped", reason: "two processes claim this pair", from });
+  s.out.observe({ kind: "dropped", reason: "two processes claim this member", from });
   return true;
 }
 

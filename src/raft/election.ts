@@ -116,7 +116,7 @@ function startCampaign(
   // Its answer is known: without it a fast round of many would wait for a vote that cannot come.
   if (flags.isFast && fast !== undefined) campaign.votes.set(fast.gone, false);
   s.electionAt = randomTimeout(s, s.options.timing.electionTimeoutMs);
-  publishRole(s, flags.isTransfer ? "the leader hands over" : "no leader");
+  publishRole(s, flags.isTransfer ? "the leader transfers leadership" : "no leader");
 }
 
 function settleCampaign(s: State): void {

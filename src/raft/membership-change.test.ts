@@ -295,7 +295,7 @@ describe("assertMembership()", () => {
       },
     ],
     [
-      "non-voter for good",
+      "permanent non-voter",
       { ...membershipOf(["a"]), members: new Map([[keyOf("a"), memberOf("a", { nonVoter: true })]]) },
     ],
   ];

@@ -132,7 +132,7 @@ function planAdd(draft: Draft, member: Member): ChangeRefusal | undefined {
   if (twin !== undefined) {
     return {
       code: "already-member",
-      reason: `Cannot add ${key} as its id must be new, unless it replaces the old pair: ${twin} is a member`,
+      reason: `Cannot add ${key} as its id must be new, unless it replaces the old member: ${twin} is a member`,
     };
   }
   return returningMember(draft, key) ?? admit(draft, key, member);
@@ -147,7 +147,8 @@ function returningMember(draft: Draft, key: MemberKey): ChangeRefusal | undefine
 function planPromotion(draft: Draft, key: MemberKey): ChangeRefusal | undefined {
   const member = draft.members.get(key);
   if (member === undefined) return unknownMember("promote", key);
-  if (member.nonVoter) return { code: "invalid-target", reason: `Cannot promote ${key} as it is a non-voter for good` };
+  if (member.nonVoter)
+    return { code: "invalid-target", reason: `Cannot promote ${key} as it is a permanent non-voter` };
   draft.steps.push({ kind: "add-voter", key });
   return undefined;
 }
@@ -261,7 +262,7 @@ function findVersionConflict(next: Membership): ChangeRefusal | undefined {
 function findNonVoterConflict(next: Membership): ChangeRefusal | undefined {
   const key = next.voters.find((voter) => next.members.get(voter)?.nonVoter === true);
   if (key === undefined) return undefined;
-  return { code: "invalid-target", reason: `Cannot make ${key} a non-voter for good as it must be demoted first` };
+  return { code: "invalid-target", reason: `Cannot make ${key} a permanent non-voter as it must be demoted first` };
 }
 
 function rolesOf(membership: Membership): Roles {

@@ -49,5 +49,5 @@ function memberProblem(membership: Membership): string | undefined {
     ids.add(member.id);
   }
   const nonVoter = voters.find((key) => members.get(key)?.nonVoter === true);
-  return nonVoter === undefined ? undefined : `${nonVoter} must not vote as it is a non-voter for good`;
+  return nonVoter === undefined ? undefined : `${nonVoter} must not vote as it is a permanent non-voter`;
 }

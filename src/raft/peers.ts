@@ -72,7 +72,7 @@ export function onDuplicatePair(s: State, key: MemberKey, isPresent: boolean): v
   else s.duplicates.delete(key);
   s.out.observe({ kind: "duplicate", key, isPresent });
   if (isPresent && key === s.self && s.role !== "follower") {
-    becomeFollower(s, s.hard.term, "another process claims this pair");
+    becomeFollower(s, s.hard.term, "another process claims this member");
   }
   if (s.leading !== undefined) s.leading.isCommitDirty = true;
 }

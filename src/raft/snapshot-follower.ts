@@ -10,7 +10,7 @@ import type { State } from "./state.ts";
 
 type Received = Extract<RaftEvent, { kind: "snapshot-received" }>;
 
-/** A snapshot of the leader lies complete on this disk. The log follows it, or ignores it. @see Raft §7, Figure 13 */
+/** InstallSnapshot: the leader's snapshot is on this disk. The log follows it, or ignores it. @see Raft §7, Figure 13 */
 export function onSnapshotReceived(s: State, { from, term, session, meta }: Received): void {
   const { clusterId, epoch } = s.options;
   if (meta.clusterId !== clusterId || !isSameEpoch(meta.epoch, epoch)) {

@@ -7,7 +7,7 @@ import { send } from "./send.ts";
 import type { Leading, State } from "./state.ts";
 import { isCounted } from "./trust.ts";
 
-/** An operator wants another leader. @see thesis §3.10 */
+/** Starts a leadership transfer that an operator asked for. @see thesis §3.10 */
 export function onTransfer(s: State, request: RequestId, to: MemberKey | undefined): void {
   const { leading } = s;
   if (leading === undefined) return refuse(s, request, { kind: "not-leader", leader: s.leader });
@@ -19,11 +19,7 @@ export function onTransfer(s: State, request: RequestId, to: MemberKey | undefin
   if (problem !== undefined) return refuse(s, request, problem);
   const target = to ?? bestTarget(s, leading)?.key;
   if (target === undefined) {
-    return refuse(
-      s,
-      request,
-      rejection("invalid-target", "Cannot hand over leadership as there must be another voter"),
-    );
+    return refuse(s, request, rejection("invalid-target", "Cannot transfer leadership as there must be another voter"));
   }
   s.transferRequest = { request, deadline: s.now + s.options.timing.electionTimeoutMs };
   startTransfer(s, leading, target);
@@ -70,7 +66,7 @@ export function sendTimeoutNow(s: State, to: MemberKey): void {
 /** Answers the waiting transfer request, if there is one, with a failure. */
 export function failTransferRequest(s: State, reason: string): void {
   if (s.transferRequest === undefined) return;
-  refuse(s, s.transferRequest.request, rejection("transfer-failed", `Cannot hand over leadership: ${reason}`));
+  refuse(s, s.transferRequest.request, rejection("transfer-failed", `Cannot transfer leadership: ${reason}`));
   s.transferRequest = undefined;
 }
 
@@ -104,10 +100,10 @@ function startTransfer(s: State, leading: Leading, to: MemberKey): void {
 
 function targetProblem(s: State, to: MemberKey): Refusal | undefined {
   if (!s.members.effective.membership.members.has(to)) {
-    return rejection("unknown-member", `Cannot hand over leadership to ${to} as it must be a member`);
+    return rejection("unknown-member", `Cannot transfer leadership to ${to} as it must be a member`);
   }
   if (isVoter(s, to)) return undefined;
-  return rejection("invalid-target", `Cannot hand over leadership to ${to} as it must be a voter`);
+  return rejection("invalid-target", `Cannot transfer leadership to ${to} as it must be a voter`);
 }
 
 function isVoter(s: State, key: MemberKey): boolean {

@@ -22,9 +22,9 @@ export function lockFolder(dataDir: string, lockPath: string): Result<FolderLock
   } catch (cause) {
     database?.close();
     if (errnoOf(cause)?.startsWith("SQLITE_BUSY") === true) {
-      return err(`Cannot use the data folder ${dataDir} as another process is working on it: stop that process first`);
+      return err(`Cannot use the data directory ${dataDir} as another process is using it: stop that process first`);
     }
-    throw new EnvironmentFailure(`Cannot lock the data folder ${dataDir}: ${messageOf(cause)}`, { cause });
+    throw new EnvironmentFailure(`Cannot lock the data directory ${dataDir}: ${messageOf(cause)}`, { cause });
   }
   const held = database;
   return ok({ release: () => held.close() });

@@ -41,7 +41,8 @@ export function classifyFailure(cause: unknown, dir: string, offsets: readonly n
   if (!(cause instanceof SQLiteError) && ENVIRONMENT_ERRNOS.has(code)) return { kind: "environment", message };
   if (MAYBE_FULL_CODES.test(code)) {
     const errno = probe(dir, offsets);
-    if (errno !== undefined) return { kind: "full", message: `${message} (a probe file in the folder met ${errno})` };
+    if (errno !== undefined)
+      return { kind: "full", message: `${message} (a probe file in the directory met ${errno})` };
   }
   const errno = SYNC_CODES.test(code) ? probe(dir, offsets) : undefined;
   return { kind: "untrusted", message: errno === undefined ? message : `${message}: ${fullAtSync(errno)}` };
@@ -49,7 +50,7 @@ export function classifyFailure(cause: unknown, dir: string, offsets: readonly n
 
 function fullAtSync(errno: string): string {
   return (
-    `the disk was full (${errno}) when it had to keep what it had taken already. Make room first; a file system that finds out ` +
+    `the disk was full (${errno}) when it had to keep what it had taken already. Free some space first; a file system that finds out ` +
     "so late, such as NFS with a quota, can lose data again"
   );
 }

@@ -51,7 +51,7 @@ export function inspectLog(options: InspectionOptions): Inspection {
   const witness = Witness.read(paths.witness, options.isMarkIgnored);
   if (witness.kind === "newer-format") return witness;
   if (witness.kind === "marked")
-    return { ...untrusted(`this folder was marked as untrusted: ${witness.reason}`), isMarked: true };
+    return { ...untrusted(`this data directory was marked as untrusted: ${witness.reason}`), isMarked: true };
   if (sizeOf(paths.database) === 0) return withoutDatabase(options, witness);
   if (witness.kind !== "found" && !options.acceptLoss) {
     const why = witness.kind === "missing" ? "is missing" : `is damaged: ${witness.reason}`;
@@ -176,7 +176,7 @@ function inspectOpen(
     );
     return { kind: "good", head, log: rest.finish(snapshot), notes: found.notes, purgeTo: snapshot };
   }
-  return untrusted(`the log is damaged: ${reason}, and no whole snapshot contains it`, true);
+  return untrusted(`the log is damaged: ${reason}, and no intact snapshot contains it`, true);
 }
 
 /** Whether there is one of this release's format, and whole. */
@@ -192,7 +192,7 @@ function hasHeadRecord(database: Database): boolean {
 /** Only `seq` is compared: truncation and resets lower every index legally. */
 function compare(head: HeadRecord, witness: HeadRecord): string | undefined {
   if (witness.identity !== undefined && !isSameIdentity(head.identity, witness.identity)) {
-    return "the database and its witness belong to different members: files of two folders are mixed";
+    return "the database and its witness belong to different members: files of two data directories are mixed";
   }
   if (head.seq < witness.seq) {
     return `transactions are lost: the database is at ${head.seq}, its witness at ${witness.seq}`;

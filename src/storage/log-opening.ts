@@ -116,7 +116,7 @@ function refusedAccess({ folder, witness, database, wal, snapshots }: StorePaths
     }
     return undefined;
   } catch (cause) {
-    return `${messageOf(cause)}. The user that runs the agent must be able to write the folder and all that is in it`;
+    return `${messageOf(cause)}. The user that runs the agent must be able to write the data directory and everything in it`;
   }
 }
 

@@ -14,8 +14,8 @@ const KINDS: readonly OpenFailure["kind"][] = ["locked", "newer-format", "untrus
 
 /** Advice for the operator of a folder that cannot be trusted. */
 export const UNTRUSTED_ADVICE =
-  "In a cluster, move the folder away and let this node join the others empty. On a cluster of one, restore a backup " +
-  "or run `konsul recover`. Keep the folder: its data can still be read";
+  "In a cluster, move the data directory away and let this node join the others empty. On a cluster of one, restore a backup " +
+  "or run `konsul recover`. Keep the directory: its data can still be read";
 
 export function writeOpenFailure(writer: ByteWriter, failure: OpenFailure): void {
   const isLogOnly = failure.kind === "untrusted" && failure.isLogOnly;

@@ -48,7 +48,7 @@ function askOnce({ clock, connections, calls, address, request }: AskOptions, do
         isTurnedAway = reason !== "malformed";
         if (reason === "malformed")
           why = "the program at this address is no peer port of Konsul: the HTTP API has another one";
-        else why = reason === "refused-by-peer" ? `turned away there: ${message}` : message;
+        else why = reason === "refused-by-peer" ? `rejected by the peer: ${message}` : message;
       },
       onClosed: () => finish({ kind: "not-sent", reason: why, isTurnedAway }, connection),
     },

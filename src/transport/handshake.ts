@@ -168,7 +168,7 @@ function judge(
 }
 
 export function notThatMember(key: MemberKey): string {
-  return `it says that it is ${key}, but does not have the key of that member, which is in its data folder and nowhere else`;
+  return `it says that it is ${key}, but does not have the key of that member, which is in its data directory and nowhere else`;
 }
 
 const NO_CLUSTER = "no cluster";

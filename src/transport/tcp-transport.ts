@@ -248,7 +248,7 @@ class Hub implements TcpTransport {
 
   #onRejected(connection: Connection, reason: RejectReason, message: string): void {
     this.#options.onRejected(reason);
-    const line = `Dropped the peer connection with ${connection.remote}: ${reason === "refused-by-peer" ? "turned away there: " : ""}${message}`;
+    const line = `Dropped the peer connection with ${connection.remote}: ${reason === "refused-by-peer" ? "rejected by the peer: " : ""}${message}`;
     const now = this.#options.clock.now();
     if (now - (this.#saidAt.get(line) ?? -Infinity) < QUIET_MS) return;
     if (this.#saidAt.size >= SAID_MAX) this.#saidAt.clear();

@@ -80,7 +80,7 @@ test("with no whole snapshot a member of a cluster starts anew, and has everythi
   damage(folderOf(at), "all");
   const again = await restart(at);
   expect(again.log()).toContain("it resyncs from the other members");
-  expect(again.log()).toContain("no snapshot is whole");
+  expect(again.log()).toContain("no snapshot is intact");
   expect(readdirSync(folderOf(at)).some((name) => name.startsWith("raft.untrusted-"))).toBe(true);
   await until("the last write is replicated", async () => (await fetch(`${again.url}/kv/last?raw`)).text(), {
     equals: "after the last snapshot",

@@ -93,7 +93,7 @@ describe("konsul cluster join names the mistake", () => {
       expect.stringContaining("the join tokens do not match"),
     ]);
     const joining = waiting("node-3", [`--join=${leader.peerAddress}`]);
-    await untilLogged(joining, "turned away there: it has no join token");
+    await untilLogged(joining, "rejected by the peer: it has no join token");
     const guessing = waiting("node-4", [`--join=${leader.peerAddress}`, "--join-token=guess"]);
     await untilLogged(guessing, "the join tokens do not match");
     expect(guessing.log()).toContain(`Cannot join the cluster yet (no leader responded; ${leader.peerAddress}: `);

@@ -79,7 +79,7 @@ describe("konsul recover", () => {
     const running = launchAgent(flags(0, "n0", "--raft"));
     await untilLogged(running, "http=");
     const busy = await konsul(["recover", "--from", live]);
-    expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is working on it")]);
+    expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is using it")]);
     await running.end("SIGKILL");
     const nothing = await konsul(["recover", "--from", join(folder, "nowhere")]);
     expect([nothing.code, nothing.problems]).toEqual([1, expect.stringContaining("not a data directory")]);

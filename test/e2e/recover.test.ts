@@ -49,7 +49,7 @@ test("after the loss of two of three nodes, a cluster of one is made from the su
   expect((await fetch(`${url(2)}/kv/k39?consistent`)).status).toBe(200);
   const survivor = join(folder, "n2");
   const busy = await konsul(["recover", "inspect", survivor]);
-  expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is working on it")]);
+  expect([busy.code, busy.problems]).toEqual([1, expect.stringContaining("another process is using it")]);
   for (const node of nodes) await node.end("SIGKILL");
   cpSync(join(folder, "n1"), join(folder, "lost"), { recursive: true });
   const digestBefore = digest(survivor);

@@ -65,7 +65,7 @@ describe("a folder of its own for log and snapshots", () => {
     expect([existsSync(join(log, "raft.db")), existsSync(join(data, "raft"))]).toEqual([true, false]);
     const other = launchAgent([`--data-dir=${join(folder, "other")}`, `--raft-data-dir=${log}`, "--port=0"]);
     expect(await other.child.exited).toBe(1);
-    expect(other.log()).toContain(`Cannot use the data folder ${log} as another process is working on it`);
+    expect(other.log()).toContain(`Cannot use the data directory ${log} as another process is using it`);
     await first.end("SIGKILL");
     const again = await startAgent(flags);
     expect((await fetch(`${again.url}/kv/a`)).status).toBe(200);

@@ -126,7 +126,7 @@ function meantForAnother(scene: Scene): void {
   const { process } = scene.host(2);
   process?.enter(() => process.transport.receiver?.onMessage({ ...late, term: scene.status(2).term }));
   scene.run(10);
-  expect(scene.world.marks.count("dropped: meant for another pair")).toBe(1);
+  expect(scene.world.marks.count("dropped: meant for another member")).toBe(1);
   scene.finish();
 }
 
