@@ -41,8 +41,8 @@ export function unexpectedResult({ kind }: FsmResult): ApiError {
 }
 
 /**
- * Whether a follower forwards this write to the leader instead of redirecting the client. For a browser it always does:
- * after a redirect the origin is `null`, which the leader rejects.
+ * Whether a follower forwards this write to the leader instead of redirecting the client. It does for a client that asks
+ * for it, and for a browser: after a redirect the origin is `null`, which the leader rejects.
  */
 export function forwardsWrites(
   { forwarder }: Context,
@@ -50,7 +50,8 @@ export function forwardsWrites(
 ): boolean {
   // The clients of a client agent cannot reach a server.
   if (origin.kind !== "client") return origin.kind === "client-agent";
-  return forwarder?.forwardsWrites() === true || request.headers.has("origin");
+  const { headers } = request;
+  return forwarder?.forwardsWrites() === true || headers.get("x-konsul-forward") === "true" || headers.has("origin");
 }
 
 /**

@@ -1,7 +1,7 @@
 // The layer below the public API of `package.ts`, on which the command line is built.
 export { isValidToken, parseAddresses } from "./addresses.ts";
 export { distinct, follow } from "./blocking-query.ts";
-export { ConnectionError } from "./connection-error.ts";
+export { ConnectionError, redirectAdvice } from "./connection-error.ts";
 export { hasCode, isTransientStatus, KonsulError } from "./errors.ts";
 export { followEvents, type ServerEvent } from "./event-stream.ts";
 export { KeptSession, type SessionCalls } from "./kept-session.ts";

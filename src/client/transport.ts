@@ -1,5 +1,5 @@
 import { AgentList, type Fetch } from "./agent-list.ts";
-import { ConnectionError } from "./connection-error.ts";
+import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import { isTransient, isTransientStatus, KonsulError, OutcomeUnknownError } from "./errors.ts";
 import { bodyOf, errorOf, notAnAgent, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
@@ -149,7 +149,7 @@ export class Transport {
           scope.limit(silenceMs);
         }
       } catch (cause) {
-        throw this.#failed(request, { ...opened, cause, hasBegun: true }, scope);
+        throw this.#failed(request, { address: opened.address, url: opened.url, cause, hasBegun: true }, scope);
       }
     } finally {
       scope.abort();
@@ -191,7 +191,7 @@ export class Transport {
       try {
         response = await fetch(url, init);
       } catch (cause) {
-        throw this.#failed(request, { address, url, cause }, scope);
+        throw this.#failed(request, { address, url, cause, ...(redirects > 0 && { redirectedBy: address }) }, scope);
       }
       const { ok, status, headers } = response;
       const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
@@ -230,14 +230,14 @@ export class Transport {
   /** What a request throws whose connection failed or was aborted. */
   #failed(
     { retry, id }: Prepared,
-    { address, url, cause, hasBegun = false }: Omit<Opened, "response"> & { cause: unknown; hasBegun?: boolean },
+    { address, cause, ...failure }: ConnectionFailure & { readonly address: string },
     { signal, exceededMs }: Scope,
   ): unknown {
     const isCancelled = signal.aborted && exceededMs === undefined;
     if (isCancelled && retry === "always") return signal.reason;
     if (!isCancelled) this.#agents.skip(address);
     const why: unknown = signal.aborted ? signal.reason : cause;
-    return new ConnectionError({ url, cause: why, hasBegun, requestId: id, timeoutMs: exceededMs });
+    return new ConnectionError({ ...failure, cause: why, requestId: id, timeoutMs: exceededMs });
   }
 }
 
@@ -253,6 +253,8 @@ function prepare(request: AgentRequest): Prepared {
 function initOf({ method = "GET", body, retry, id }: Prepared, token: string | undefined): RequestInit {
   const headers = new Headers();
   if (token !== undefined) headers.set("X-Konsul-Token", token);
+  // The leader's own address may be out of reach, as behind a load balancer, or be another agent's on this host.
+  if (method !== "GET") headers.set("X-Konsul-Forward", "true");
   if (id !== undefined) headers.set("X-Request-Id", id);
   if (id !== undefined && retry === "with-key") headers.set("Idempotency-Key", id);
   if (typeof body === "string") headers.set("Content-Type", "application/json");

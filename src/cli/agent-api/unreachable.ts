@@ -1,4 +1,4 @@
-import type { ConnectionError } from "../../client/index.ts";
+import { redirectAdvice, type ConnectionError } from "../../client/index.ts";
 import { Unreachable } from "../errors.ts";
 
 /** Explains the runtime's error codes. Its own messages name functions that users do not know. */
@@ -26,13 +26,13 @@ export class NoResponse extends Unreachable {
 
 /** Explains why a request got no response, and names a remedy. */
 export function noResponse({ failure, systemCode, mayHaveArrived }: ConnectionError, method: string): NoResponse {
-  const { url, probed, timeoutMs } = failure;
+  const { probed, timeoutMs } = failure;
   const why =
     mayHaveArrived || timeoutMs !== undefined
       ? interruptedMessage(failure, mayHaveArrived && method !== "GET")
-      : connectFailedMessage(url, systemCode);
+      : connectFailedMessage(failure, systemCode);
   return new NoResponse(
-    probed === undefined ? why : `None of ${probed.join(", ")} is reachable. ${why}`,
+    probed === undefined ? `${why}${redirectAdvice(failure)}` : `None of ${probed.join(", ")} is reachable. ${why}`,
     mayHaveArrived,
   );
 }
@@ -46,7 +46,7 @@ function interruptedMessage({ url, timeoutMs, hasBegun }: ConnectionError["failu
   return `The connection to ${origin} closed before the response was complete. ${advice}${hint}`;
 }
 
-function connectFailedMessage(url: string, code: string): string {
+function connectFailedMessage({ url, redirectedBy }: ConnectionError["failure"], code: string): string {
   const { origin } = new URL(url);
   if (code === "EPROTO")
     return `The TLS handshake with ${origin} failed. This port has no TLS (--http-addr http://…), or the agent requires a client certificate (--client-cert, --client-key)`;
@@ -55,6 +55,7 @@ function connectFailedMessage(url: string, code: string): string {
   if (/HTTP|Malformed/i.test(code))
     return `${origin} does not speak HTTP. Is it the peer port? The HTTP API is on port 8888 by default`;
   const why = REASONS.get(code) ?? (code === "" ? "no connection" : code);
+  if (redirectedBy !== undefined) return `Cannot reach the leader at ${origin} (${why})`;
   return `Cannot reach the agent at ${origin} (${why}). Start one with konsul agent, or set its address with --http-addr`;
 }
 
