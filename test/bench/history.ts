@@ -1,10 +1,10 @@
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { KONSUL } from "../e2e/agent-process.ts";
 import { say } from "./bench.ts";
 
-const HISTORY = join(import.meta.dir, "history.jsonl");
+const HISTORY = join(import.meta.dir, "../../.cache/bench-history.jsonl");
 
 type Line = Readonly<Record<string, unknown>>;
 
@@ -27,6 +27,7 @@ export function record(bench: string, figures: Line): void {
       if (old !== undefined) say(`${bench}, ${name}: ${ratio.toFixed(2)}, the time before ${old.toFixed(2)}`);
     }
   }
+  mkdirSync(dirname(HISTORY), { recursive: true });
   appendFileSync(HISTORY, `${JSON.stringify(line)}\n`);
 }
 
