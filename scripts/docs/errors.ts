@@ -20,7 +20,7 @@ const MEANINGS: Readonly<Record<string, string | undefined>> = {
   unsupported_media_type: "The route does not accept this `Content-Type` or `Content-Encoding`.",
   rate_limited: "The client address exceeded `http.rate_limit` or `limits.max_watchers_per_address`.",
   internal: "A bug in Konsul. Search the agent's log for the `request_id`.",
-  no_leader: "An election is in progress, there is no quorum, or the agent cannot reach the leader. Retry.",
+  no_leader: "An election is in progress, there is no quorum, or the agent cannot reach the leader. A write waits up to 2 s for a new leader first. Retry.",
   overloaded: "Too many writes or blocking queries are pending. Retry with backoff.",
   shutting_down: "The agent is stopping. Use another one.",
   disk_full: "Free disk space is below `limits.disk_reserve_bytes`. Delete keys or free space.",
