@@ -248,6 +248,11 @@ describe("commands in pages", () => {
     expect(blocks.map(unguarded).filter((problem) => problem !== undefined)).toEqual([]);
   });
 
+  test("wait for an agent with cluster wait, not with a loop", () => {
+    const loops = readPages().filter(({ text }) => /\buntil [^;\n]*\bkonsul /.test(text));
+    expect(loops.map(({ place }) => place)).toEqual([]);
+  });
+
   test("stand in fenced blocks, where the tests see them", () => {
     const pages = readdirSync(join(TOP, "docs")).filter((name) => name.endsWith(".md"));
     const all = [...strayCommands("README.md", read("README.md"))];

@@ -57,7 +57,7 @@ export function manPage(version: string): string {
 
 function commandSection(command: Command): readonly string[] {
   const { path, summary, positionals, flags, note } = command;
-  const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
+  const callsAgent = COMMON_FLAGS.every((common) => flags.some(({ name }) => name === common.name));
   const own = flags.filter((flag) => !callsAgent || !COMMON_FLAGS.includes(flag));
   return [
     `.SS ${escape(synopsisOf(command))}`,

@@ -24,7 +24,7 @@ function linkTo({ path }: Command): string {
 function sectionOf(command: Command): string {
   const { path, summary, positionals, flags, note } = command;
   const name = path.join(" ");
-  const callsAgent = COMMON_FLAGS.every((flag) => flags.includes(flag));
+  const callsAgent = COMMON_FLAGS.every((common) => flags.some((flag) => flag.name === common.name));
   const own = flags.filter((flag) => flag.isSetting !== true && !(callsAgent && COMMON_FLAGS.includes(flag)));
   const rows = [...positionals.map((one) => [code(one.name), plain(one.help)]), ...own.map(cellsOf)];
   const facts = [

@@ -82,9 +82,11 @@ export function command(
   return { path: words.split(" "), summary, positionals, flags, ...more };
 }
 
-/** Defines a command that calls an agent, and so also takes the common flags. */
+/** Defines a command that calls an agent, and so also takes the common flags, except those that it defines itself. */
 export function agentCommand(words: string, summary: string, options: CommandOptions): Command {
-  return command(words, summary, { ...options, flags: [...(options.flags ?? []), JSON_FLAG, ...AGENT_FLAGS] });
+  const { flags: own = [] } = options;
+  const common = [JSON_FLAG, ...AGENT_FLAGS].filter((flag) => !own.some(({ name }) => name === flag.name));
+  return command(words, summary, { ...options, flags: [...own, ...common] });
 }
 
 /** Such as `konsul kv list [PREFIX]`. */

@@ -70,6 +70,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   "cluster autopilot state": { lines: ["konsul cluster autopilot state"] },
   health: { lines: ["konsul health --ready"] },
   "cluster status": { lines: ["konsul cluster status"] },
+  "cluster wait": { lines: ["konsul cluster wait", "konsul cluster wait --voters 1 --timeout 30s"] },
   "cluster leader": { lines: ["konsul cluster leader"] },
   "cluster peers": { lines: ["konsul cluster peers"] },
   "cluster config": { lines: ["konsul cluster config"] },

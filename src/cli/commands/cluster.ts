@@ -27,6 +27,21 @@ export const CLUSTER_COMMANDS: readonly Command[] = [
     ],
     load: async () => (await import("../cluster/cluster.ts")).status,
   }),
+  agentCommand("cluster wait", "Wait until the cluster is healthy, or until all given conditions hold", {
+    flags: [
+      { name: "ready", help: "the agent has a leader and has caught up; needs no token" },
+      { name: "voters", value: "N", help: "there are exactly N voters, all of them healthy" },
+      { name: "failure-tolerance", value: "N", help: "at least N servers can fail" },
+      { name: "leader", value: "ID", help: "this server is the leader" },
+      { name: "machines", value: "N", help: "at least N client agents are connected" },
+      { name: "machine", value: "NAME", help: "this client agent is connected", isRepeatable: true },
+      { name: "service", value: "NAME", help: "this service has a passing instance", isRepeatable: true },
+      { name: "instances", value: "N", help: "with --service: at least N passing instances (default: 1)" },
+      { name: "timeout", value: "DURATION", help: "maximum time to wait; 0s checks once (default: 2m)" },
+    ],
+    note: "Every condition includes --ready, so the agent need not be running yet. Exits with 0 when the conditions hold, and with 1 at the timeout or as soon as the token is denied.",
+    load: async () => (await import("../cluster/wait.ts")).wait,
+  }),
   agentCommand("cluster leader", "Show the leader", {
     load: async () => (await import("../cluster/cluster.ts")).leader,
   }),

@@ -1,0 +1,118 @@
+import { printable } from "../../base/index.ts";
+import { listIn, toFields } from "../agent-api/json-record.ts";
+import type { ParsedArgs } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { plural, text } from "../terminal/output.ts";
+import { missingVoters } from "./missing-voters.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface Finding {
+  readonly isMet: boolean;
+  /** The present state, as a sentence. */
+  readonly text: string;
+}
+
+export interface Condition {
+  readonly path: string;
+  /** A status besides 200 that describes the state, instead of being an error. */
+  readonly alsoJudges?: number;
+  readonly judge: (body: Fields) => Finding;
+}
+
+/** The conditions of `cluster wait`. Readiness is always the first: until then, an agent may report an old state. */
+export function conditionsOf(args: ParsedArgs): readonly Condition[] {
+  const [voters, tolerance, machines, instances] = ["voters", "failure-tolerance", "machines", "instances"].map(
+    (flag) => countOf(args, flag),
+  );
+  if (instances !== undefined && !args.has("service")) throw new UsageError("--instances needs --service");
+  const named = [
+    ...(voters === undefined ? [] : [ofServers((status) => status["voters"] === voters && isSettled(status))]),
+    ...(tolerance === undefined ? [] : [ofServers((status) => Number(status["failure_tolerance"]) >= tolerance)]),
+    ...args.all("leader").map(leaderIs),
+    ...(machines === undefined ? [] : [machinesConnected(machines)]),
+    ...args.all("machine").map(machineConnected),
+    ...args.all("service").map((name) => servicePasses(name, instances ?? 1)),
+  ];
+  return [READY, ...(named.length > 0 || args.has("ready") ? named : [HEALTHY])];
+}
+
+function countOf(args: ParsedArgs, flag: string): number | undefined {
+  const given = args.one(flag);
+  const min = flag === "failure-tolerance" ? 0 : 1;
+  if (given === undefined) return undefined;
+  if (/^\d+$/.test(given) && Number(given) >= min) return Number(given);
+  throw new UsageError(`--${flag} must be a whole number of at least ${min}: it is "${given}"`);
+}
+
+const READY: Condition = {
+  path: "/health/ready",
+  alsoJudges: 503,
+  judge: ({ status, reason, message }) =>
+    status === "ready"
+      ? { isMet: true, text: "The agent is ready" }
+      : { isMet: false, text: `The agent is not ready: ${printable(text(reason ?? message ?? "it gives no reason"))}` },
+};
+
+const HEALTHY = ofServers((status) => status["state"] === "healthy" && isSettled(status));
+
+/** During a membership change the old voters count too, so the tolerance is lower than the voters suggest. */
+function isSettled({ voters, healthy_voters: healthy, failure_tolerance: tolerance }: Fields): boolean {
+  return healthy === voters && Number(tolerance) >= Math.floor((Number(voters) - 1) / 2);
+}
+
+function ofServers(holds: (status: Fields) => boolean): Condition {
+  const judge = (status: Fields): Finding => {
+    const { state, voters, healthy_voters: healthy, failure_tolerance: tolerance } = status;
+    if (typeof tolerance !== "number") return { isMet: false, text: "The leader does not report the servers' health" };
+    const sentences = [
+      `${text(healthy)} of ${plural(voters, "voter")} healthy; failure tolerance ${tolerance}`,
+      ...listIn(status, "nodes").flatMap((one) =>
+        one["state"] === "unreachable" ? [`${text(one["id"])} is unreachable`] : [],
+      ),
+      ...missingVoters(status).map((line) => line.trim()),
+      ...(status["clocks_disagree"] === true ? ["The servers' clocks disagree"] : []),
+    ];
+    return { isMet: state !== "unavailable" && holds(status), text: sentences.join(". ") };
+  };
+  return { path: "/cluster/status", judge };
+}
+
+function leaderIs(id: string): Condition {
+  const judge = ({ leader }: Fields): Finding => {
+    const present = toFields(leader)["id"];
+    return {
+      isMet: present === id,
+      text: present === undefined ? "There is no leader" : `${text(present)} is the leader`,
+    };
+  };
+  return { path: "/cluster/status", judge };
+}
+
+function connectedIn(body: Fields): readonly unknown[] {
+  return listIn(body, "machines").flatMap(({ name, state }) => (state === "here" ? [name] : []));
+}
+
+function machinesConnected(count: number): Condition {
+  const judge = (body: Fields): Finding => {
+    const { length } = connectedIn(body);
+    return { isMet: length >= count, text: `${plural(length, "client agent is", "client agents are")} connected` };
+  };
+  return { path: "/machines", judge };
+}
+
+function machineConnected(name: string): Condition {
+  const judge = (body: Fields): Finding => {
+    const isMet = connectedIn(body).includes(name);
+    return { isMet, text: `The client agent ${name} is ${isMet ? "" : "not "}connected` };
+  };
+  return { path: "/machines", judge };
+}
+
+function servicePasses(name: string, count: number): Condition {
+  const judge = (body: Fields): Finding => {
+    const { length } = listIn(body, "instances");
+    return { isMet: length >= count, text: `${name} has ${plural(length, "passing instance")}` };
+  };
+  return { path: `/services/${encodeURIComponent(name)}?passing`, alsoJudges: 404, judge };
+}
