@@ -46,7 +46,7 @@ export { atLeader, canForward, forwardToLeader } from "./forward/at-leader.ts";
 export { forwardedJsonOf, handleForwarded, isForwardable, toResponse } from "./forward/messages.ts";
 export { refuseIdempotencyKey } from "./idempotency.ts";
 export { backups, lastBackup } from "./insight/backup-records.ts";
-export { causeOf, LOOK_BACK_MS, oldestFirst, type Cause } from "./insight/common-cause.ts";
+export { causeOf, LOOK_BACK_MS, oldestFirst, servicesFailingLike, type Cause } from "./insight/common-cause.ts";
 export {
   conditionOf,
   firstLine,
@@ -55,6 +55,7 @@ export {
   MAINTENANCE,
   worse,
   type Health,
+  lostNodeCheck,
 } from "./insight/condition.ts";
 export { freeSpaceAdvice } from "./insight/disk-advice.ts";
 export { instanceAt, type HealthReport, type Incident } from "./insight/incidents.ts";
@@ -86,7 +87,7 @@ export { entriesNewestFirst } from "./past/entries-newest-first.ts";
 export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-rewinder.ts";
 export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
-export { pastOutages, type PastOutage } from "./past/past-outages.ts";
+export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
 export { rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {
   checkKnown,

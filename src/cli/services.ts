@@ -1,5 +1,6 @@
 import { Client } from "./agent-api/client.ts";
 import { listIn, toFields, toRecord } from "./agent-api/json-record.ts";
+import { timeOf } from "./cluster/problems.ts";
 import type { ParsedArgs } from "./command.ts";
 import { UsageError } from "./errors.ts";
 import { printConfirmation, printResult, rowsOf, table } from "./terminal/output.ts";
@@ -33,7 +34,11 @@ export async function get(args: ParsedArgs): Promise<number> {
   const head = ["ID", "ADDRESS", "PORT", "STATUS", "TTL", "TAGS", "WHY", ...(nodes === undefined ? [] : ["NODE"])];
   const shown = table(
     head,
-    rows.map((row, at) => [...row, reasonOf(instances[at]), ...(nodes === undefined ? [] : [nodes.get(row[0]) ?? ""])]),
+    rows.map((row, at) => [
+      ...row,
+      reasonOf(instances[at], nodes?.get(row[0])),
+      ...(nodes === undefined ? [] : [nodes.get(row[0])?.name ?? ""]),
+    ]),
   );
   return printResult(args, body, {
     text: shown,
@@ -41,26 +46,42 @@ export async function get(args: ParsedArgs): Promise<number> {
   });
 }
 
+interface NodeState {
+  readonly name: string;
+  /** Since when it is unreachable; undefined: it is reachable. */
+  readonly lostAt: unknown;
+}
+
 /**
  * Only `?detail` names the nodes. It is a request of its own, because it also changes the status, and a client agent
  * cannot serve it from its cache. Undefined: no server responded in time, or its release lacks the field.
  */
-async function nodesById(client: Client, path: string): Promise<ReadonlyMap<unknown, string> | undefined> {
+async function nodesById(client: Client, path: string): Promise<ReadonlyMap<unknown, NodeState> | undefined> {
   const response = await client.transport
     .request({ method: "GET", path: `${path}?detail`, attemptMs: NODES_TIMEOUT_MS, shouldRetry: () => false })
     .catch(() => undefined);
   if (response?.status !== 200) return undefined;
-  const nodes = listIn(toRecord(response.bytes), "instances").flatMap(({ id, machine }) =>
-    typeof machine === "string" ? [[id, machine] as const] : [],
+  const nodes = listIn(toRecord(response.bytes), "instances").flatMap(
+    ({ id, machine: name, node_unreachable_since: lostAt }) =>
+      typeof name === "string" ? [[id, { name, lostAt }] as const] : [],
   );
   return nodes.length === 0 ? undefined : new Map(nodes);
 }
 
-/** The output of all checks that do not pass. */
-function reasonOf(instance: unknown): string {
+/** The output of all checks that do not pass, and its age if they no longer run. */
+function reasonOf(instance: unknown, node: NodeState | undefined): string {
   const { checks } = toFields(instance);
   const failing = (Array.isArray(checks) ? checks : []).map(toFields).filter(({ status }) => status !== "passing");
-  return failing.flatMap(({ output }) => (typeof output === "string" && output !== "" ? [output] : [])).join("; ");
+  if (node?.lostAt === undefined) return outputsOf(failing).join("; ");
+  const own = outputsOf(failing.filter(({ name }) => !String(name).endsWith("serfHealth")));
+  const time = timeOf(node.lostAt);
+  return own.length === 0
+    ? `node unreachable since ${time}`
+    : `node unreachable; last result before ${time}: ${own.join("; ")}`;
+}
+
+function outputsOf(checks: readonly Readonly<Record<string, unknown>>[]): readonly string[] {
+  return checks.flatMap(({ output }) => (typeof output === "string" && output !== "" ? [output] : []));
 }
 
 export async function register(args: ParsedArgs): Promise<number> {

@@ -35,6 +35,8 @@ export interface Attention {
     readonly since: string | null;
     /** The service names in the title. */
     readonly names?: ReadonlyArray<string>;
+    /** The quorum is lost, or would be by the next failure. */
+    readonly quorum_at_risk?: boolean;
   };
   /** The number of services that are not passing, by state. */
   readonly counts: {
@@ -49,7 +51,7 @@ export interface Attention {
     /** Partly in maintenance. */
     readonly maintenance: number;
   };
-  /** Critical ones first. */
+  /** Those that put the quorum at risk first, then the other critical ones. */
   readonly items: ReadonlyArray<AttentionItem>;
   /** The current incidents. */
   readonly incidents: ReadonlyArray<Incident>;
@@ -65,6 +67,8 @@ export interface Attention {
   readonly lineage: string;
   /** With ACLs: the resources of which the token may read at least a part. */
   readonly open?: ReadonlyArray<string>;
+  /** With ACLs: those of which it may read only a part. */
+  readonly limited?: ReadonlyArray<string>;
   /** Numbers that change when a part of the state does, so that a client knows what to reload. */
   readonly changed: {
     /** For keys. */
@@ -109,6 +113,10 @@ export interface AttentionItem {
   readonly state?: "down" | "hurt" | "warning";
   /** `incidents` already reports all of it. */
   readonly in_incident?: boolean;
+  /** It is a reason why the quorum is lost or at risk. */
+  readonly quorum_at_risk?: boolean;
+  /** The check's output is the last result of a node that has been unreachable since then. */
+  readonly stale_since?: string | null;
   /** The changes of keys in the half hour before it began. */
   readonly before?: ReadonlyArray<KeyChange>;
   /** Some changes of keys were left out. */
@@ -801,6 +809,8 @@ export interface Incident {
   readonly hurt: ReadonlyArray<AffectedService>;
   /** The number of affected services. */
   readonly all: number;
+  /** The check's output is the last result of a node that has been unreachable since then. */
+  readonly stale_since?: string | null;
   /** The changes of keys in the half hour before it began. */
   readonly before?: ReadonlyArray<KeyChange>;
   /** Some changes of keys were left out. */
@@ -862,6 +872,8 @@ export interface KeyChange {
   readonly diff_omitted?: number;
   /** The key has not changed since. */
   readonly is_latest: boolean;
+  /** A likely cause: the latest change, or one of a key that names an affected service. */
+  readonly is_suspect?: boolean;
   /** The time of the change; null: not known. */
   readonly time: string | null;
   /** If `time` is null: an upper bound for it, where one is known. */
@@ -1242,6 +1254,8 @@ export interface Machine {
     readonly day?: Timeline;
     /** With `detail`: the node that it is registered on. */
     readonly machine?: string;
+    /** With `detail`: since when that node is unreachable; its checks keep their last result. */
+    readonly node_unreachable_since?: string;
   }>;
   /** The token cannot read all services, so `instances`, `last_instance_of` and `events` may be incomplete. */
   readonly services_filtered: boolean;
@@ -1402,12 +1416,23 @@ export interface Outages {
     readonly unavailable: ReadonlyArray<string>;
     /** The number of affected services. */
     readonly all: number;
+    /** The check's output is the last result of a node that has been unreachable since then. */
+    readonly stale_since?: string | null;
     /** The changes of keys in the half hour before it began. */
     readonly before?: ReadonlyArray<KeyChange>;
     /** Some changes of keys were left out. */
     readonly changes_truncated?: boolean;
     /** The changes of related keys while it lasted. */
     readonly during?: ReadonlyArray<KeyChange>;
+  }>;
+  /** With `cluster:read` and without `service`: when servers were unreachable, newest first. */
+  readonly servers?: ReadonlyArray<{
+    /** The node ID. */
+    readonly server: string;
+    /** Its start; null: before the oldest retained change. */
+    readonly from: string | null;
+    /** Its end; null: it is ongoing. */
+    readonly to: string | null;
   }>;
   /** False: some were left out because of a limit, or are no longer retained. */
   readonly is_complete: boolean;
@@ -1890,6 +1915,8 @@ export interface ServiceInstance {
   readonly day?: Timeline;
   /** With `detail`: the node that it is registered on. */
   readonly machine?: string;
+  /** With `detail`: since when that node is unreachable; its checks keep their last result. */
+  readonly node_unreachable_since?: string;
 }
 
 /** With `service`: the changes of keys that contain its name. */

@@ -9,8 +9,9 @@ import { KeyPage } from "./pages/key.tsx";
 import { ServicePage } from "./pages/service.tsx";
 import { Overview } from "./pages/overview.tsx";
 import { Services } from "./pages/services.tsx";
+import { resourcesOf, type PageName } from "./page-resources.ts";
 import { redirect, page, query, to } from "./router.ts";
-import { mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
+import { mayView } from "./state/permissions.ts";
 import { hasPolled, authError, pollError } from "./state/poll.ts";
 import { isLoginOpen } from "./state/token.ts";
 
@@ -30,21 +31,23 @@ interface View {
   readonly title: () => string;
 }
 
-const VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
-  ["", { Component: Overview, title: () => "" }],
-  ["services", { Component: Services, title: () => "Services" }],
-  ["service", { Component: ServicePage, title: () => query.value.get("name") ?? "" }],
-  ["kv", { Component: Keys, title: () => query.value.get("prefix") ?? "Keys" }],
-  ["key", { Component: KeyPage, title: () => query.value.get("name") ?? "" }],
-  ["new-key", { Component: NewKey, title: () => "New key" }],
-  ["history", { Component: History, title: () => "History" }],
-  ["machine", { Component: MachinePage, title: () => query.value.get("name") ?? "" }],
-  ["machines", { Component: Machines, title: () => "Machines" }],
-  ["sessions", { Component: Sessions, title: () => "Sessions" }],
-  ["replace", { Component: ReplaceServer, title: () => `Replace ${query.value.get("id") ?? ""}` }],
-  ["access", { Component: Access, title: () => "Access" }],
-  ["backups", { Component: Backups, title: () => "Backups" }],
-]);
+const VIEWS: ReadonlyMap<string, View> = new Map(
+  Object.entries({
+    "": { Component: Overview, title: () => "" },
+    services: { Component: Services, title: () => "Services" },
+    service: { Component: ServicePage, title: () => query.value.get("name") ?? "" },
+    kv: { Component: Keys, title: () => query.value.get("prefix") ?? "Keys" },
+    key: { Component: KeyPage, title: () => query.value.get("name") ?? "" },
+    "new-key": { Component: NewKey, title: () => "New key" },
+    history: { Component: History, title: () => "History" },
+    machine: { Component: MachinePage, title: () => query.value.get("name") ?? "" },
+    machines: { Component: Machines, title: () => "Machines" },
+    sessions: { Component: Sessions, title: () => "Sessions" },
+    replace: { Component: ReplaceServer, title: () => `Replace ${query.value.get("id") ?? ""}` },
+    access: { Component: Access, title: () => "Access" },
+    backups: { Component: Backups, title: () => "Backups" },
+  } satisfies Record<PageName, View>),
+);
 
 export function pageTitle(): string {
   return VIEWS.get(page.value)?.title() ?? "";
@@ -53,7 +56,7 @@ export function pageTitle(): string {
 /** A token that may not read the cluster or any service starts at the keys. */
 export function redirectToPermittedPage(): void {
   effect(() => {
-    if (page.value === "" && !mayView(RESOURCES_BY_PAGE.get("") ?? []) && mayView(["kv"])) redirect(to("kv"));
+    if (page.value === "" && !mayView(resourcesOf("").needs) && mayView(["kv"])) redirect(to("kv"));
   });
 }
 
@@ -65,7 +68,7 @@ export function App(): JSX.Element {
       </Layout>
     );
   }
-  const isForbidden = page.value !== "access" && !mayView(RESOURCES_BY_PAGE.get(page.value) ?? []);
+  const isForbidden = page.value !== "access" && !mayView(resourcesOf(page.value).needs);
   const Component = isForbidden ? Forbidden : (VIEWS.get(page.value)?.Component ?? NotFound);
   // Until the first response it is unknown whether a token is needed: the view is hidden, but already loads its data.
   return (

@@ -5,6 +5,7 @@ import type { Found } from "./api/keys.ts";
 import { readMachines, stateLabel, type Machine } from "./api/machines.ts";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { go, to } from "./router.ts";
+import { omittedOf } from "./state/permissions.ts";
 import { actions, removeAction } from "./state/undo.ts";
 import { isPaletteOpen, takeBufferedKeys } from "./state/command-palette.ts";
 import { useLive } from "./state/live.ts";
@@ -176,6 +177,9 @@ function Hits({ searchText, isComplete, groups, chosen, onOpen }: HitsOptions): 
     <div id="hits" class="hits" role="listbox" aria-label="Results">
       {groups.length === 0 && searchText !== "" && (
         <p class="hit">{isComplete ? `No results for “${searchText}”.` : "No results yet. Still searching."}</p>
+      )}
+      {searchText !== "" && omittedOf(["kv", "service", "cluster"]).length > 0 && (
+        <p class="hit muted">Only what your token may read is searched.</p>
       )}
       {groups.map(({ title, hits }) => (
         <div key={title} role="group" aria-label={title}>

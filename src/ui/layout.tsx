@@ -3,15 +3,17 @@ import type { ComponentChildren, JSX } from "preact";
 import { lazy } from "./components/lazy.tsx";
 import { StatusIcon } from "./components/status-icon.tsx";
 import { isHelpShown, UndoDialog } from "./keyboard.tsx";
+import { resourcesOf } from "./page-resources.ts";
 import { go, page, to } from "./router.ts";
 import { isPaletteOpen } from "./state/command-palette.ts";
 import { impersonation, isLoginOpen, token } from "./state/token.ts";
-import { hasAcls, mayView, RESOURCES_BY_PAGE } from "./state/permissions.ts";
+import { hasAcls, mayView, omittedOf } from "./state/permissions.ts";
 import { attention, lastResponseAt, serviceCounts, unreachableSince } from "./state/poll.ts";
 import { toggleTimeZone, clock, isUtc, zone } from "./text/times.tsx";
 import { verdict } from "./state/cluster-status.ts";
 
 const CommandPalette = lazy(async () => (await import("./command-palette.tsx")).CommandPalette, true);
+const Omitted = lazy(async () => (await import("./components/omitted.tsx")).Omitted, true);
 const KeyboardHelp = lazy(async () => (await import("./keyboard-help.tsx")).KeyboardHelp, true);
 
 /** The navigation tabs, each with the pages that belong to it. */
@@ -40,35 +42,30 @@ function isCurrent({ views }: TabOptions): boolean {
 
 /** Every user may open Access, to see their own token. */
 function isShown({ name }: TabOptions): boolean {
-  return mayView(name === "access" && impersonation.value === undefined ? [] : (RESOURCES_BY_PAGE.get(name) ?? []));
+  return mayView(name === "access" && impersonation.value === undefined ? [] : resourcesOf(name).needs);
 }
 
 function Tab({ tab, isOverflow = false }: { readonly tab: TabOptions; readonly isOverflow?: boolean }): JSX.Element {
-  const unhealthy = tab.name === "services" ? failing.value : { count: 0, isDown: false };
+  const unhealthy = tab.name === "services" ? failing.value : "";
   return (
     <a
       href={to(tab.name)}
       class={`tab fixed-width ${isOverflow ? "overflow" : ""}`}
-      data-label={`${tab.label} ${unhealthy.count || ""}`}
+      data-label={tab.label}
       {...(isCurrent(tab) ? { "aria-current": "page" } : {})}
     >
       <span>
         {tab.label}
-        {unhealthy.count > 0 && (
-          <b class={`count ${unhealthy.isDown ? "red" : ""}`}>
-            {unhealthy.count}
-            <span class="sr-only"> unhealthy</span>
-          </b>
-        )}
+        {unhealthy !== "" && <b class={`count ${serviceCounts.value.down > 0 ? "red" : ""}`}> {unhealthy}</b>}
       </span>
     </a>
   );
 }
 
-/** Services that are down or degraded. */
+/** The services in the worst state. A number alone would read as the total. */
 const failing = computed(() => {
   const { down, hurt } = serviceCounts.value;
-  return { count: down + hurt, isDown: down > 0 };
+  return down > 0 ? `${down} down` : hurt > 0 ? `${hurt} degraded` : "";
 });
 
 function Tabs(): JSX.Element {
@@ -130,6 +127,8 @@ export function Layout({
 }): JSX.Element {
   const { level, short, text } = verdict.value;
   const isBannerShown = isLoggedIn && page.value !== "" && level === "unknown" && text !== "";
+  const { needs, alsoShows = [] } = resourcesOf(page.value);
+  const omitted = isLoggedIn && mayView(needs) ? omittedOf([...needs, ...alsoShows]) : [];
   return (
     <>
       <header class="top">
@@ -137,7 +136,7 @@ export function Layout({
           <b>Konsul</b> <span class="muted truncate">{attention.value?.cluster ?? ""}</span>
         </a>
         {isLoggedIn && <Tabs />}
-        {isLoggedIn && page.value !== "" && short !== "" && mayView(RESOURCES_BY_PAGE.get("") ?? []) && (
+        {isLoggedIn && page.value !== "" && short !== "" && mayView(resourcesOf("").needs) && (
           <a class={`verdict ${level}`} href={to("")}>
             <StatusIcon of={level} />
             <span class="truncate">{short}</span>
@@ -169,6 +168,11 @@ export function Layout({
       {isBannerShown && (
         <aside class="banner" aria-label="Cluster status">
           {text}
+        </aside>
+      )}
+      {omitted.length > 0 && (
+        <aside class="banner" aria-label="Missing permissions">
+          <Omitted kinds={omitted} />
         </aside>
       )}
       <main tabIndex={-1}>{children}</main>

@@ -29,7 +29,7 @@ describe.if(requires(BROWSER))("history and TTLs in the browser", () => {
     for (const key of ["b", "c"]) await node.call(`PUT /kv/all/${key}`, "2");
     const page = await openTab();
     await page.goto(`${node.url}/ui/history?since=${since}&q=all/`);
-    await page.getByRole("button", { name: "Revert all 3 keys…" }).click();
+    await page.getByRole("button", { name: /^Revert all 3 keys/ }).click();
     await sees(page, /Result: 1 created, 1 changed, 1 deleted/);
     expect(await under("all/")).toEqual(["all/b 2 -", "all/c 2 -"]);
     await page.getByRole("button", { name: "Revert 3 keys" }).click();

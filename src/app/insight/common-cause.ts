@@ -103,6 +103,21 @@ export function causeOf({ kind, sign, failures }: Omit<FailureGroup<Failure>, "k
   return { cause: { kind, name: kind === "text" ? output : sign }, output };
 }
 
+/**
+ * A failure's service, and those that failed with the same output at about the same time. Two are too few for an
+ * incident, but a key that names one of them may explain both.
+ */
+export function servicesFailingLike(
+  one: Pick<Failure, "service" | "output" | "from">,
+  all: Iterable<Pick<Failure, "service" | "output" | "from">>,
+): readonly string[] {
+  const signature = outputSignature(one.output);
+  const alike = [...all].filter(
+    ({ output, from }) => Math.abs(from - one.from) <= TOGETHER_MS && outputSignature(output) === signature,
+  );
+  return [...new Set([one.service, ...(signature === "" ? [] : alike.map(({ service }) => service))])];
+}
+
 /** Splits sorted periods wherever there is a pause of more than `pauseMs`. */
 export function consecutive<One extends Pick<Failure, "from" | "to">>(
   sorted: readonly One[],

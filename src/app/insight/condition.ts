@@ -45,7 +45,14 @@ export function healthOf({ checks, status }: Pick<PlacedInstance, "checks" | "st
   if (check === undefined) return { condition: status, line: "" };
   const { id, node, service, name, output } = check;
   if (id === SERF_HEALTH) return { condition: status, line: `Node ${node} is unreachable` };
-  return { condition: status, line: firstLine(service === "" && name !== "" ? `${name}: ${output}` : output) };
+  const line = firstLine(service === "" && name !== "" ? `${name}: ${output}` : output);
+  const isStale = lostNodeCheck({ checks }) !== undefined;
+  return { condition: status, line: isStale ? `Node ${node} is unreachable; last result: ${line}` : line };
+}
+
+/** The check that says that an instance's node is unreachable. Its other checks then keep their last result. */
+export function lostNodeCheck({ checks }: Pick<PlacedInstance, "checks">): CheckRow | undefined {
+  return checks.find(({ id, status }) => id === SERF_HEALTH && status === "critical");
 }
 
 /** Of an instance's failing checks, the oldest is the cause. If they failed together, it is that of the node. */

@@ -115,7 +115,9 @@ export class HealthReporter {
     const down = new Set(critical.filter(({ level }) => level === "down").map(({ name }) => name));
     return groups
       .map((group) => ({ group, downCount: group.failures.filter(({ service }) => down.has(service)).length }))
-      .toSorted((a, b) => b.downCount - a.downCount)
+      .toSorted(
+        (a, b) => b.downCount - a.downCount || (a.group.failures[0]?.from ?? 0) - (b.group.failures[0]?.from ?? 0),
+      )
       .slice(0, INCIDENTS_MAX)
       .map(({ group }) => {
         // A node's own check says since when it is unreachable, so nothing needs to be remembered.

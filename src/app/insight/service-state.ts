@@ -1,6 +1,6 @@
 import { SERVERS, type PlacedInstance, type RegistryMoment } from "../../fsm/index.ts";
 import type { Failure } from "./common-cause.ts";
-import { conditionOf, oldestCheckFirst, type Condition } from "./condition.ts";
+import { conditionOf, lostNodeCheck, oldestCheckFirst, type Condition } from "./condition.ts";
 
 /** `down`: an instance is critical, and none is usable. `hurt` (degraded): some are usable. The worst first. */
 const LEVELS = ["down", "hurt", "warning", "maintenance"] as const;
@@ -12,6 +12,8 @@ export type InstanceCounts = Record<Condition, number>;
 /** `from` is in cluster time. */
 export interface CurrentFailure extends Failure {
   readonly checkName: string;
+  /** Since when its node has been unreachable, in cluster time; undefined: it is reachable. */
+  readonly nodeLostAt: number | undefined;
 }
 
 /** A service of which at least one instance does not pass. */
@@ -66,6 +68,7 @@ function failureOf({ instance, node, checks }: PlacedInstance, condition: Condit
       node: node.name,
       check: id,
       checkName: name,
+      nodeLostAt: lostNodeCheck({ checks })?.statusAt,
       output: condition === "maintenance" ? notes : output,
       from: statusAt,
       to: Infinity,

@@ -1,5 +1,5 @@
 import type { LogIndex } from "../../base/index.ts";
-import { SERVERS } from "../../fsm/index.ts";
+import { SERF_HEALTH, SERVERS } from "../../fsm/index.ts";
 import type { ServerContext } from "../context.ts";
 import {
   causeOf,
@@ -35,9 +35,14 @@ export interface PastOutage extends Pick<Impact, "from" | "to" | "output"> {
   readonly cause: Cause | { readonly kind: "maintenance" | "machine_maintenance"; readonly name: string };
   /** Of the entry with which it began; 0: unknown. */
   readonly index: LogIndex;
+  /** While it lasts: the instance whose check has the output. */
+  readonly reporter: Pick<PastFailure, "service" | "instance"> | undefined;
   /** Oldest first. */
   readonly impacts: readonly Impact[];
 }
+
+/** A period during which a server was unreachable. */
+export type ServerOutage = Pick<PastFailure, "node" | "from" | "to">;
 
 interface IndexRange {
   readonly since: LogIndex;
@@ -61,6 +66,7 @@ export async function pastOutages(
   mayRead: (service: string) => boolean,
 ): Promise<{
   readonly outages: readonly PastOutage[];
+  readonly servers: readonly ServerOutage[];
   readonly overlaps: (period: Pick<Impact, "from" | "to">) => boolean;
   readonly isComplete: boolean;
 }> {
@@ -79,11 +85,16 @@ export async function pastOutages(
     }
     const isComplete = count <= ENTRIES_MAX;
     const services = [...rewinder.services.values()].filter(({ name }) => name !== SERVERS && mayRead(name));
-    if (isComplete) await findStarts(context, rewinder, { until: since, services });
+    const servers = [...rewinder.services.values()].filter(({ name }) => name === SERVERS);
+    if (isComplete) await findStarts(context, rewinder, { until: since, services: [...services, ...servers] });
     const overlaps = ({ from, to }: Pick<Impact, "from" | "to">): boolean => from < first.until && to >= first.since;
     const outages = await runInSteps(context.replica, outagesOf(context, services));
     return {
       outages: outages.filter(overlaps).toSorted((a, b) => b.from - a.from || b.index - a.index),
+      servers: servers
+        .flatMap(({ instances }) => [...instances.values()].flatMap(failuresOf))
+        .filter((one) => one.check === SERF_HEALTH && overlaps(one))
+        .toSorted((a, b) => b.from - a.from),
       overlaps,
       isComplete,
     };
@@ -182,6 +193,7 @@ function outageOf(
     cause,
     output: outputOf(failures),
     index: failures[0]?.index ?? 0,
+    reporter: failures.find(({ to }) => to === Infinity),
     from: impacts[0].from,
     to: endOf(impacts),
     impacts,

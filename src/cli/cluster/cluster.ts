@@ -43,7 +43,7 @@ function overview(body: Fields, known: Fields): string {
   const answering =
     healthy === null ? "" : `, ${text(healthy)} ${healthyVerb(body["nodes"])}, ${text(tolerance)} more may fail`;
   const lines = [
-    ...headline(known["verdict"]),
+    ...headline(known),
     `${paintState(text(state))}: ${plural(voters, "voter")}, quorum ${text(quorum)}${answering}`,
     `leader ${led === null ? paint("red", "none") : text(toFields(led)["id"])}, term ${text(term)}, commit index ${text(committed)}`,
   ];

@@ -9,17 +9,29 @@ type Fields = Readonly<Record<string, unknown>>;
 const DEGRADED_NAMED_MAX = 5;
 const CHANGES_MAX = 5;
 
-export function headline(verdict: unknown): readonly string[] {
-  const { level, title, text: why, since } = toFields(verdict);
+/** What the line of the voters says, too. Scripts search for that line, so it is the one that stays. */
+const SERVER_FIGURES = / ?\d+ of \d+ servers healthy[^.]*; failure tolerance \d+\./;
+
+export function headline({ verdict, open, limited }: Fields): readonly string[] {
+  const { level, title, short, text: details, since } = toFields(verdict);
   if (typeof title !== "string") return [];
+  const why = text(details).replace(SERVER_FIGURES, "").replaceAll("{since}", timeOf(since)).trim();
+  const isOnlyServers = level === "ok" && (short === "Healthy" || short === "Servers healthy");
   const colour = level === "critical" ? "red" : level === "ok" ? undefined : "yellow";
-  return [
-    `${colour === undefined ? text(title) : paint(colour, text(title))}. ${text(why).replaceAll("{since}", timeOf(since))}`,
-  ];
+  const lead = isOnlyServers ? "" : `${colour === undefined ? text(title) : paint(colour, text(title))}.`;
+  return [`${lead} ${why}`.trim(), omission("service", "services", { open, limited })].filter((line) => line !== "");
 }
 
-/** A line for each cause, followed by the related changes of keys. Causes that take a service down come first. */
-export function problems({ items, incidents }: Fields): readonly string[] {
+/** Says that the token may not read all of a resource. Empty: it may. */
+function omission(resource: string, noun: string, { open, limited }: Fields): string {
+  if (Array.isArray(limited) && limited.includes(resource))
+    return `Partial view: the token may read only some ${noun}.`;
+  return Array.isArray(open) && !open.includes(resource) ? `Partial view: the token may not read ${noun}.` : "";
+}
+
+/** A line for each cause, followed by the related changes of keys. A quorum at risk comes first, then services that are down. */
+export function problems(known: Fields): readonly string[] {
+  const { items, incidents } = known;
   const all = listOf(incidents);
   const grouped = new Set(all.flatMap(({ down, hurt }) => [...namesOf(down), ...namesOf(hurt)]));
   // A leader of an earlier release does not send `in_incident`.
@@ -27,10 +39,21 @@ export function problems({ items, incidents }: Fields): readonly string[] {
     ({ subject, in_incident: isGrouped = grouped.has(text(toFields(subject)["service"])) }) => isGrouped !== true,
   );
   const entries = [
-    ...all.map((one) => ({ isDown: namesOf(one["down"]).length > 0, lines: [incidentLine(one), ...changeLines(one)] })),
-    ...separate.map((one) => ({ isDown: one["state"] === "down", lines: [itemLine(one), ...changeLines(one)] })),
+    ...all.map((one) => ({
+      rank: Number(namesOf(one["down"]).length > 0),
+      lines: [incidentLine(one), ...changeLines(one)],
+    })),
+    ...separate.map((one) => ({
+      rank: one["quorum_at_risk"] === true ? 2 : Number(one["state"] === "down"),
+      lines: [itemLine(one), ...changeLines(one)],
+    })),
   ];
-  return entries.toSorted((a, b) => Number(b.isDown) - Number(a.isDown)).flatMap(({ lines }) => lines);
+  const hasChanges = [...all, ...separate].some(({ before }) => before !== undefined);
+  const omitted = hasChanges ? omission("kv", "keys", known) : "";
+  return [
+    ...entries.toSorted((a, b) => b.rank - a.rank).flatMap(({ lines }) => lines),
+    ...(omitted === "" ? [] : [omitted]),
+  ];
 }
 
 function incidentLine({ cause, since, down, hurt }: Fields): string {
@@ -50,18 +73,23 @@ function incidentLine({ cause, since, down, hurt }: Fields): string {
   ].join(" ");
 }
 
-function itemLine({ level, title, text: why, command, since }: Fields): string {
+function itemLine({ level, title, text: why, command, since, stale_since: lostAt }: Fields): string {
+  const stale = typeof lostAt === "string" ? `Node unreachable; last result before ${timeOf(lostAt)}: ` : "";
   const time = typeof since === "string" ? ` Since ${timeOf(since)}.` : "";
   const help = typeof command === "string" ? ` Command: ${command}` : "";
-  return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${text(why)}${time}${help}`;
+  return `${paint(level === "critical" ? "red" : "yellow", text(title))}. ${stale}${text(why)}${time}${help}`;
 }
 
-/** The keys that name an affected service. Their values are not shown: the status is often pasted into a chat. */
+/** The likely causes, newest first. Their values are not shown: the status is often pasted into a chat. */
 function changeLines({ before }: Fields): readonly string[] {
   return listOf(before)
-    .filter(({ service }) => service !== "")
+    .filter(({ service, is_suspect: isSuspect = service !== "" }) => isSuspect === true)
+    .toSorted((a, b) => Number(b["index"]) - Number(a["index"]))
     .slice(0, CHANGES_MAX)
-    .map(({ key, time }) => `  ${text(key)} was changed at ${timeOf(time)}`);
+    .map(({ key, time, was, now }) => {
+      const verb = was === null ? "created" : now === null ? "deleted" : "changed";
+      return `  ${text(key)} was ${verb} at ${timeOf(time)}`;
+    });
 }
 
 /** Names, keys and check outputs come from users, and must not control the terminal. */
@@ -69,7 +97,7 @@ function text(value: unknown): string {
   return printable(cell(value));
 }
 
-function timeOf(iso: unknown): string {
+export function timeOf(iso: unknown): string {
   if (typeof iso !== "string") return "";
   const isToday = iso.slice(0, 10) === new Date().toISOString().slice(0, 10);
   return `${isToday ? "" : `${iso.slice(0, 10)} `}${iso.slice(11, 19)} UTC`;

@@ -35,11 +35,16 @@ export const RECENT_CHANGE = object({
   diff_omitted: or(number, 0),
   /** The key has not changed since. */
   is_latest: or(flag, true),
+  /** A likely cause. A server before 0.5.0 does not say. */
+  is_suspect: or(flag, undefined),
 });
 export type RecentChange = ReturnType<typeof RECENT_CHANGE>;
 
 /** The changes in the 30 minutes before a failure. Undefined: they are unknown. */
 const BEFORE = { before: or(list(RECENT_CHANGE), undefined), changes_truncated: or(flag, false) };
+
+/** An output is the last result of a node that has been unreachable since this time. Null: it is current. */
+export const STALE_SINCE = or(nullable(text), null);
 
 const ITEM = object({
   ...MESSAGE,
@@ -50,6 +55,8 @@ const ITEM = object({
   state: or(text, ""),
   /** An incident already reports it. */
   in_incident: or(flag, undefined),
+  quorum_at_risk: or(flag, false),
+  stale_since: STALE_SINCE,
   ...BEFORE,
 });
 export type AttentionItem = ReturnType<typeof ITEM>;
@@ -82,6 +89,8 @@ const ATTENTION = object({
   lineage: or(text, ""),
   /** The resources of which the token may read at least a part; undefined: all. */
   open: or(list(text), undefined),
+  /** Those of which it may read only a part. */
+  limited: or(list(text), []),
   verdict: VERDICT,
   items: list(ITEM),
   incidents: or(list(INCIDENT), []),

@@ -1,4 +1,4 @@
-import { RECENT_CHANGE, type RecentChange } from "./cluster.ts";
+import { RECENT_CHANGE, STALE_SINCE, type RecentChange } from "./cluster.ts";
 import { flag, list, nullable, number, object, or, text } from "./decode.ts";
 import type { TimeRange } from "./history.ts";
 import { requestJson, withQuery } from "./request.ts";
@@ -7,6 +7,7 @@ import { requestJson, withQuery } from "./request.ts";
 const OUTAGE = object({
   cause: object({ kind: text, name: text }),
   output: text,
+  stale_since: STALE_SINCE,
   /** Null: before the oldest retained change. */
   from: nullable(text),
   /** Null: it is ongoing. */
@@ -21,9 +22,11 @@ const OUTAGE = object({
   during: or(list(RECENT_CHANGE), undefined),
   changes_truncated: or(flag, false),
 });
-const OUTAGES = object({ incidents: list(OUTAGE), is_complete: flag });
+const SERVER_OUTAGE = object({ server: text, from: nullable(text), to: nullable(text) });
+const OUTAGES = object({ incidents: list(OUTAGE), servers: or(list(SERVER_OUTAGE), []), is_complete: flag });
 
 export type Outage = ReturnType<typeof OUTAGE>;
+export type ServerOutage = ReturnType<typeof SERVER_OUTAGE>;
 export type Outages = ReturnType<typeof OUTAGES>;
 
 interface OutageQuery extends TimeRange {

@@ -1,4 +1,4 @@
-import { DAY } from "./cluster.ts";
+import { DAY, STALE_SINCE } from "./cluster.ts";
 import { list, map, nullable, number, object, or, text } from "./decode.ts";
 import { maxAge } from "../state/own-changes.ts";
 import { requestJson, send, withQuery } from "./request.ts";
@@ -55,6 +55,7 @@ export const INSTANCE = object({
   port: number,
   /** The node on which it is registered. */
   machine: or(text, ""),
+  node_unreachable_since: STALE_SINCE,
   tags: list(text),
   meta: map(text),
   ttl: nullable(text),

@@ -8,6 +8,7 @@ import { Timeline, TimelineHeader } from "./timeline.tsx";
 import { hasOwnMaintenance, isUsable, Maintenance } from "./maintenance.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 import { ReadOnly } from "./read-only.tsx";
+import { StaleResult } from "./stale-result.tsx";
 import { VirtualRows } from "./virtual-rows.tsx";
 import { width } from "./virtual-list.ts";
 
@@ -170,6 +171,7 @@ function InstanceRows(options: InstanceRowsOptions): JSX.Element {
       {failing.map((check) => (
         <tr key={check.id} class="attached">
           <td colSpan={columns}>
+            {!check.name.endsWith("serfHealth") && <StaleResult since={instance.node_unreachable_since} />}
             <Output check={check} />
           </td>
         </tr>

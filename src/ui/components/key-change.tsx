@@ -64,6 +64,7 @@ export function useRevert(
   const mayWrite = mayDo(usePermissions({ resource: "kv", name }), "write");
   const isShort = was !== null && was !== "" && lines === 1 && was.length <= SHORT_MAX;
 
+  const verb = was === null ? "Delete" : "Revert";
   const what = isShort ? <span class="code">{was}</span> : "its previous value";
   const key = <span class="code">{name}</span>;
   return {
@@ -73,18 +74,18 @@ export function useRevert(
           type="button"
           class="text-button"
           hidden={isDialogOpen}
-          aria-label={`Revert ${name}`}
+          aria-label={`${verb} ${name}`}
           onClick={() => setDialog(true)}
         >
-          Revert…
+          {verb}…
         </button>
       ) : null,
     dialog: isDialogOpen ? (
       <ConfirmDialog
-        confirmLabel="Revert"
+        confirmLabel={verb}
         onConfirm={async () => {
           const done = await revertKey(name, { to: target, cas: now === null ? 0 : index });
-          return recordKeyAction("Reverted", { name, index: done, isDeleted: was === null });
+          return recordKeyAction(was === null ? "Deleted" : "Reverted", { name, index: done, isDeleted: was === null });
         }}
         onClose={() => setDialog(false)}
       >

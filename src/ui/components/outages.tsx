@@ -1,9 +1,10 @@
 import type { JSX } from "preact";
-import type { Outage } from "../api/outages.ts";
+import type { Outage, ServerOutage } from "../api/outages.ts";
 import { causeText } from "../text/causes.ts";
 import { duration, Time } from "../text/times.tsx";
 import { RecentChanges } from "./recent-changes.tsx";
 import { ServiceNames } from "./service-names.tsx";
+import { StaleResult } from "./stale-result.tsx";
 import { StatusIcon } from "./status-icon.tsx";
 
 export function outageKey({ cause, from, down, hurt }: Outage): string {
@@ -25,7 +26,12 @@ export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element
           : causeText(cause, to !== null)}
       </b>
       <Period from={from} to={to} />
-      {(cause.kind === "address" || isOwnCheck) && output !== "" && <p>{output}</p>}
+      {(cause.kind === "address" || isOwnCheck) && output !== "" && (
+        <p>
+          <StaleResult since={outage.stale_since} />
+          {output}
+        </p>
+      )}
       {cause.kind.endsWith("maintenance") && output !== "" && <p>Reason: {output}</p>}
       <ServiceNames state="down" names={down} />
       <ServiceNames state="unavailable" names={unavailable} />
@@ -38,6 +44,18 @@ export function OutageItem({ of: outage }: { readonly of: Outage }): JSX.Element
         since={from}
         isTruncated={isTruncated && before.length === 0}
       />
+    </li>
+  );
+}
+
+export function ServerOutageItem({ of: { server, from, to } }: { readonly of: ServerOutage }): JSX.Element {
+  return (
+    <li class="with-icon">
+      <StatusIcon of={to === null ? "critical" : "warning"} />
+      <b>
+        Server {server} {to === null ? "is" : "was"} unreachable
+      </b>
+      <Period from={from} to={to} />
     </li>
   );
 }

@@ -7,7 +7,6 @@ import { ChangeSummary, KeyLink, useRevert } from "./key-change.tsx";
 
 /** The server looks this far back from the start of an outage. */
 const BEFORE_MS = 30 * 60_000;
-const CREATED_MAX = 3;
 
 interface RecentChangesOptions {
   readonly title: string;
@@ -18,15 +17,12 @@ interface RecentChangesOptions {
   readonly isTruncated?: boolean;
 }
 
-/**
- * Changes of keys with their diffs. Those whose key names no affected service are collapsed, so that they do not look
- * like the cause. So are the creation of a key that was changed again, and an import of many keys.
- */
+/** Changes of keys with their diffs, newest first. All but the likely causes are collapsed. */
 export function RecentChanges({ title, changes, since, isTruncated }: RecentChangesOptions): JSX.Element | null {
   if (changes.length === 0) return null;
-  const related = changes.filter(({ service }) => service !== "");
-  const created = related.filter(({ was, is_latest: isLatest }) => was === null && isLatest);
-  const shown = related.filter((change) => change.was !== null || (created.length <= CREATED_MAX && change.is_latest));
+  const shown = changes
+    .filter(({ is_suspect: isSuspect, service }) => isSuspect ?? service !== "")
+    .toSorted((a, b) => b.index - a.index);
   const others = changes.filter((change) => !shown.includes(change));
   const rows = (some: readonly RecentChange[]): JSX.Element[] =>
     some.map((change) => <ChangeRow key={`${change.index} ${change.key}`} change={change} since={since} />);

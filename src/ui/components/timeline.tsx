@@ -17,7 +17,7 @@ function hours(until: number): readonly { readonly at: number; readonly text: st
   const last = Math.floor((until + offset) / (6 * HOUR_MS)) * 6 * HOUR_MS - offset;
   return [0, 1, 2, 3]
     .map((back) => last - back * 6 * HOUR_MS)
-    .map((ms) => ({ at: SPAN - (until - ms) / MINUTE_MS, text: clock(ms).slice(0, 2) }));
+    .map((ms) => ({ at: SPAN - (until - ms) / MINUTE_MS, text: clock(ms) }));
 }
 
 interface TimelineOptions {
@@ -56,7 +56,7 @@ export interface TimelineHeaderOptions {
 /** The header of a timeline column. */
 export function TimelineHeader({ class: more = "", hasData }: TimelineHeaderOptions): JSX.Element {
   if (!hasData) return <td class={more} />;
-  const marks = hours(serverTime()).filter(({ at }) => at > 40 && at < SPAN - NOW_MINUTES);
+  const marks = hours(serverTime()).filter(({ at }) => at > 70 && at < SPAN - NOW_MINUTES);
   return (
     <th class={`timeline ${more}`}>
       <span class="sr-only">Last 24 hours</span>

@@ -12,11 +12,12 @@ import { readOutages } from "../api/outages.ts";
 import { FilterBar } from "../components/filter-bar.tsx";
 import { ChangeSummary, KeyLink, useRevert } from "../components/key-change.tsx";
 import { EmptyState, Placeholder } from "../components/empty-state.tsx";
-import { OutageItem, outageKey } from "../components/outages.tsx";
+import { OutageItem, outageKey, ServerOutageItem } from "../components/outages.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive, throttledIndexOf } from "../state/live.ts";
 import { useDebounced } from "../state/debounce.ts";
+import { mayView, omittedOf } from "../state/permissions.ts";
 import { plural } from "../text/numbers.tsx";
 import { changeTime, Time, when } from "../text/times.tsx";
 import { ChangeLog } from "./change-log.tsx";
@@ -56,7 +57,7 @@ export function History(): JSX.Element {
           {isEvery ? "Show net differences" : "Show all changes"}
         </button>
       </FilterBar>
-      {["", "services"].includes(kind) && filter === "" && <Outages since={since} until={until} />}
+      {["", "services", "cluster"].includes(kind) && filter === "" && <Outages since={since} until={until} />}
       <section>
         {isEvery ? (
           <ChangeLog since={since} until={until} kind={kind === "" ? "all" : kind} filter={filter} />
@@ -76,19 +77,24 @@ function Outages(span: TimeRange): JSX.Element | null {
     kind: span.until === undefined ? "services kv" : "past",
     load: async (abort) => readOutages({ ...span, withChanges: true }, abort),
   });
-  if (data === undefined || data.incidents.length === 0) return null;
+  if (data === undefined) return null;
+  // A server that is still lost comes first: it may put the quorum at risk.
+  const entries = [
+    ...data.servers.map((one) => ({
+      order: one.to === null ? "now" : (one.from ?? ""),
+      item: <ServerOutageItem key={`${one.server} ${one.from ?? ""}`} of={one} />,
+    })),
+    ...data.incidents.map((one) => ({ order: one.from ?? "", item: <OutageItem key={outageKey(one)} of={one} /> })),
+  ].toSorted((a, b) => Number(a.order < b.order) - Number(a.order > b.order));
+  if (entries.length === 0) return null;
   return (
     <section>
       <header>
         <h2>Outages</h2>
         {!data.is_complete && <span class="muted">The list may be incomplete</span>}
       </header>
-      <ul class="items">
-        {data.incidents.slice(0, count).map((outage) => (
-          <OutageItem key={outageKey(outage)} of={outage} />
-        ))}
-      </ul>
-      {data.incidents.length > count && (
+      <ul class="items">{entries.slice(0, count).map(({ item }) => item)}</ul>
+      {entries.length > count && (
         <button type="button" onClick={() => setCount(count + OUTAGES_PAGE)}>
           Show older outages
         </button>
@@ -143,18 +149,27 @@ function Differences(options: TimeRange & { readonly prefix: string; readonly fr
   if (read === undefined) return <Placeholder error={undefined} />;
   const { rows, error, isComplete } = read;
   if (error !== undefined) return <Placeholder error={error} />;
+  const isPartial = omittedOf(["kv", "service"]).length > 0;
   const shown = prefix === "" ? (others ?? []) : [];
   const count = rows.length > 1 && isComplete ? rows.length : 0;
+  const createdCount = rows.filter(({ was }) => was === null).length;
   return (
     <>
       {rows.length === 0 && shown.length === 0 && isComplete ? (
         <EmptyState title="No differences">
-          <p>Nothing changed in this time range, or all changes were reverted.</p>
+          <p>
+            Nothing {isPartial && "that your token may read "}changed in this time range, or all changes were reverted.
+          </p>
         </EmptyState>
       ) : (
-        <KeyDifferences read={read} from={from} />
+        mayView(["kv"]) && <KeyDifferences read={read} from={from} />
       )}
-      <RevertPrefix key={`${prefix} ${since}`} {...{ prefix, from, count }} since={read.since} until={read.until} />
+      <RevertPrefix
+        key={`${prefix} ${since}`}
+        {...{ prefix, from, count, createdCount }}
+        since={read.since}
+        until={read.until}
+      />
       {shown.length > 0 && (
         <section>
           <header>

@@ -1,12 +1,14 @@
 import type { JSX } from "preact";
 import type { Incident } from "../api/cluster.ts";
-import { RecentChanges } from "../components/recent-changes.tsx";
+import { lazy } from "../components/lazy.tsx";
 import { ServiceNames } from "../components/service-names.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { to } from "../router.ts";
-import { hasAcls, mayView } from "../state/permissions.ts";
+import { mayView } from "../state/permissions.ts";
 import { causeText } from "../text/causes.ts";
 import { Time } from "../text/times.tsx";
+
+export const ChangesBefore = lazy(async () => (await import("../components/changes-before.tsx")).ChangesBefore, true);
 
 /** Services that fail for one cause, as a list item: the cause, the affected services, and the changes before it. */
 export function IncidentItem({ incident }: { readonly incident: Incident }): JSX.Element {
@@ -28,22 +30,8 @@ export function IncidentItem({ incident }: { readonly incident: Incident }): JSX
           </a>
         </p>
       )}
-      <RecentChanges
-        title="Changes before the outage"
-        changes={before}
-        since={since}
-        isTruncated={incident.changes_truncated}
-      />
-      {incident.before?.length === 0 && cause.kind !== "machine" && <NoChanges />}
+      {(cause.kind !== "machine" || before.length > 0) && <ChangesBefore of={incident} />}
     </li>
-  );
-}
-
-/** The server omits the keys that the token may not read, so an empty list is no all-clear. */
-export function NoChanges(): JSX.Element {
-  if (!mayView(["kv"])) return <p>Your token may not read keys, so key changes are not shown.</p>;
-  return (
-    <p>No key changes found in the 30 minutes before{hasAcls() && ", among the keys that your token may read"}.</p>
   );
 }
 

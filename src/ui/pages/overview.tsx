@@ -3,8 +3,8 @@ import { readServers, type AttentionItem, type Incident, type Server } from "../
 import { Command } from "../components/copy.tsx";
 import { Placeholder } from "../components/empty-state.tsx";
 import { lazy } from "../components/lazy.tsx";
-import { RecentChanges } from "../components/recent-changes.tsx";
 import { ServiceLinks } from "../components/service-names.tsx";
+import { StaleResult } from "../components/stale-result.tsx";
 import { StatusIcon } from "../components/status-icon.tsx";
 import { isHelpShown } from "../keyboard.tsx";
 import { to } from "../router.ts";
@@ -14,7 +14,7 @@ import { mayView } from "../state/permissions.ts";
 import { attention, serviceCounts, unreachableSince } from "../state/poll.ts";
 import { GroupedNumber, plural } from "../text/numbers.tsx";
 import { Time, when } from "../text/times.tsx";
-import { IncidentItem, NoChanges } from "./incident.tsx";
+import { ChangesBefore, IncidentItem } from "./incident.tsx";
 import { ClusterFacts, ServerTable } from "./servers.tsx";
 
 const SinceLastVisit = lazy(async () => (await import("./since-last-visit.tsx")).SinceLastVisit, true);
@@ -104,11 +104,13 @@ interface ProblemsOptions {
   readonly items: readonly AttentionItem[];
 }
 
-/** One entry per cause: first those that take a service down, then the cluster's problems, then degraded services. */
+/** One entry per cause: a quorum at risk, services that are down, the cluster's other problems, degraded services. */
 function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
   const grouped = new Set(incidents.flatMap(({ down, hurt }) => [...down, ...hurt]).map(({ name }) => name));
   // A leader of an earlier release does not send `in_incident`.
-  const separate = items.filter((item) => !(item.in_incident ?? grouped.has(item.subject.service)));
+  const separate = items.filter(
+    (item) => !item.quorum_at_risk && !(item.in_incident ?? grouped.has(item.subject.service)),
+  );
   const degraded = separate.filter(({ state }) => state === "hurt" || state === "warning");
   const incidentItems = (isDown: boolean): JSX.Element[] =>
     incidents
@@ -121,6 +123,7 @@ function Problems({ incidents, items }: ProblemsOptions): JSX.Element {
         <h2>Needs attention</h2>
       </header>
       <ul class="items">
+        {listItems(items.filter((item) => item.quorum_at_risk))}
         {incidentItems(true)}
         {listItems(separate.filter(({ state }) => state === "down"))}
         {listItems(separate.filter((item) => item.state !== "down" && !degraded.includes(item)))}
@@ -165,15 +168,10 @@ function Item({ item }: { readonly item: AttentionItem }): JSX.Element {
       </b>
       {since !== null && <Time of={Date.parse(since)} before="since " hasSeconds />}
       <p>
+        <StaleResult since={item.stale_since} />
         <ServerText text={text} since={since} />
       </p>
-      <RecentChanges
-        title="Changes before the failure"
-        changes={before ?? []}
-        since={since}
-        isTruncated={item.changes_truncated}
-      />
-      {before?.length === 0 && <NoChanges />}
+      {before !== undefined && <ChangesBefore of={item} />}
       {command !== null && <Command text={command} />}
       <NextStep item={item} />
     </li>

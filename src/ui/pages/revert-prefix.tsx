@@ -23,10 +23,19 @@ interface RevertPrefixOptions {
    * after it.
    */
   readonly count: number;
+  /** How many of them did not exist at `since`: the revert deletes these. */
+  readonly createdCount: number;
 }
 
 /** Reverts all keys that differ. The dialog shows the counts of a dry run, and the revert uses its indexes. */
-export function RevertPrefix({ prefix, since, until, from, count }: RevertPrefixOptions): JSX.Element | null {
+export function RevertPrefix({
+  prefix,
+  since,
+  until,
+  from,
+  count,
+  createdCount,
+}: RevertPrefixOptions): JSX.Element | null {
   const mayWrite = mayDo(usePermissions({ resource: "kv", name: prefix }), "write");
   const [plan, setPlan] = useState<(Reverted & { readonly run: () => Promise<Reverted> }) | undefined>(undefined);
   const [done, setDone] = useState<Action | undefined>(undefined);
@@ -51,15 +60,19 @@ export function RevertPrefix({ prefix, since, until, from, count }: RevertPrefix
   return (
     <div class="bar">
       <button type="button" hidden={plan !== undefined || count === 0} onClick={preview}>
-        Revert all {count} keys…
+        {createdCount === count
+          ? `Delete all ${count} new keys…`
+          : `Revert all ${count} keys${createdCount > 0 ? `, deleting ${createdCount}` : ""}…`}
       </button>
       {plan !== undefined && (
         <ConfirmDialog
-          confirmLabel={`Revert ${plural(plan.reverted, "key")}`}
+          confirmLabel={`${plan.deleted === plan.reverted ? "Delete" : "Revert"} ${plural(plan.reverted, "key")}`}
           onConfirm={run}
           onClose={() => setPlan(undefined)}
         >
-          Revert {plural(plan.reverted, "key")} to their state at {when(from)}? Result: {countsText(plan)}.{" "}
+          {plan.deleted === plan.reverted
+            ? `Delete ${plural(plan.deleted, "key")}, which did not exist at ${when(from)}?`
+            : `Revert ${plural(plan.reverted, "key")} to their state at ${when(from)}? Result: ${countsText(plan)}.`}{" "}
           {skippedText(plan.skipped)}
         </ConfirmDialog>
       )}

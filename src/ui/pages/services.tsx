@@ -10,6 +10,7 @@ import { Timeline, TimelineHeader } from "../components/timeline.tsx";
 import { VirtualRows } from "../components/virtual-rows.tsx";
 import { query, to, updateQuery } from "../router.ts";
 import { useLive } from "../state/live.ts";
+import { omittedOf } from "../state/permissions.ts";
 import { attention } from "../state/poll.ts";
 import { causeText } from "../text/causes.ts";
 import { plural } from "../text/numbers.tsx";
@@ -79,6 +80,7 @@ function Page({ children }: { readonly children: JSX.Element | readonly JSX.Elem
 }
 
 function NoService(): JSX.Element {
+  if (omittedOf(["service"]).length > 0) return <EmptyState title="No services that your token can read" />;
   return (
     <EmptyState title="No services yet">
       <p>Register one on the host where it runs, or through the API.</p>

@@ -12,7 +12,7 @@ import { VirtualRows } from "../components/virtual-rows.tsx";
 import { width } from "../components/virtual-list.ts";
 import { query, updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
-import { usePermissions } from "../state/permissions.ts";
+import { omittedOf, usePermissions } from "../state/permissions.ts";
 import { plural } from "../text/numbers.tsx";
 import { Path } from "../components/key-change.tsx";
 import type { KeyFilterOptions } from "../components/key-list.tsx";
@@ -164,7 +164,7 @@ function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowO
           {id.slice(0, 8)}
         </td>
         <td class="code">
-          {keys.length === 0 && <span class="muted">none</span>}
+          {keys.length === 0 && <span class="muted">{omittedOf(["kv"]).length > 0 ? "none readable" : "none"}</span>}
           {shown.map((key) => (
             <div key={key}>
               <a href={to("key", { name: key })} data-row>
@@ -213,7 +213,8 @@ function SessionRow({ session, row, isOneLine, mayDestroy, reload }: SessionRowO
 }
 
 function consequences({ keys, lock_delay: delay, behavior }: Session): string {
-  if (keys.length === 0) return "It holds no lock.";
+  if (keys.length === 0)
+    return omittedOf(["kv"]).length > 0 ? "It may hold locks that your token cannot read." : "It holds no lock.";
   const one = keys.length === 1;
   if (behavior === "delete") return `${plural(keys.length, "key")} that it holds ${one ? "is" : "are"} deleted.`;
   const after = delay.startsWith("0") ? "immediately" : `after ${delay}`;

@@ -1,27 +1,7 @@
 import { readPermissions, type PermissionQuery, type Permissions } from "../api/permissions.ts";
+import type { ResourceKind } from "../page-resources.ts";
 import { useLive } from "./live.ts";
 import { attention } from "./poll.ts";
-
-export type ResourceKind = "kv" | "service" | "session" | "cluster" | "acl";
-
-/** The resources that each page shows. A page that is not listed needs no permission. */
-export const RESOURCES_BY_PAGE: ReadonlyMap<string, readonly ResourceKind[]> = new Map<string, readonly ResourceKind[]>(
-  [
-    ["", ["service", "cluster"]],
-    ["services", ["service"]],
-    ["service", ["service"]],
-    ["kv", ["kv"]],
-    ["key", ["kv"]],
-    ["new-key", ["kv"]],
-    ["sessions", ["session"]],
-    ["history", ["kv", "service"]],
-    ["backups", ["cluster"]],
-    ["machines", ["cluster"]],
-    ["machine", ["cluster"]],
-    ["replace", ["cluster"]],
-    ["access", ["acl"]],
-  ],
-);
 
 export function hasAcls(): boolean {
   return attention.value?.open !== undefined;
@@ -31,6 +11,11 @@ export function hasAcls(): boolean {
 export function mayView(kinds: readonly ResourceKind[]): boolean {
   const open = attention.value?.open;
   return open === undefined || kinds.length === 0 || kinds.some((kind) => open.includes(kind));
+}
+
+/** Those of these resources that the token may not read completely. */
+export function omittedOf(kinds: readonly ResourceKind[]): readonly ResourceKind[] {
+  return kinds.filter((kind) => !mayView([kind]) || attention.value?.limited.includes(kind) === true);
 }
 
 /** This tab's permissions on a name. Undefined while loading. */

@@ -22,7 +22,7 @@ testJob("what changed last night, and all back to how it was", {
     const page = await open(`${agent.url}/ui/history?since=${since}`);
     await sees(page, "2 keys differ");
     await page.getByRole("link", { name: "night/a" }).waitFor();
-    await page.getByRole("button", { name: "Revert all 2 keys…" }).click();
+    await page.getByRole("button", { name: /^Revert all 2 keys/ }).click();
     await page.getByRole("button", { name: "Revert 2 keys" }).click();
     await sees(page, "No differences");
     for (const key of ["a", "b"]) expect((await agent.call(`GET /kv/night/${key}?raw`)).text).toBe("1");

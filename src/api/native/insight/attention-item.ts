@@ -15,6 +15,8 @@ export interface AttentionItem {
   readonly state?: ServiceLevel;
   /** Incidents already report all of it. */
   readonly in_incident?: boolean;
+  /** The failing check's output is the last result of a node that has been unreachable since then, in Unix ms. */
+  readonly stale_since?: number | undefined;
 }
 
 /** Such as `a, b and 3 more`. */

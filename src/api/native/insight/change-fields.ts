@@ -73,15 +73,40 @@ function readableFields(context: ServerContext, caller: Caller, found: RecentCha
   const readable = found.changes.filter(({ key }) =>
     caller.may({ resource: "kv", capability: "read", scope: { exact: key } }),
   );
+  const isLatest = ({ key, now, index }: Pick<Change, "key" | "now" | "index">): boolean =>
+    (fsm.kv.get(utf8(key))?.modifyIndex ?? 0) === (now === null ? 0 : index);
+  const suspects = suspectsIn(readable, isLatest);
   return {
     isTruncated: found.isTruncated && readable.length > 0,
-    changes: readable.map(({ time, by, ...change }) => ({
+    changes: readable.map(({ time, by, ...change }, at) => ({
       ...change,
       key: caller.gate.key(change.key),
-      is_latest: (fsm.kv.get(utf8(change.key))?.modifyIndex ?? 0) === (change.now === null ? 0 : change.index),
+      is_latest: isLatest(change),
+      is_suspect: suspects[at],
       ...authorOf(context, { time, by, dating: "exact" }),
     })),
   };
+}
+
+type Change = RecentChanges["changes"][number];
+
+const CREATED_MAX = 3;
+
+/**
+ * Whether each change is a likely cause: the latest one, whatever its key, and those of keys that name an affected
+ * service. The creation of such a key counts only if no existing key was changed later, and if it is no import.
+ */
+function suspectsIn(changes: readonly Change[], isLatest: (change: Change) => boolean): readonly boolean[] {
+  const [latest] = changes.toSorted((a, b) => b.index - a.index);
+  const modifiedAt = Math.max(0, ...changes.filter(({ was }) => was !== null).map(({ index }) => index));
+  const created = changes.filter(
+    (one) => one.service !== "" && one.was === null && one.index >= modifiedAt && isLatest(one),
+  );
+  return changes.map(
+    (one) =>
+      one === latest ||
+      (one.was === null ? created.length <= CREATED_MAX && created.includes(one) : one.service !== ""),
+  );
 }
 
 /** The UI polls every second, and the past does not change, except by an erasure. */

@@ -1,4 +1,4 @@
-import type { LogIndex } from "../../../base/index.ts";
+import { parseMemberKey, type LogIndex } from "../../../base/index.ts";
 import {
   type Caller,
   type ServerContext,
@@ -6,7 +6,13 @@ import {
   type PastOutage,
   badRequest,
   historyOf,
+  lostNodeCheck,
+  servicesFailingLike,
+  type ServerOutage,
 } from "../../../app/index.ts";
+import { serverNodeNames } from "../../../replica/index.ts";
+import { CLUSTER_READ } from "../permissions.ts";
+import { iso } from "./incident.ts";
 import { changesBefore, changesIn, suspectsOf } from "./change-fields.ts";
 import type { Query } from "../query.ts";
 
@@ -33,18 +39,20 @@ export async function outageFields(
   const isWanted = (name: string): boolean => name.toLowerCase().includes(text) && name === (service ?? name);
   const withChanges = query.flag("with_changes");
   const mayRead = (exact: string): boolean => caller.may({ resource: "service", capability: "read", scope: { exact } });
-  const { outages, overlaps, isComplete } = await pastOutages(context, range, mayRead);
+  const { outages, servers, overlaps, isComplete } = await pastOutages(context, range, mayRead);
   const wanted = outages.filter(({ impacts }) => impacts.some((impact) => isWanted(impact.service)));
   const rows = wanted
     .flatMap(({ cause, impacts }) => impacts.map((impact) => ({ ...impact, cause })))
     .filter((row) => row.state !== "unavailable" && isWanted(row.service) && overlaps(row))
     .toSorted((a, b) => b.from - a.from);
+  const starts = outages.flatMap(({ impacts }) => impacts.slice(0, 1));
   const incidents: Fields[] = [];
   for (const outage of wanted.slice(0, limit)) {
     const isExplained = withChanges && incidents.length < EXPLAINED_MAX;
     incidents.push({
       ...incidentFields(caller, outage),
-      ...(isExplained ? await changeFields(context, caller, outage) : {}),
+      ...staleFields(context, outage),
+      ...(isExplained ? await changeFields(context, caller, outage, starts) : {}),
     });
   }
   return {
@@ -52,6 +60,9 @@ export async function outageFields(
       .slice(0, limit)
       .map((row) => ({ ...row, service: caller.gate.service(row.service), ...periodFields(row) })),
     incidents,
+    ...(service === undefined && CLUSTER_READ().every((need) => caller.may(need))
+      ? { servers: serverFields(context, servers.slice(0, limit)) }
+      : {}),
     is_complete: isComplete && Math.max(rows.length, wanted.length) <= limit,
   };
 }
@@ -70,6 +81,21 @@ export async function serviceChangeFields(
   historyOf(context);
   const found = await changesIn(context, caller, { ...range, names: [service], withOthers: false });
   return { changes: found?.changes ?? [], is_complete: found?.isTruncated === false };
+}
+
+/** A server that has left the cluster is named by its node. */
+function serverFields({ replica }: ServerContext, outages: readonly ServerOutage[]): readonly Fields[] {
+  const names = serverNodeNames(replica.status().core.membership.members);
+  const ids = new Map([...names].map(([key, node]) => [node, parseMemberKey(key).id]));
+  return outages.map((one) => Object.assign({ server: ids.get(one.node) ?? one.node }, periodFields(one)));
+}
+
+/** For an ongoing outage whose output is the last result of a node that is unreachable now. */
+function staleFields({ replica: { fsm } }: ServerContext, { cause, reporter }: PastOutage): Fields {
+  const placed =
+    cause.kind === "machine" ? undefined : reporter && fsm.registry.instance(reporter.service, reporter.instance);
+  const lost = placed && lostNodeCheck(placed);
+  return lost === undefined ? {} : { stale_since: iso(fsm.dateOf(lost.statusAt)) };
 }
 
 function periodFields({ from, to }: Pick<PastOutage, "from" | "to">): Fields {
@@ -101,9 +127,11 @@ async function changeFields(
   context: ServerContext,
   caller: Caller,
   { cause, index, from, to, impacts }: PastOutage,
+  starts: PastOutage["impacts"],
 ): Promise<Fields> {
   if (index === 0 || cause.kind.endsWith("maintenance")) return {};
-  const suspects = suspectsOf(cause, [...new Set(impacts.map(({ service }) => service))]);
+  const alike = impacts.slice(0, 1).flatMap((first) => servicesFailingLike(first, starts));
+  const suspects = suspectsOf(cause, [...new Set([...impacts.map(({ service }) => service), ...alike])]);
   const before = await changesBefore(context, caller, { since: from, index, ...suspects });
   const end = to === Infinity ? context.insight.keysChangedAt : (await context.history?.indexAt(to))?.index;
   const during = await changesIn(context, caller, {

@@ -3,6 +3,7 @@ import {
   currentStateSince,
   dayOfService,
   healthOfEntry,
+  lostNodeCheck,
   worse,
   type Context,
   type Day,
@@ -71,12 +72,16 @@ function sinceOf({ replica: { fsm } }: Pick<Context, "replica">, { name, id }: S
 export function instanceDetail(context: Context, day: Day, entry: ServiceEntry): Fields {
   const { condition: status } = healthOfEntry(context.replica.fsm, entry);
   const line = day.services.get(entry.name)?.instances.get(entry.id)?.line.stretches(day.from);
+  const { fsm } = context.replica;
+  const placed = fsm.registry.instance(entry.name, entry.id);
+  const lost = placed && lostNodeCheck(placed);
   return {
     status,
     // In the first moments of a cluster its state has no dates yet.
     since: iso(currentStateSince(day, line ?? []) ?? sinceOf(context, entry) ?? line?.at(-1)?.[1] ?? undefined),
     day: line ?? [[status, day.from, null]],
-    machine: context.replica.fsm.registry.instance(entry.name, entry.id)?.node.name ?? "",
+    machine: placed?.node.name ?? "",
+    ...(lost === undefined ? {} : { node_unreachable_since: iso(fsm.dateOf(lost.statusAt) ?? context.clock.wall()) }),
   };
 }
 

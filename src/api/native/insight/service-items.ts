@@ -12,29 +12,35 @@ import { nameList, type AttentionItem } from "./attention-item.ts";
 const SERVICES_MAX = 100;
 
 /**
- * An item for each failing service, the worst first. If some of its failures belong to no incident, the item reports
+ * An item for each failing service, the worst first, and then by their start. If some of its failures belong to no incident, the item reports
  * those, with their own start.
  */
 export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport): readonly AttentionItem[] {
   const grouped = new Set(incidents.flatMap(({ failures }) => failures));
   const failing = states
     .filter(({ level }) => level !== "maintenance")
-    .map((state) => ({ state, own: state.failures.filter((failure) => !grouped.has(failure)) }));
+    .map((state) => {
+      const own = state.failures.filter((failure) => !grouped.has(failure));
+      return { state, own, first: (own.length > 0 ? own : state.failures).toSorted(currentFirst)[0] };
+    });
   // A large incident must not crowd out the services that it does not explain.
   const rank = ({ state, own }: (typeof failing)[number]): number => Number(state.level !== "down" && own.length === 0);
   const kept = new Set(failing.toSorted((a, b) => rank(a) - rank(b)).slice(0, SERVICES_MAX));
+  const levels = [...new Set(states.map(({ level }) => level))];
   return failing
     .filter((one) => kept.has(one))
-    .map(({ state, own }) => {
+    .toSorted((a, b) => levels.indexOf(a.state.level) - levels.indexOf(b.state.level) || startOf(a) - startOf(b))
+    .map(({ state, own, first }) => {
       const { name, level, failures } = state;
-      const [first] = (own.length > 0 ? own : failures).toSorted(oldestFirst);
+      const lostAt = first?.check === SERF_HEALTH ? undefined : first?.nodeLostAt;
       const isMixed = own.length > 0 && own.length < failures.length;
       const reason = first === undefined ? "" : reasonText(first);
       return {
         kind: "service",
         level: level === "warning" ? "warning" : "critical",
         subject: { service: name },
-        since: first && fsm.dateOf(first.from),
+        since: first && fsm.dateOf(startOf({ state, own })),
+        stale_since: lostAt === undefined ? undefined : fsm.dateOf(lostAt),
         title: isMixed ? `${name}: ${ownText(own)}` : titleOf(state),
         text: isMixed
           ? `${reason} The service is ${STATES[level]}: ${othersText(failures.filter((one) => grouped.has(one)))}.`
@@ -44,6 +50,15 @@ export function serviceItems(fsm: KonsulFsm, { states, incidents }: HealthReport
         in_incident: own.length === 0,
       };
     });
+}
+
+/** The reason is taken from a check that still runs, if there is one. */
+function currentFirst(a: CurrentFailure, b: CurrentFailure): number {
+  return Number(a.nodeLostAt !== undefined) - Number(b.nodeLostAt !== undefined) || oldestFirst(a, b);
+}
+
+function startOf({ state, own }: { readonly state: ServiceState; readonly own: readonly CurrentFailure[] }): number {
+  return (own.length > 0 ? own : state.failures).reduce((start, { from }) => Math.min(start, from), Infinity);
 }
 
 const STATES = { down: "down", hurt: "degraded", warning: "usable", maintenance: "in maintenance" } as const;

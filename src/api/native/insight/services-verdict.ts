@@ -11,6 +11,8 @@ export interface Verdict {
   readonly since: number | undefined;
   /** The user-chosen names in the title. */
   readonly names?: readonly string[];
+  /** The quorum is lost, or would be by the next failure. */
+  readonly quorum_at_risk?: true;
 }
 
 /** Each service that does not pass is in one of these. `maintenance` still has a usable instance, `unavailable` has none. */

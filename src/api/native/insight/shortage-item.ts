@@ -24,7 +24,14 @@ function verdictWith(verdict: unknown, shortage: VoterShortage): unknown {
     return verdict["level"] === "ok" ? { ...verdict, ...missing } : verdict;
   }
   const title = "The cluster is forming and rejects writes";
-  return { ...verdict, level: "critical", title, short: "Forming", text: `It is ${shortageText(shortage)}.` };
+  return {
+    ...verdict,
+    level: "critical",
+    title,
+    short: "Forming",
+    quorum_at_risk: true,
+    text: `It is ${shortageText(shortage)}.`,
+  };
 }
 
 function shortageItem(shortage: VoterShortage): AttentionItem {

@@ -11,34 +11,54 @@ import { parseMemberKey, type MemberKey } from "../../../base/index.ts";
 import { distrustedIds, failureTolerance, needsRecovery } from "../../../cluster/index.ts";
 import { clockItems } from "./clock-problems.ts";
 import { firstFailure } from "./machine-items.ts";
-import { maintenanceSentence, servicesVerdict, type Verdict } from "./services-verdict.ts";
+import { maintenanceSentence, servicesByState, servicesVerdict, type Verdict } from "./services-verdict.ts";
 
 /**
- * The cluster status: loss of quorum or disk space first, then services, machines and servers. The web UI and `konsul
- * cluster status` show it. `services` covers those that the caller may read.
+ * The cluster status: a quorum that is lost or at risk first, then services, machines and servers. The web UI and
+ * `konsul cluster status` show it. `services` covers those that the caller may read; `seesAll`: these are all.
  */
-export function verdictOf(context: ServerContext, services: HealthReport): Verdict {
+export function verdictOf(context: ServerContext, services: HealthReport, seesAll: boolean): Verdict {
   const stopped = outageVerdict(context);
-  if (stopped !== undefined) return stopped;
+  if (stopped !== undefined) return { ...stopped, ...(stopped.level === "critical" ? { quorum_at_risk: true } : {}) };
   const servers = withClocks(context, serversVerdict(context));
-  if (services.names.length === 0) return servers;
   const isAlone = context.replica.status().core.membership.voters.length === 1;
   const found = servicesVerdict(services, isAlone ? "" : withoutSince(servers.text));
+  const { down, hurt, unavailable } = servicesByState(services);
+  const isServing = down.length + hurt.length + unavailable.length === 0;
+  if (servers.level === "critical" || (servers.level === "warning" && found !== undefined && isServing))
+    return { ...servers, text: sentences(servers.text, ...belowServers(context, services, seesAll)) };
   if (found !== undefined) return found;
-  const { title: all, short } = passingVerdict(services);
-  const rest = `${maintenanceSentence(services)} ${servers.text}`.trim();
+  const passing = services.names.length === 0 ? undefined : passingVerdict(services, seesAll);
+  const [all, maintenance] = [passing === undefined ? "" : `${passing.title}.`, maintenanceSentence(services)];
   const machines = machinesVerdict(context);
-  if (machines !== undefined) return { ...machines, text: `${machines.text} ${all}. ${withoutSince(rest)}`.trim() };
-  return servers.level === "ok"
-    ? { ...servers, title: all, short, text: rest }
-    : { ...servers, text: `${rest} ${all}.` };
+  if (machines !== undefined)
+    return { ...machines, text: sentences(machines.text, all, maintenance, withoutSince(servers.text)) };
+  if (servers.level !== "ok") return { ...servers, text: sentences(maintenance, servers.text, all) };
+  const onlyServers = { title: `The servers of ${context.datacenter} are healthy`, short: "Servers healthy" };
+  return { ...servers, ...(passing ?? (seesAll ? {} : onlyServers)), text: sentences(maintenance, servers.text) };
+}
+
+/** The sentences about services and machines under a headline about the servers. */
+function belowServers(context: ServerContext, services: HealthReport, seesAll: boolean): readonly string[] {
+  const ofServices =
+    servicesVerdict(services, "") ?? (services.names.length === 0 ? undefined : passingVerdict(services, seesAll));
+  const titles = [ofServices, machinesVerdict(context)].flatMap((one) => (one === undefined ? [] : [`${one.title}.`]));
+  return [...titles, maintenanceSentence(services)];
+}
+
+function sentences(...all: readonly string[]): string {
+  return all.filter((one) => one !== "").join(" ");
 }
 
 /**
  * The status for a caller without `cluster:read`. Of servers and machines, it says only what the readiness probe does:
  * whether there is a leader.
  */
-export function restrictedVerdictOf({ datacenter: name, replica }: ServerContext, services: HealthReport): Verdict {
+export function restrictedVerdictOf(
+  { datacenter: name, replica }: ServerContext,
+  services: HealthReport,
+  seesAll: boolean,
+): Verdict {
   const { core } = replica.status();
   const stale = { text: "Reads continue, but may be stale.", since: undefined };
   if (core.leader === undefined)
@@ -55,16 +75,27 @@ export function restrictedVerdictOf({ datacenter: name, replica }: ServerContext
       short: "Leader not responding",
       ...stale,
     };
-  const text = `${maintenanceSentence(services)} The state of the servers needs cluster:read.`.trim();
+  const hidden = "The state of the servers needs cluster:read.";
+  const text = sentences(maintenanceSentence(services), hidden);
   const headline =
-    services.names.length === 0 ? { title: `${name} has a leader`, short: "Has a leader" } : passingVerdict(services);
-  return servicesVerdict(services, "") ?? { level: "ok", ...headline, text, since: undefined };
+    services.names.length === 0
+      ? { title: `${name} has a leader`, short: "Has a leader" }
+      : passingVerdict(services, seesAll);
+  return servicesVerdict(services, hidden) ?? { level: "ok", ...headline, text, since: undefined };
 }
 
-function passingVerdict({ names: { length }, states }: HealthReport): Pick<Verdict, "title" | "short"> {
+function passingVerdict(
+  { names: { length }, states }: HealthReport,
+  seesAll: boolean,
+): Pick<Verdict, "title" | "short"> {
   // Some instances may be in maintenance.
   const state = states.length === 0 ? "healthy" : "available";
-  return { title: length === 1 ? `1 service ${state}` : `All ${length} services are ${state}`, short: `All ${state}` };
+  if (!seesAll) {
+    const title = `${length} readable service${length === 1 ? "" : "s"} ${state}`;
+    return { title, short: title };
+  }
+  const title = length === 1 ? `1 service ${state}` : `All ${length} services are ${state}`;
+  return { title, short: `Services ${state}` };
 }
 
 /** A verdict has one time. When it is that of the services or machines, the servers' text must not refer to it. */
@@ -201,6 +232,7 @@ function serversVerdict(context: ServerContext): Verdict {
       level: "critical",
       title: `One more server failure stops ${name}`,
       short: "Failure tolerance 0",
+      quorum_at_risk: true,
       text,
       since,
     };

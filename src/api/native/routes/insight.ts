@@ -5,6 +5,7 @@ import {
   lastBackup,
   leadingSince,
   serverTimelines,
+  servicesFailingLike,
   type Caller,
   type Context,
   type ServerContext,
@@ -17,6 +18,7 @@ import { parameter } from "../../http/index.ts";
 import { clusterItems } from "../insight/cluster-items.ts";
 import { incidentFields, iso } from "../insight/incident.ts";
 import { machineItems } from "../insight/machine-items.ts";
+import { withQuorumFirst } from "../insight/quorum-first.ts";
 import { clusterFindings, ownSecurity, SECURITY_PATH, withSecurityItems } from "../insight/security.ts";
 import { withShortageItem } from "../insight/shortage-item.ts";
 import { restrictedVerdictOf, verdictOf } from "../insight/verdict.ts";
@@ -86,13 +88,13 @@ async function attention(context: ServerContext, call: Call): Promise<Response> 
   const shortage = seesCluster ? await voterShortage(context, call) : undefined;
   const { fsm } = context.replica;
   return call.respond.json({
-    ...(shortage === undefined ? view : withShortageItem(view, shortage)),
+    ...withQuorumFirst(shortage === undefined ? view : withShortageItem(view, shortage)),
     cluster: context.datacenter,
     server: parseMemberKey(context.replica.status().self).id,
     now: new Date(context.clock.wall()).toISOString(),
     // Indexes are comparable only within a lineage.
     lineage: context.replica.freshness().lineage,
-    ...(call.caller.isOff ? {} : { open: openTo(call.caller) }),
+    ...(call.caller.isOff ? {} : { open: openTo(call.caller), limited: limitedFor(call.caller) }),
     changed: {
       kv: context.insight.keysChangedAt,
       services: fsm.indexOf(registryScope.everything),
@@ -111,26 +113,39 @@ function openTo(caller: Caller): readonly string[] {
   return [...named, ...others.map(({ resource }) => resource)];
 }
 
+/** The resources of which the token may read a part, but not all. */
+function limitedFor(caller: Caller): readonly string[] {
+  return (["kv", "service"] as const).filter((resource) => {
+    const names = new ReadableNames(caller.reach(resource), resource);
+    return names.overlaps("") && !names.allowsAll("");
+  });
+}
+
 async function ownView(context: ServerContext, { caller }: Call): Promise<Fields> {
   const mayRead = ([need]: readonly AclNeed[]): boolean => need !== undefined && caller.may(need);
   const [seesCluster, seesServices] = [mayRead(CLUSTER_READ()), mayRead(onEveryService("service")())];
   const report = await readableReport(context, caller, { seesCluster, seesServices });
-  const { since, ...verdict } = seesCluster ? verdictOf(context, report) : restrictedVerdictOf(context, report);
+  const { since, ...verdict } = (seesCluster ? verdictOf : restrictedVerdictOf)(context, report, seesServices);
   const { fsm } = context.replica;
   const items = [
     ...(seesCluster ? [...clusterItems(context), ...machineItems(context, report, seesServices)] : []),
     ...serviceItems(fsm, report),
     ...maintenanceItems(fsm, report),
   ].toSorted((a, b) => Number(a.level === "warning") - Number(b.level === "warning"));
-  const explained = new Set(
-    items.filter((item) => item.kind === "service" && item.in_incident === false).slice(0, EXPLAINED_MAX),
+  const explained = new Map(
+    items
+      .filter((item) => item.kind === "service" && item.in_incident === false)
+      .slice(0, EXPLAINED_MAX)
+      .map((item) => [item, { service: item.subject.service ?? "", output: item.text, from: item.since ?? 0 }]),
   );
   const itemFields = async (item: (typeof items)[number]): Promise<Fields> => {
-    const suspects = { since: item.since, names: [item.subject.service ?? ""], withOthers: true };
-    const before = explained.has(item) ? await changesBefore(context, caller, suspects) : undefined;
+    const failure = explained.get(item);
+    const names = failure && servicesFailingLike(failure, explained.values());
+    const before = names && (await changesBefore(context, caller, { since: item.since, names, withOthers: true }));
     return {
       ...item,
       since: iso(item.since),
+      stale_since: item.stale_since === undefined ? undefined : iso(item.stale_since),
       ends: null,
       before: before?.changes,
       changes_truncated: before?.isTruncated,

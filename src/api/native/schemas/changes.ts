@@ -67,10 +67,14 @@ export const KEY_CHANGE = model("KeyChange", "a change of a key that may explain
   "diff?": array(STRING, "lines that start with `-` or `+`; absent if `was` and `now` are the whole values"),
   "diff_omitted?": integer("the number of further lines"),
   is_latest: boolean("the key has not changed since"),
+  "is_suspect?": boolean("a likely cause: the latest change, or one of a key that names an affected service"),
   ...AUTHOR_FIELDS,
 });
 
 export const SUSPECT_FIELDS = {
+  "stale_since?": nullable(
+    time("the check's output is the last result of a node that has been unreachable since then"),
+  ),
   "before?": array(KEY_CHANGE, "the changes of keys in the half hour before it began"),
   "changes_truncated?": boolean("some changes of keys were left out"),
 };
@@ -178,6 +182,10 @@ const OUTAGES = model("Outages", "with `outages`: the periods in which services 
       "during?": array(KEY_CHANGE, "the changes of related keys while it lasted"),
     }),
     "by cause, newest first; only with `with_changes` do they have the changes of keys",
+  ),
+  "servers?": array(
+    object("a period", { server: string("the node ID"), from: PERIOD_FIELDS.from, to: PERIOD_FIELDS.to }),
+    "with `cluster:read` and without `service`: when servers were unreachable, newest first",
   ),
   is_complete: IS_COMPLETE,
 });

@@ -33,6 +33,7 @@ const ITEM = model("AttentionItem", "a problem that needs an operator", {
   command: nullable(string("a command that helps; null: none")),
   "state?": choice(["down", "hurt", "warning"], "the state of the service; `hurt` means degraded"),
   "in_incident?": boolean("`incidents` already reports all of it"),
+  "quorum_at_risk?": boolean("it is a reason why the quorum is lost or at risk"),
   ...SUSPECT_FIELDS,
 });
 
@@ -76,6 +77,7 @@ export const ATTENTION = model("Attention", "the overall status, and the current
     text: string("the details; `{since}` is a placeholder for the time"),
     since: SINCE,
     "names?": array(STRING, "the service names in the title"),
+    "quorum_at_risk?": boolean("the quorum is lost, or would be by the next failure"),
   }),
   counts: object("the number of services that are not passing, by state", {
     down: integer("without a usable instance"),
@@ -84,7 +86,7 @@ export const ATTENTION = model("Attention", "the overall status, and the current
     warning: integer("with a warning"),
     maintenance: integer("partly in maintenance"),
   }),
-  items: array(ITEM, "critical ones first"),
+  items: array(ITEM, "those that put the quorum at risk first, then the other critical ones"),
   incidents: array(INCIDENT, "the current incidents"),
   ...PARTIAL,
   cluster: string("the name of the datacenter"),
@@ -92,6 +94,7 @@ export const ATTENTION = model("Attention", "the overall status, and the current
   now: time("its time"),
   lineage: string("as in the header `X-Konsul-Cluster`"),
   "open?": array(STRING, "with ACLs: the resources of which the token may read at least a part"),
+  "limited?": array(STRING, "with ACLs: those of which it may read only a part"),
   changed: object("numbers that change when a part of the state does, so that a client knows what to reload", {
     kv: integer("for keys"),
     services: integer("for the catalog"),

@@ -61,6 +61,9 @@ export const INSTANCE_FIELDS = {
   "since?": nullable(time("with `detail`: since when it has this status; null: not known")),
   "day?": TIMELINE,
   "machine?": string("with `detail`: the node that it is registered on"),
+  "node_unreachable_since?": time(
+    "with `detail`: since when that node is unreachable; its checks keep their last result",
+  ),
 };
 
 const INSTANCE = model("ServiceInstance", "an instance of a service", INSTANCE_FIELDS);
