@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { packClient } from "../../../scripts/pack-client.ts";
 import { until } from "../../until.ts";
 import { figureOf, startWriters, type WriterReport } from "../steady-writers.ts";
+import type { RunningCluster } from "./ending.ts";
 import { Machines } from "./machines.ts";
 import type { Block } from "./pages.ts";
 
@@ -45,6 +46,19 @@ export class Runbook {
       if (tags.has("background")) await this.#start(block, command, on);
       else await this.#finish(block, command, on);
     }
+  }
+
+  /** The agents that the reader's shell addresses after the last step. Undefined: none of them is running. */
+  async runningCluster(): Promise<RunningCluster | undefined> {
+    const isRunning = (await this.#spawn("konsul health --live --timeout 1s", "").child.exited) === 0;
+    if (!isRunning) return undefined;
+    const machines = this.#machines;
+    return {
+      urls: (machines.variable("KONSUL_HTTP_ADDR") ?? "").split(",").map((url) => new URL(url)),
+      token: machines.variable("KONSUL_TOKEN"),
+      caFile: machines.variable("KONSUL_CA_CERT"),
+      folder: machines.folder,
+    };
   }
 
   /** Ends all processes of the steps, also those in the background. */

@@ -1,10 +1,16 @@
 import { afterAll, expect, test } from "bun:test";
 import { requires } from "../../requires.ts";
+import { BROWSER } from "../../ui/browser.ts";
 import { cleanUp } from "../agent-process.ts";
+import { useAsReader } from "./ending.ts";
 import { readPages, type Block } from "./pages.ts";
 import { Runbook } from "./run-runbook.ts";
 
 const RUNBOOK_MS_MAX = 600_000;
+
+/** These must leave their cluster running. */
+const DEPLOYMENTS = ["cluster", "production"];
+const canUseAsReader = requires(BROWSER, "haproxy");
 
 afterAll(cleanUp);
 
@@ -31,6 +37,9 @@ for (const [at, [name, own]] of [...runbooks].entries()) {
       const runbook = new Runbook(at, own);
       try {
         for (const block of own) await runbook.run(block);
+        const cluster = await runbook.runningCluster();
+        if (DEPLOYMENTS.includes(name)) expect(cluster).toBeDefined();
+        if (cluster !== undefined && canUseAsReader) await useAsReader(cluster);
       } finally {
         runbook.end();
       }
