@@ -55,7 +55,7 @@ export async function runAgent(config: Config, options: AgentOptions): Promise<n
   logger.debug("Settings", { settings: JSON.stringify(redact(config)) });
   logger.info("Konsul starts", { version: VERSION, pid: process.pid });
   for (const { source, message } of misspeltSettingVariables(process.env)) logger.warn(`${source} ${message}`);
-  if (options.isDev) logger.info("Nothing is kept: --dev holds all data in memory");
+  if (options.isDev) logger.info("Development mode: all data is in memory, and is lost when the agent stops");
   let agent: Agent | undefined;
   const notReady = (): string | undefined => (agent === undefined ? WAITING_FOR_CLUSTER.reason : agent.notReady());
   const manager = connectServiceManager({ clock, logger, notReady });

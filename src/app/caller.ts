@@ -335,7 +335,10 @@ export class Caller {
     const { identity } = this;
     this.#wasJudged = true;
     if (identity === undefined) {
-      throw new ApiError("unauthenticated", "The token is not known: it was deleted, or is mistyped");
+      throw new ApiError(
+        "unauthenticated",
+        "The token is not known: it was deleted, or is mistyped, or is an accessor ID instead of a secret",
+      );
     }
     if (identity.expiresAt > 0 && identity.expiresAt <= this.#context.clock.wall()) {
       throw new ApiError("unauthenticated", "The token has expired: create a new one");

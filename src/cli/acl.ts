@@ -15,7 +15,7 @@ async function send(args: ParsedArgs, method: string, path: string, body?: unkno
 
 /** Prints only the secret to standard output, so that a script can read it. */
 function showSecret(args: ParsedArgs, body: Body): number {
-  const note = `token ${text(body["accessor_id"])}; its secret is shown only once:`;
+  const note = `Accessor ID: ${text(body["accessor_id"])} (not the token). The secret is on standard output, and is shown only once`;
   return printResult(args, body, { note, text: text(body["secret"]) });
 }
 

@@ -96,7 +96,7 @@ describe("a single durable node", () => {
     const agent = await startAgent(["--dev"], { KONSUL_DATA_DIR: `${folder}/never` });
     await put(agent.url, "a", "b");
     await agent.end("SIGTERM");
-    expect(agent.log()).toContain("Nothing is kept");
+    expect(agent.log()).toContain("all data is in memory");
     const refused = await konsul(["agent", "--dev", "--data-dir", folder]);
     expect([refused.code, refused.problems]).toEqual([2, expect.stringContaining("--dev stores nothing")]);
     expect([...new Bun.Glob("**").scanSync({ cwd: folder, onlyFiles: false })]).toEqual([]);

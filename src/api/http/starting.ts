@@ -31,9 +31,9 @@ export function createStartingApp(
       const url = urls.of(request.url);
       if (url === undefined) return rejectBeforeRouting(apis, { request, url }, badHost());
       const probe = probeOf(url.pathname);
-      if (probe === "live") return probed(request, 200, { status: "live" });
+      if (probe === "live" && !wantsRaft(request)) return probed(request, 200, { status: "live" });
       const { code, reason, joining } = waiting();
-      if (probe === "ready") return probed(request, 503, { status: "not ready", reason });
+      if (probe !== undefined) return probed(request, 503, { status: "not ready", reason });
       const member = joining && apiOf(apis, url.pathname).memberNamedBy?.(request, url.pathname, joining.ownAddress);
       if (joining !== undefined && member !== undefined) return join(joining, member, { apis, request, url });
       const own =
@@ -60,6 +60,12 @@ async function join(
     { request, url },
     new ApiError("conflict", `No node responds at ${address}: ${problem}`),
   );
+}
+
+/** `/health/live?raft` succeeds only once the real application has replaced this one. */
+function wantsRaft({ url }: Request): boolean {
+  const value = new URL(url).searchParams.get("raft");
+  return value !== null && value !== "false" && value !== "0";
 }
 
 function probed(request: Request, status: number, body: object): Response {

@@ -19,3 +19,11 @@ test("a node that is not ready ends a browser's watch so that it reconnects, and
   expect(watch("*/*").status).toBe(503);
   expect(fetch(new Request("http://localhost/health/live/", { method: "OPTIONS" })).status).toBe(200);
 });
+
+test("a node whose Raft has not started is live, but fails the startup probe", () => {
+  const { fetch } = createStartingApp(() => WAITING_FOR_CLUSTER, [native]);
+  const statuses = ["", "?raft", "?raft=true", "?raft=false"].map(
+    (query) => fetch(new Request(`http://localhost/health/live${query}`)).status,
+  );
+  expect(statuses).toEqual([200, 503, 503, 200]);
+});

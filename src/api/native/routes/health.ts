@@ -28,9 +28,9 @@ export function healthRoutes(router: Router, isMetricsPublic: boolean): void {
       isUnlimited: true,
       isPolled: true,
       takesOptions: true,
-      summary: "Liveness probe",
+      summary: "Liveness probe; with `?raft`, a startup probe",
       query: "any",
-      responses: { 200: LIVENESS },
+      responses: { 200: LIVENESS, 503: anyOf([READINESS, ERROR], "with `?raft`: Raft has not loaded its state yet") },
     })
     .get(PROBES.ready, ready, {
       needs: "open",
