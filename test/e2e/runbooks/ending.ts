@@ -3,7 +3,7 @@ import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
-import { Konsul } from "../../../src/client/index.ts";
+import { Konsul } from "../../../src/client/konsul.ts";
 import { EXECUTABLE, INSECURE_HOST, sees } from "../../ui/browser.ts";
 import { until } from "../../until.ts";
 
@@ -46,7 +46,7 @@ async function writeThroughBalancer({ urls, token, caFile, folder }: RunningClus
     const konsul = new Konsul({ addresses: [`http://${address}`], token, fetch: send });
     const values = Array.from({ length: 2 * urls.length }, (_, at) => `hello ${at}`);
     for (const value of values) await konsul.kv.put(KEY, value);
-    expect((await konsul.kv.get(KEY, { consistent: true }))?.value).toBe(values.at(-1));
+    expect((await konsul.kv.get(KEY))?.value).toBe(values.at(-1));
     return values.at(-1);
   } finally {
     balancer.kill();

@@ -41,7 +41,13 @@ export class Machines {
 
   /** The page's text for the machine with this address. */
   text(text: string, on: string): string {
-    const own = OWN_DIRECTORIES.reduce((all, path) => all.replaceAll(path, join(this.#root(on), path)), text);
+    // A certificate for another machine names that machine's 127.0.0.1.
+    const named = text.replaceAll(
+      /--host (\$host|10\.0\.1\.\d+) --host 127\.0\.0\.1\b/g,
+      (_, host: string) =>
+        `--host ${host} --host ${this.#localNet}${host === "$host" ? "${host##*.}" : lastNumberOf(host)}`,
+    );
+    const own = OWN_DIRECTORIES.reduce((all, path) => all.replaceAll(path, join(this.#root(on), path)), named);
     const local = on === "" ? own : own.replaceAll(/127\.0\.0\.1\b/g, this.#localNet + lastNumberOf(on));
     return local.replaceAll("10.0.1.", this.#net).replaceAll("127.0.0.", this.#net);
   }
