@@ -74,12 +74,12 @@ test("an unreachable node's incident starts with the node's failure, and earlier
   ]);
   const separate = items.filter((item) => item.in_incident === false);
   expect(separate).toMatchObject([
+    { title: "e is down: its instance is critical", text: "connection refused.", stale_since: since },
     {
       title: "a: instance a@s1 is critical",
       text: expect.stringContaining("out of memory"),
       before: [{ key: "config/a/x" }],
     },
-    { title: "e is down: its instance is critical", text: "connection refused." },
     { subject: { service: "pay" }, text: expect.stringContaining("pool exhausted") },
   ]);
   expect(separate.filter((item) => item.since >= since)).toEqual([]);
@@ -88,7 +88,7 @@ test("an unreachable node's incident starts with the node's failure, and earlier
   expect(lines).toContainEqual(
     expect.stringMatching(/^Node m1 is unreachable since .* 2 down: a, d\. 3 degraded: b, c, pay\.$/),
   );
-  expect(lines).toContainEqual(expect.stringContaining("config/a/x was changed at"));
+  expect(lines).toContainEqual(expect.stringContaining("config/a/x was created at"));
 
   const past = await get("/changes?outages&with_changes&since=1h");
   expect(past.incidents.map(summary)).toEqual([
