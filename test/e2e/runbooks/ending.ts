@@ -35,7 +35,7 @@ async function writeThroughBalancer({ urls, token, caFile, folder }: RunningClus
     ...urls.map(({ host }, at) => ` server s${at} ${host}${tls}`),
   ];
   writeFileSync(config, `${lines.join("\n")}\n`);
-  const balancer = Bun.spawn(["haproxy", "-db", "-f", config], { stdout: "ignore", stderr: "inherit" });
+  const balancer = Bun.spawn(["haproxy", "-db", "-f", config], { cwd: folder, stdout: "ignore", stderr: "inherit" });
   try {
     await until("HAProxy listens", async () => (await fetch(`http://${address}/health/live`).catch(() => {}))?.ok);
     // An application behind a load balancer cannot reach the servers.
