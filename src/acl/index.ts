@@ -1,6 +1,5 @@
 export { policyDetail, policyId, tokenDetail, type PolicyDetail, type TokenDetail } from "./consul-details.ts";
 export { toNativePermission, type ConsulPermission, type Level, type Resource } from "./consul-permission.ts";
-export { parseRules, type RuleLevel } from "./consul-rules.ts";
 export { DnsAccess } from "./dns-access.ts";
 export {
   CLUSTER_ADMIN,
@@ -10,6 +9,7 @@ export {
   type Capability,
   type TokenScope,
 } from "./native-permissions.ts";
+export { toNativeRules } from "./native-rules.ts";
 export {
   checkPermission,
   permissionsForCheck,

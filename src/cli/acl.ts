@@ -139,8 +139,9 @@ export async function policyDelete(args: ParsedArgs): Promise<number> {
 
 /** Parses RESOURCE:CAPABILITIES or RESOURCE:MATCH:PATTERN:CAPABILITIES. The pattern may contain colons. */
 function parseRule(written: string): Readonly<Record<string, unknown>> {
-  const [resource = "", match = "", ...rest] = written.split(":");
-  const capabilities = (rest.length === 0 ? match : (rest.at(-1) ?? "")).split(",");
+  const [first = "", second = "", ...rest] = written.split(":");
+  const [resource, match] = [keyword(first), keyword(second)];
+  const capabilities = (rest.at(-1) ?? second).split(",").map(keyword);
   if (rest.length === 0) return { resource, capabilities };
   if ((match === "prefix" || match === "exact" || match === "glob") && rest.length > 1) {
     return { resource, [match]: rest.slice(0, -1).join(":"), capabilities };
@@ -148,6 +149,11 @@ function parseRule(written: string): Readonly<Record<string, unknown>> {
   throw new UsageError(
     `--rule must be kv:prefix:web/:read,list (or exact, or glob) or cluster:read: it is "${written}"`,
   );
+}
+
+/** Only a rule's pattern is sensitive to case and spaces. */
+function keyword(written: string): string {
+  return written.trim().toLowerCase();
 }
 
 function readPolicy(file: string): unknown {

@@ -1506,6 +1506,8 @@ export interface Policy {
     /** What it allows, or `deny`. */
     readonly capabilities: ReadonlyArray<string>;
   }>;
+  /** Its rules in Consul's format, if it was written so. They decide; `rules` approximates them. */
+  readonly consul_rules?: string;
   /** The index of the write that created it. */
   readonly create_index: number;
   /** The index of its last change. */

@@ -42,3 +42,41 @@ test("a wildcard outside a glob gets a hint, and --no-policies removes a token's
   expect((await acl("token", "update", "anonymous", "--no-policies", "--description", "none")).code).toBe(0);
   expect(await policies()).toEqual([]);
 });
+
+async function administered() {
+  const token = "a-secret-of-at-least-32-characters";
+  const agent = await startAgent({ "acl.enabled": true });
+  await agent.call("POST /acl/bootstrap", { secret: token });
+  const acl = async (words: string[], input = "") =>
+    konsul(["acl", ...words, "--token", token], { url: agent.url, input });
+  const consul = async (path: string, body?: object) => {
+    const request = body === undefined ? {} : { method: "PUT", body: JSON.stringify(body) };
+    return (await fetch(`${agent.url}/v1/acl/${path}`, { headers: { "x-consul-token": token }, ...request })).json();
+  };
+  const get = async (name: string) => JSON.parse((await acl(["policy", "get", name, "--json"])).out);
+  const set = async (name: string, policy: object | string) =>
+    acl(["policy", "set", name, "--file", "-"], typeof policy === "string" ? policy : JSON.stringify(policy));
+  return { acl, consul, get, set };
+}
+
+test("a policy that was printed can be stored again, in either dialect and under any name", async () => {
+  const { acl, consul, get, set } = await administered();
+  await acl(["policy", "set", "own", "--rule", "KV: Prefix:Web/ :read, LIST", "--rule", "cluster: read"]);
+  expect((await get("own")).rules[0]).toEqual({ resource: "kv", prefix: "Web/ ", capabilities: ["read", "list"] });
+  // Native rules cannot say this: their deny always wins, and they have no nodes.
+  const Rules = 'key_prefix "" { policy = "deny" }\nkey "a" { policy = "read" }\nnode "n" { policy = "write" }';
+  const { ID } = await consul("policy", { Name: "theirs", Rules });
+  for (const name of ["own", "theirs"]) {
+    const printed = await get(name);
+    for (const to of [name, `${name}-copy`]) {
+      expect((await set(to, printed)).code).toBe(0);
+      const indexes = { create_index: expect.any(Number), modify_index: expect.any(Number) };
+      expect(await get(to)).toEqual({ ...printed, name: to, ...indexes });
+    }
+  }
+  expect(await consul("policy/name/theirs")).toMatchObject({ ID, Rules });
+  expect(await consul("policy/name/theirs-copy")).toMatchObject({ ID: expect.not.stringMatching(ID), Rules });
+  const edited = await set("theirs", { ...(await get("theirs")), rules: [] });
+  expect([edited.code, edited.problems]).toEqual([1, expect.stringContaining("differ from consul_rules")]);
+  expect((await acl(["policy", "set", "own", "--rule", "kv:reed"])).problems).toContain('it has ["reed"]');
+});

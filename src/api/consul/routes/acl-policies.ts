@@ -1,6 +1,6 @@
+import { toNativeRules } from "../../../acl/index.ts";
 import { unexpectedResult, type AclView } from "../../../app/index.ts";
 import type { AclQueries, AclResult } from "../../../fsm/index.ts";
-import { toNativeRules } from "../acl/native-rules.ts";
 import { MANAGEMENT_ID, policies, policyNamed, policyWithId, READ_ONLY_ID, type Policy } from "../acl/objects.ts";
 import { descriptionIn, readAclFields } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";

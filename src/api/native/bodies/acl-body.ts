@@ -1,4 +1,5 @@
-import { CHOSEN_SECRET, isChosenSecretValid } from "../../../acl/index.ts";
+import { isDeepStrictEqual } from "node:util";
+import { CHOSEN_SECRET, isChosenSecretValid, toNativeRules } from "../../../acl/index.ts";
 import { badRequest, durationOf, unknownField, type ObjectSchema, type ApiRequest } from "../../../app/index.ts";
 import { fromUtf8, isObject, repetitionIn } from "../../../base/index.ts";
 import {
@@ -18,6 +19,8 @@ const NAME = /^[\w.-]+$/;
 export interface PolicyBody {
   readonly description: string;
   readonly rules: readonly AclRule[];
+  /** The rules in Consul's format, which `rules` then approximates. */
+  readonly consulRules: string | undefined;
 }
 
 export interface TokenBody {
@@ -39,11 +42,34 @@ async function readStrictly(request: ApiRequest, schema: ObjectSchema): Promise<
 /** @throws ApiError that names the field */
 export async function readPolicy(request: ApiRequest): Promise<PolicyBody> {
   const body = await readStrictly(request, POLICY_BODY);
-  const { rules } = body;
-  if (!Array.isArray(rules) || rules.length > ACL_LIMITS.rulesMax) {
-    throw badRequest("rules", `must be a list of at most ${ACL_LIMITS.rulesMax} rules`);
+  const { rules: given, consul_rules: consulRules, name = "" } = body;
+  if (typeof name !== "string") throw badRequest("name", "must be text");
+  for (const field of ["create_index", "modify_index"])
+    if (!Number.isSafeInteger(body[field] ?? 0)) throw badRequest(field, "must be an integer");
+  const description = descriptionOf(body);
+  if (consulRules === undefined) return { description, rules: rulesOf(given), consulRules };
+  if (typeof consulRules !== "string") throw badRequest("consul_rules", "must be text");
+  const rules = translated(consulRules);
+  if (!isDeepStrictEqual(rulesOf(given), rules))
+    throw badRequest(
+      "rules",
+      "differ from consul_rules: remove consul_rules, or change those with consul acl policy update",
+    );
+  return { description, rules, consulRules };
+}
+
+function rulesOf(rules: unknown): readonly AclRule[] {
+  if (Array.isArray(rules) && rules.length <= ACL_LIMITS.rulesMax) return rules.map(ruleOf);
+  throw badRequest("rules", `must be a list of at most ${ACL_LIMITS.rulesMax} rules`);
+}
+
+function translated(consulRules: string): readonly AclRule[] {
+  try {
+    return toNativeRules(consulRules);
+  } catch (cause) {
+    if (cause instanceof SyntaxError) throw badRequest("consul_rules", `are invalid: ${cause.message}`);
+    throw cause;
   }
-  return { description: descriptionOf(body), rules: rules.map(ruleOf) };
 }
 
 /** @throws ApiError that names the field */
@@ -108,7 +134,10 @@ function ruleOf(rule: unknown, at: number): AclRule {
     throw badRequest(where, `takes resource, prefix or exact or glob, and capabilities: ${unknown} is none of these`);
   }
   if (!isResource(resource)) {
-    throw badRequest(where, `must have a resource, which is one of ${Object.keys(ACL_CAPABILITIES).join(", ")}`);
+    throw badRequest(
+      where,
+      `must have a resource, which is one of ${Object.keys(ACL_CAPABILITIES).join(", ")}${quoted(resource)}`,
+    );
   }
   const matches = (["prefix", "exact", "glob"] as const).filter((kind) => rule[kind] !== undefined);
   if (matches.length > 1) throw badRequest(where, "must have only one of prefix, exact and glob");
@@ -130,5 +159,9 @@ function capabilitiesOf(where: string, resource: AclResource, value: unknown): r
   const given: readonly unknown[] = Array.isArray(value) ? value : [];
   const found = known.filter((one) => given.includes(one));
   if (found.length > 0 && given.every((one) => known.some((name) => name === one))) return found;
-  throw badRequest(where, `must have capabilities for ${resource} out of ${known.join(", ")}`);
+  throw badRequest(where, `must have capabilities for ${resource} out of ${known.join(", ")}${quoted(value)}`);
+}
+
+function quoted(value: unknown): string {
+  return value === undefined ? "" : `: it has ${JSON.stringify(value).slice(0, 100)}`;
 }

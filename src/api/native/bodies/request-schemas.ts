@@ -162,13 +162,21 @@ export const RULE_BODY = object(
   { required: ["resource", "capabilities"] },
 );
 
+const readIndex = integer(1, { description: "has no effect; a policy can be sent back as it was read" });
+
 export const POLICY_BODY = object(
   {
     description,
-    rules: list(RULE_BODY, [{ resource: "kv", prefix: "web/", capabilities: ["read"] }], {
+    rules: list(RULE_BODY, [{ resource: "kv", prefix: "web/", capabilities: ["read", "list"] }], {
       maxItems: ACL_LIMITS.rulesMax,
       description: "the rules of the policy",
     }),
+    consul_rules: text('key_prefix "web/" { policy = "read" }', {
+      description: "the rules in Consul's format; they decide, and `rules` must be as the API returns them",
+    }),
+    name: text("web", { description: "has no effect: the path names the policy" }),
+    create_index: readIndex,
+    modify_index: readIndex,
   },
   { required: ["rules"] },
 );

@@ -1,6 +1,7 @@
+import { policyDetail, policyId, type PolicyDetail } from "../../../acl/index.ts";
 import { ApiError, writeFailure, type Context } from "../../../app/index.ts";
 import type { AclPolicyRow } from "../../../fsm/index.ts";
-import { ACLS_DISABLED, changeAcl, requireEnabled } from "../acl-writes.ts";
+import { ACLS_DISABLED, changeAcl, changeAclFromState, requireEnabled } from "../acl-writes.ts";
 import { checkAclName, readPolicy } from "../bodies/acl-body.ts";
 import { jsonBody, POLICY_BODY } from "../bodies/request-schemas.ts";
 import { decodeName } from "../keys/key-path.ts";
@@ -57,7 +58,11 @@ async function listPolicies(context: Context, call: Call, query: Query): Promise
   const { acl } = context.replica.fsm;
   return listResponse(context, call, {
     scopes: [{ all: "acl" }],
-    fields: () => [["policies", Iterator.from(acl.moment().policies()).map(([name, row]) => policyFields(name, row))]],
+    fields: () => {
+      const moment = acl.moment();
+      const policies = Iterator.from(moment.policies());
+      return [["policies", policies.map(([name, row]) => policyFields(name, row, policyDetail(moment, name)))]];
+    },
   });
 }
 
@@ -66,9 +71,10 @@ async function getPolicy(context: Context, call: Call, query: Query): Promise<Re
   requireEnabled(context);
   await prepareRead(context, call, query);
   const name = nameOf(call);
-  const row = context.replica.fsm.acl.policy(name);
+  const { acl } = context.replica.fsm;
+  const row = acl.policy(name);
   if (row === undefined) throw new ApiError("not_found", `There is no policy ${name}`);
-  return respond.json(policyFields(name, row));
+  return respond.json(policyFields(name, row, policyDetail(acl, name)));
 }
 
 /** The cluster version that introduced the capability `backup`. */
@@ -78,14 +84,20 @@ async function putPolicy(context: Context, call: Call): Promise<Response> {
   const { request, respond } = call;
   requireEnabled(context);
   const name = nameOf(call);
-  const policy = await readPolicy(request);
+  const { consulRules, ...policy } = await readPolicy(request);
   const has = context.replica.clusterVersion();
   // Nodes of older releases cannot read this capability.
   if (has < BACKUP_SINCE && policy.rules.some(({ capabilities }) => capabilities.includes("backup"))) {
     const refusal = { kind: "cluster-version", needs: BACKUP_SINCE, has } as const;
     throw writeFailure({ kind: "refused", refusal });
   }
-  const modifyIndex = await changeAcl(context, call, { kind: "acl-policy-set", name, ...policy });
+  const modifyIndex = await (consulRules === undefined
+    ? changeAcl(context, call, { kind: "acl-policy-set", name, ...policy })
+    : changeAclFromState(context, call, (view) => {
+        const { id, datacenters } = policyDetail(view, name) ?? { id: policyId(view, name), datacenters: [] };
+        const detail = JSON.stringify({ id, rules: consulRules, datacenters });
+        return [{ kind: "acl-policy-write", name, ...policy, detail }];
+      }));
   return respond.json({ message: "Stored", name, modify_index: modifyIndex });
 }
 
@@ -97,14 +109,19 @@ async function deletePolicy(context: Context, call: Call): Promise<Response> {
   return respond.json({ message: "Deleted", name, modify_index: modifyIndex });
 }
 
-function policyFields(name: string, row: AclPolicyRow): Readonly<Record<string, unknown>> {
+function policyFields(
+  name: string,
+  row: AclPolicyRow,
+  detail: PolicyDetail | undefined,
+): Readonly<Record<string, unknown>> {
   const rules = row.rules.map(({ resource, match, capabilities }) => ({
     resource,
     [match.kind]: match.pattern,
     capabilities,
   }));
   const { description, createIndex, modifyIndex } = row;
-  return { name, description, rules, create_index: createIndex, modify_index: modifyIndex };
+  const ofConsul = detail === undefined ? {} : { consul_rules: detail.rules };
+  return { name, description, rules, ...ofConsul, create_index: createIndex, modify_index: modifyIndex };
 }
 
 function nameOf({ rawName }: Call): string {

@@ -68,6 +68,7 @@ export const POLICY = model("Policy", "an ACL policy", {
     }),
     "its rules",
   ),
+  "consul_rules?": string("its rules in Consul's format, if it was written so. They decide; `rules` approximates them"),
   ...INDEX_FIELDS,
 });
 

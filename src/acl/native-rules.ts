@@ -1,5 +1,5 @@
-import { parseRules, type RuleLevel } from "../../../acl/index.ts";
-import { ACL_CAPABILITIES, type AclCapability, type AclResource, type AclRule } from "../../../fsm/index.ts";
+import { ACL_CAPABILITIES, type AclCapability, type AclResource, type AclRule } from "../fsm/index.ts";
+import { parseRules, type RuleLevel } from "./consul-rules.ts";
 
 const RESOURCES: Readonly<Record<string, readonly AclResource[]>> = {
   key: ["kv"],
