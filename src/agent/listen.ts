@@ -68,8 +68,8 @@ function together(servers: readonly HttpServer[], port: number): HttpServer {
     renewCertificates: () => {
       for (const server of servers) server.renewCertificates();
     },
-    drain: async () => {
-      await Promise.all(servers.map(async (server) => server.drain?.()));
+    drain: async (handOver) => {
+      await Promise.all(servers.map(async (server) => server.drain?.(handOver)));
     },
     stop: async (isForced) => {
       await Promise.all(servers.map(async (server) => server.stop(isForced)));

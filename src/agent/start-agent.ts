@@ -105,8 +105,9 @@ class RestartingAgent implements Agent {
     // A new timer for each phase: even past the deadline, streams get a turn of the event loop to send their end.
     const late = async (): Promise<void> => pause(clock, deadline - clock.now());
     // While the node still works, so that its followers have a leader for the writes that they forward or redirect.
-    const handedOver = deadline > clock.now() && this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS));
-    await Promise.race([Promise.all([handedOver, this.#server.drain?.()]), late()]);
+    const handedOver =
+      deadline > clock.now() ? this.#node?.handOver(Math.min(deadline, clock.now() + HAND_OVER_MS)) : undefined;
+    await Promise.race([Promise.all([handedOver, this.#server.drain?.(handedOver)]), late()]);
     this.#node?.release();
     const requestsEnded = this.#server.stop(false);
     // This node accepts no writes any more, so let another node lead even if some clients do not end their requests.

@@ -53,16 +53,22 @@ for (const [name, { flags, settings }] of Object.entries(PROXIES))
       "--follower-writes=forward",
       ...TIMEOUTS,
     ]);
-    const [[port], folder] = [freePorts(1), temporaryFolder()];
+    const [[port, clientPort], folder] = [freePorts(2), temporaryFolder()];
     const client = await startAgent([
       ...common,
       "--client",
+      // A proxy that keeps dialling a closed ephemeral port ends up connected to itself.
+      `--port=${clientPort}`,
       `--join=${cluster.joinAddresses}`,
       `--data-dir=${folder}/client`,
     ]);
     const backends = [...cluster.urls, client.url].map((url) => new URL(url).host);
     writeFileSync(join(folder, "proxy.conf"), settings(port, backends, folder));
-    tracked(Bun.spawn([name, ...flags, join(folder, "proxy.conf")], { stderr: "ignore" }));
+    tracked(
+      Bun.spawn([name, ...flags, join(folder, "proxy.conf")], {
+        stderr: Bun.file(`/tmp/px/${name}-${process.pid}-${Date.now()}.log`),
+      }),
+    );
     await until("the proxy listens", async () => fetch(`http://127.0.0.1:${port}/health`).catch(() => undefined));
 
     const stopServer = async (at) => {

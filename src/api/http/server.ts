@@ -12,11 +12,14 @@ const BODY_BYTES_MAX = 64 * 1024 ** 3;
 const IDLE_MS = 100;
 /** For connections that are being established when the listener closes. */
 const ACCEPT_MS = 20;
-/** The drain ends after this time without a request. A busy proxy pauses too, while its clients wait for a disk. */
-const QUIET_MS = 500;
-const QUIET_ROUNDS_MAX = 4;
-/** A listener that has had fewer requests has no busy proxy, and waits only `IDLE_MS`. */
-const BUSY_COUNT = 50;
+/**
+ * The drain ends after so many rounds of `IDLE_MS` without a request: at a listener that was hardly used, at one that
+ * may have a proxy, and once a request came during the drain. A busy proxy pauses too, while its clients wait for a disk.
+ */
+const QUIET_ROUNDS = { unused: 1, used: 5, busy: 15 };
+const DRAIN_ROUNDS_MAX = 30;
+/** A listener that has had fewer requests has no busy proxy. */
+const USED_COUNT = 50;
 
 export interface HttpServer {
   readonly port: number;
@@ -27,8 +30,9 @@ export interface HttpServer {
   /**
    * Comes before `stop`, while the node still works: refuses new connections, and serves the open ones until their
    * clients have moved away. A proxy does not repeat a write that it sent on a connection that was just closed.
+   * Clients do not count as gone before `handOver` has ended: their writes wait for it, and then all come at once.
    */
-  drain?(): Promise<void>;
+  drain?(handOver?: Promise<unknown>): Promise<void>;
   /** Accepts no new requests, waits for the running ones and closes. `isForced`: does not wait. */
   stop(isForced: boolean): Promise<void>;
 }
@@ -96,7 +100,7 @@ export function startHttpServer(first: App, listening: ListenOptions): HttpServe
     serve: (next) => {
       receiver.app = next;
     },
-    drain: async () => (receiver.count === 0 ? undefined : drain(receiver, at)),
+    drain: async (handOver) => (receiver.count === 0 ? undefined : drain(receiver, at, handOver)),
     stop: async (isForced) => {
       const all = [server, ...earlier.keys()];
       const end = (): void => {
@@ -122,11 +126,19 @@ function addressOf(server: Server): Address {
   return { address, port: server.port ?? 0 };
 }
 
-async function drain(receiver: Receiver, at: Address): Promise<void> {
+async function drain(receiver: Receiver, at: Address, handOver: Promise<unknown> | undefined): Promise<void> {
+  const before = receiver.count;
   await kernelSockets()?.stopListening(at, async () => Bun.sleep(ACCEPT_MS));
   receiver.isDraining = true;
-  for (let [rounds, count] = [0, -1]; rounds < QUIET_ROUNDS_MAX && count !== receiver.count; rounds += 1) {
-    count = receiver.count;
-    await Bun.sleep(count < BUSY_COUNT ? IDLE_MS : QUIET_MS);
+  await handOver;
+  const quietRounds = (): number => {
+    if (receiver.count < USED_COUNT) return QUIET_ROUNDS.unused;
+    return receiver.count === before ? QUIET_ROUNDS.used : QUIET_ROUNDS.busy;
+  };
+  // Rounds and not a deadline, so that a stall of this process does not pass for silence.
+  for (let [rounds, quiet] = [0, 0]; rounds < DRAIN_ROUNDS_MAX && quiet < quietRounds(); rounds += 1) {
+    const { count } = receiver;
+    await Bun.sleep(IDLE_MS);
+    quiet = count === receiver.count ? quiet + 1 : 0;
   }
 }

@@ -232,6 +232,17 @@ test.if(requires("linux"))(
   },
 );
 
+test("a drain outlasts the transfer of leadership, however quiet the clients are", async () => {
+  const [idle, waiting, handOver] = [setUp(), setUp(), Promise.withResolvers()];
+  for (const { server } of [idle, waiting]) await fetch(`http://127.0.0.1:${server.port}/`);
+  const drained = waiting.server.drain(handOver.promise);
+  await idle.server.drain();
+  await idle.server.drain();
+  expect(Bun.peek.status(drained)).toBe("pending");
+  handOver.resolve();
+  await drained;
+});
+
 test("pipelined requests get one turn of the event loop", async () => {
   const { server, open, spend } = setUp();
   let count = 0;
