@@ -12,7 +12,7 @@ import {
   findConfigFiles,
   type Registration,
 } from "../config/consul/index.ts";
-import { readTextFile, type Config } from "../config/index.ts";
+import { parseYaml, readTextFile, type Config } from "../config/index.ts";
 import {
   createKonsulFsm,
   encodeCommand,
@@ -23,9 +23,6 @@ import {
   type RegistryRegister,
   type ServiceRegister,
 } from "../fsm/index.ts";
-
-/** Loaded at first use, to save memory and start time. */
-declare function require(name: "yaml"): typeof import("yaml");
 
 /** Services and checks of Consul's files. */
 export interface ConsulServices {
@@ -78,9 +75,17 @@ async function parseFile(file: string, text: string, options: DeclaringOptions):
     return ofConsul({ registrations: registrationsOf(settings, registrationProblem), token: undefined }, options.node);
   };
   if (/\.hcl$/i.test(file)) return asConsul();
-  const content = parsedYaml(file, text);
-  const asKonsul = async (): Promise<readonly Found[]> =>
-    Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
+  const parsed = parseYaml(text);
+  if (!parsed.ok) throw new SettingsError(`Error parsing ${file}: ${parsed.error}`);
+  const { value: content, suspicion } = parsed.value;
+  const asKonsul = async (): Promise<readonly Found[]> => {
+    try {
+      return await Promise.all(bodiesIn(file, content).map(async (body) => readOwn(file, body, options.defaults)));
+    } catch (cause) {
+      const likely = suspicion();
+      throw likely === undefined ? cause : new SettingsError(`Error parsing ${file}: ${likely}`);
+    }
+  };
   const keys = isObject(content) && /\.json$/i.test(file) ? Object.keys(content) : [];
   if (keys.includes("name") || !keys.some((key) => OF_CONSUL.test(key))) return asKonsul();
   try {
@@ -157,16 +162,6 @@ function declaredBy(all: readonly Found[], { node }: DeclaringOptions): Declared
 
 function isCheck({ command }: Found): boolean {
   return command.kind === "registry-register" && command.service === undefined;
-}
-
-/** @throws SettingsError */
-function parsedYaml(file: string, text: string): unknown {
-  try {
-    return require("yaml").parse(text, { logLevel: "error" });
-  } catch (cause) {
-    const [first = ""] = messageOf(cause).split("\n");
-    throw new SettingsError(`Error parsing ${file}: ${first}`);
-  }
 }
 
 /** One service, a list of them, or a list below `services`. @throws SettingsError */

@@ -1,5 +1,6 @@
 import { fromUtf8 } from "./bytes.ts";
 import { messageOf } from "./message-of.ts";
+import { foreignSyntax, OPEN_STRING, TRUNCATED } from "./syntax-problem.ts";
 import { foldName } from "./user-text.ts";
 
 /** A value of a settings text. */
@@ -133,6 +134,9 @@ class Parser {
     }
     const labels: string[] = [];
     while (this.#text[this.#at] !== "{") {
+      // The mistake is in the line of the name, which the error for the next token may be far from.
+      if (!/["A-Za-z_]/.test(this.#text[this.#at] ?? "") && this.#foreign() === undefined)
+        throw new SyntaxError(`line ${line}: ${JSON.stringify(name)} must be followed by = and a value, or by a block`);
       if (labels.length === DEPTH_MAX) throw this.#wrong(`at most ${DEPTH_MAX} labels`);
       labels.push(this.#name());
     }
@@ -157,10 +161,10 @@ class Parser {
     if (integer !== undefined) return goInteger(integer);
     const number = this.#match(/-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.])/y);
     if (number !== undefined) return Number(number);
-    const word = this.#match(/[A-Za-z]\w*/y);
+    const word = this.#match(/(?:true|false|null)\b/y);
     if (word === "true" || word === "false") return word === "true";
     if (word === "null") return null;
-    throw this.#wrong("a value");
+    throw this.#wrong("a value, with text in double quotes");
   }
 
   #list(): readonly HclValue[] {
@@ -206,10 +210,12 @@ class Parser {
   }
 
   #string(): string {
+    const line = this.#line();
     const raw = this.#match(/"(?:[^"\\\n]|\\.)*"/y);
-    if (raw === undefined) throw this.#wrong('a text that ends with "');
+    if (raw === undefined) throw new SyntaxError(`line ${line}: ${OPEN_STRING}`);
     const text = unquoted(raw);
-    if (text === undefined) throw this.#wrong(`valid escapes in the string ${raw.slice(0, 40)}`);
+    if (text === undefined)
+      throw new SyntaxError(String.raw`line ${line}: a string must have valid escapes: write a backslash as \\`);
     return text;
   }
 
@@ -250,10 +256,18 @@ class Parser {
     return line;
   }
 
+  /** Why the next characters are not HCL at all. */
+  #foreign(): string | undefined {
+    const rest = this.#text.slice(this.#at, this.#at + 7);
+    if (rest === "") return TRUNCATED;
+    if (rest.startsWith("/*")) return "a comment has no closing */";
+    return /^(?:---|- )/.test(rest) ? "this is YAML, but HCL or JSON is expected" : foreignSyntax(rest);
+  }
+
   #wrong(wanted: string): SyntaxError {
+    const cause = this.#foreign();
+    if (cause !== undefined) return new SyntaxError(`line ${this.#line()}: ${cause}`);
     const rest = this.#text.slice(this.#at, this.#at + 20).split("\n")[0] ?? "";
-    return new SyntaxError(
-      `line ${this.#line()} must have ${wanted}, not ${rest === "" ? "its end" : JSON.stringify(rest)}`,
-    );
+    return new SyntaxError(`line ${this.#line()} must have ${wanted}, not ${JSON.stringify(rest)}`);
   }
 }

@@ -29,6 +29,7 @@ export * from "./shell-word.ts";
 export * from "./spare-writer.ts";
 export * from "./steady-time.ts";
 export * from "./steps.ts";
+export * from "./syntax-problem.ts";
 export * from "./table.ts";
 export * from "./truth.ts";
 export * from "./user-text.ts";

@@ -1,3 +1,5 @@
+import { isObject } from "../base/index.ts";
+import { looksLikeHcl, looksLikeJson, parseYaml } from "../config/index.ts";
 import { Client, failure } from "./agent-api/client.ts";
 import { toFields, toRecord } from "./agent-api/json-record.ts";
 import { NoResponse } from "./agent-api/unreachable.ts";
@@ -156,6 +158,24 @@ function keyword(written: string): string {
   return written.trim().toLowerCase();
 }
 
-function readPolicy(file: string): unknown {
-  return parseJson(readText(file), file);
+/** The request body for a policy in JSON or YAML. What `policy get` adds is left out, as older servers reject it. */
+function readPolicy(file: string): Body {
+  const [written, name] = [readText(file), file === "-" ? "standard input" : file];
+  const isJson = looksLikeJson(written);
+  const content = isJson ? parseJson(written, name) : looksLikeHcl(written) ? undefined : policyInYaml(written, name);
+  if (isObject(content) && "rules" in content)
+    return Object.fromEntries(Object.entries(content).filter(([field]) => !PRINTED_FIELDS.has(field)));
+  throw new CommandFailed(
+    `${name} must be JSON or YAML with "rules". For rules in Consul's format, run consul acl policy create -name NAME -rules @FILE`,
+  );
+}
+
+const PRINTED_FIELDS: ReadonlySet<string> = new Set(["name", "create_index", "modify_index"]);
+
+function policyInYaml(written: string, name: string): unknown {
+  const parsed = parseYaml(written, true);
+  // A misread pattern would be stored, and match other names than its author meant.
+  const problem = parsed.ok ? parsed.value.suspicion() : parsed.error;
+  if (parsed.ok && problem === undefined) return parsed.value.value;
+  throw new CommandFailed(`Error parsing ${name}: ${problem}`);
 }

@@ -1,7 +1,7 @@
 import { closeSync, createReadStream, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isObject, messageOf, parseHcl, plainObject } from "../base/index.ts";
+import { jsonProblem } from "../base/index.ts";
 import { decodeText, readTextFile } from "../config/index.ts";
 import { CommandFailed, unreadable, valueOrFail } from "./errors.ts";
 
@@ -68,16 +68,7 @@ export async function spoolToTempFile(given: string): Promise<{ readonly file: s
 
 /** Parses hand-written JSON. Rejects a duplicate field, one of whose values would be lost. @throws CommandFailed */
 export function parseJson(text: string, file: string): unknown {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (cause) {
-    throw new CommandFailed(`${file} is not JSON: ${messageOf(cause)}`);
-  }
-  try {
-    if (isObject(value)) plainObject(parseHcl(text));
-    return value;
-  } catch (cause) {
-    throw new CommandFailed(`${file} cannot be used: ${messageOf(cause)}`);
-  }
+  const problem = jsonProblem(text);
+  if (problem !== undefined) throw new CommandFailed(`Error parsing ${file}: ${problem}`);
+  return JSON.parse(text);
 }

@@ -45,11 +45,28 @@ describe("a value is taken as it was written", () => {
       ["10b", 10],
       ["1 kib", 1024],
       ["1.5KiB", 1536],
+      ["1.1KB", 1100],
     ])
       expect(loaded({ flags: new Map([["limit-max-value-bytes", [String(size)]]]) }).limits.valueBytesMax).toBe(
         Number(bytes),
       );
-    expect(load({ environment: { KONSUL_LIMITS_MAX_VALUE_BYTES: "1KB" } }).ok).toBe(false);
+    expect(load({ environment: { KONSUL_LIMITS_MAX_VALUE_BYTES: "1m" } }).ok).toBe(false);
+  });
+
+  test("the spellings of other programs are understood, and their names lead to the setting", () => {
+    const { acl, logLevel, raft } = loaded(
+      inFile("acl.enabled: yes\nlog_level: warning\nraft: {join_addresses: [10.0.1.10, a, 'b:1', '::1', '[::2]']}"),
+    );
+    expect([acl.isEnabled, logLevel]).toEqual([true, "warn"]);
+    expect(raft.joinAddresses).toEqual(["10.0.1.10:7000", "a:7000", "b:1", "[::1]:7000", "[::2]:7000"]);
+    expect(loaded(inFile("acl.enabled: Off")).acl.isEnabled).toBe(false);
+    expect(
+      load(inFile("retry_join: [a]\n\nbind_addr: a\nraft:\n  trailing_logs: x")).error.map((one) => one.message),
+    ).toEqual([
+      "is not a setting (did you mean raft.join_addresses?) (line 1)",
+      "is not a setting (did you mean raft.bind_addr?) (line 3)",
+      'must be a whole number: current value is "x" (line 5)',
+    ]);
   });
 
   test("a comma within an entry of a list of secrets belongs to the secret", () => {

@@ -1,11 +1,9 @@
 import { err, isObject, ok, type Result } from "../base/index.ts";
 import { splitValue, type RawValue } from "./raw-value.ts";
-import type { ConfigError, Setting } from "./setting.ts";
+import { flagOf, type ConfigError, type Setting } from "./setting.ts";
 import { SETTINGS } from "./settings.ts";
 import { suggestion } from "./suggestion.ts";
-
-/** Loaded at first use, to save memory and start time. */
-declare function require(name: "yaml"): typeof import("yaml");
+import { looksLikeHcl, parseYaml } from "./yaml-text.ts";
 
 export interface FileValues {
   /** The raw values by key. */
@@ -20,15 +18,22 @@ export function parseConfigFile(file: {
   readonly name: string;
   readonly text: string;
 }): Result<FileValues, ConfigError> {
-  const parsed = parse(file.text);
-  if (!parsed.ok) return err({ source: file.name, message: parsed.error });
+  const reject = (cause: string): Result<FileValues, ConfigError> => {
+    const hint = looksLikeHcl(file.text) ? ". For Consul's configuration, run consul agent -config-file" : "";
+    return err({ source: file.name, message: cause + hint });
+  };
+  // Numbers stay text, because `007` and `1.10` may be names.
+  const parsed = parseYaml(file.text, true);
+  if (!parsed.ok) return reject(parsed.error);
+  const content = parsed.value.value;
   const values = new Map<string, RawValue>();
   const invalid: string[] = [];
   const errors: ConfigError[] = [];
-  if (parsed.value === null || parsed.value === undefined) return ok({ values, invalid, errors });
-  if (!isObject(parsed.value)) return err({ source: file.name, message: "must be a mapping of settings" });
+  if (content === null || content === undefined) return ok({ values, invalid, errors });
+  if (!isObject(content))
+    return reject(parsed.value.suspicion() ?? 'must be a mapping of settings, such as "port: 8888"');
   const known = new Map(SETTINGS.map((setting) => [setting.key, setting]));
-  walk([parsed.value], "", (key, value) => {
+  walk([content], "", (key, value) => {
     const source = `${file.name}: ${key}`;
     const setting = known.get(key);
     const texts = setting === undefined ? err(unknownKey(key)) : toTexts(value, setting);
@@ -43,30 +48,21 @@ export function parseConfigFile(file: {
   return ok({ values, invalid, errors });
 }
 
-/** Parses the file. Numbers stay text, because `007` and `1.10` may be names. */
-function parse(text: string): Result<unknown, string> {
-  try {
-    // Silence the parser's warnings, because the checks below report the same problems.
-    const { parseDocument, visit } = require("yaml");
-    const document = parseDocument(text, { logLevel: "error" });
-    const [problem] = document.errors;
-    if (problem !== undefined) throw problem;
-    visit(document, {
-      Scalar: (_, scalar) => {
-        if (scalar.value !== null && typeof scalar.value !== "string") scalar.value = scalar.source;
-      },
-    });
-    return ok(document.toJS());
-  } catch (cause) {
-    const message = cause instanceof Error ? (cause.message.split("\n")[0] ?? "") : String(cause);
-    // The parser reports its own stack overflow as a syntax error.
-    if (cause instanceof RangeError || /call stack/i.test(message)) return err("is nested too deeply");
-    const copied = text.slice(0, text.indexOf("\u00A0") + 1).split("\n").length;
-    const hint = text.includes("\u00A0")
-      ? ` (line ${copied} has a no-break space, which is common in text copied from a web page)`
-      : "";
-    return err(`is neither JSON nor YAML: ${message}${hint}`);
-  }
+/** Adds the line to each error about a key of the file. A likely mistake in its syntax replaces these errors. */
+export function explainErrors(
+  file: { readonly name: string; readonly text: string },
+  errors: readonly ConfigError[],
+): readonly ConfigError[] {
+  const parsed = parseYaml(file.text);
+  const start = `${file.name}: `;
+  const others = errors.filter(({ source }) => !source.startsWith(start));
+  if (!parsed.ok || others.length === errors.length) return errors;
+  const suspicion = parsed.value.suspicion();
+  if (suspicion !== undefined) return [{ source: file.name, message: suspicion }, ...others];
+  return errors.map(({ source, message }) => {
+    const line = source.startsWith(start) ? parsed.value.lineOf(source.slice(start.length)) : undefined;
+    return { source, message: line === undefined ? message : `${message} (line ${line})` };
+  });
 }
 
 /** Keys of settings whose value is a mapping. */
@@ -81,11 +77,23 @@ function settingsIn(key: string): readonly string[] {
   return SETTINGS.map((setting) => setting.key).filter((one) => one.startsWith(`${key}.`));
 }
 
+/** Settings by their names in Consul, or on the command line. */
+const OTHER_NAMES: ReadonlyMap<string, string> = new Map([
+  ...SETTINGS.map((setting) => [flagOf(setting).replaceAll("-", "_"), setting.key] as const),
+  ["retry_join", "raft.join_addresses"],
+  ["start_join", "raft.join_addresses"],
+  ["encrypt", "raft.join_tokens"],
+  ["client_addr", "host"],
+  ["ports.http", "port"],
+  ["ports.dns", "dns.port"],
+]);
+
 function unknownKey(key: string): string {
   const [one] = settingsIn(key);
   if (one !== undefined) return `is a section and takes no value: set a key in it, such as ${one}`;
   const keys = SETTINGS.map((setting) => setting.key);
-  return `is not a setting${suggestion(key, keys)}`;
+  const meant = OTHER_NAMES.get(key.replace(/^raft\./, "")) ?? keys.find((known) => known === `raft.${key}`);
+  return `is not a setting${meant === undefined ? suggestion(key, keys) : ` (did you mean ${meant}?)`}`;
 }
 
 /** A section without any settings. */

@@ -20,6 +20,7 @@ export {
   userName,
   whyUnreadable,
 } from "./text-file.ts";
+export { looksLikeHcl, looksLikeJson, parseYaml } from "./yaml-text.ts";
 export * from "./network.ts";
 export { securityFindings } from "./file-findings.ts";
 export type { Finding } from "./findings.ts";

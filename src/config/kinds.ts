@@ -20,7 +20,8 @@ export function flag(entry: Checked<boolean>): Setting<boolean> {
   return scalar(entry, {
     kind: "flag",
     fallback: false,
-    parse: (raw) => (/^(?:true|false)$/i.test(raw) ? ok(raw.toLowerCase() === "true") : err("must be true or false")),
+    parse: (raw) =>
+      /^(?:true|yes|on|false|no|off)$/i.test(raw) ? ok(/^(?:true|yes|on)$/i.test(raw)) : err("must be true or false"),
   });
 }
 
@@ -56,10 +57,14 @@ export function size(entry: Checked<number>): Setting<number> {
 
 /** One of several lower-case words, matched case-insensitively. */
 export function choice<const Choice extends string>(
-  entry: SettingDefinition<Choice> & { readonly choices: readonly Choice[]; readonly default: NoInfer<Choice> },
+  entry: SettingDefinition<Choice> & {
+    readonly choices: readonly Choice[];
+    readonly default: NoInfer<Choice>;
+    readonly synonyms?: ReadonlyMap<string, NoInfer<Choice>>;
+  },
 ): Setting<Choice> {
   const parse = (raw: string): Result<Choice, string> => {
-    const found = entry.choices.find((word) => word === raw.toLowerCase());
+    const found = entry.choices.find((word) => word === raw.toLowerCase()) ?? entry.synonyms?.get(raw.toLowerCase());
     return found === undefined ? err(`must be one of ${entry.choices.join(", ")}`) : ok(found);
   };
   return scalar<Choice>(entry, { kind: "choice", fallback: entry.default, parse });

@@ -20,7 +20,7 @@ function load(sources: Partial<Sources>): Config {
 
 function mistakes(sources: Partial<Sources>): readonly ConfigError[] {
   const result = loadConfig({ ...NOTHING, ...sources });
-  return result.ok ? [] : result.error;
+  return result.ok ? [] : result.error.map((one) => ({ ...one, message: one.message.replace(/ \(line \d+\)$/, "") }));
 }
 
 function flags(all: Record<string, string>): Sources["flags"] {
@@ -238,10 +238,10 @@ describe("loadConfig()", () => {
     const cases: readonly (readonly [string, readonly string[]])[] = [
       ["prot: 1\nraft:\n  heartbeat_timeout: 2s\n", ["prot", "raft.heartbeat_timeout"]],
       ["log_level: loud\nhost: 0.0.0.0\n", ["log_level", "host"]],
-      ["host: 0.0.0.0\nacl:\n  enabled: yes\n", ["acl.enabled"]],
+      ["host: 0.0.0.0\nacl:\n  enabled: maybe\n", ["acl.enabled"]],
       ["host: 0.0.0.0\ntls:\n  client_auth: always\n", ["tls.client_auth"]],
       ["raft:\n  bootstrap: true\n  bind_addr: 0.0.0.0:1\n  advertise_addr: a:1\ninsecure: 1\n", ["insecure"]],
-      ["raft:\n  bind_addr: 127.0.0.1:1\n  bootstrap: yes\n", ["raft.bootstrap"]],
+      ["raft:\n  bind_addr: 127.0.0.1:1\n  bootstrap: maybe\n", ["raft.bootstrap"]],
       ["raft:\n  heartbeat_timeout: soon\n  election_timeout: 500ms\n", ["raft.heartbeat_timeout"]],
       ["raft:\n  heartbeat_timeout: 5s\n  election_timeout: soon\n", ["raft.election_timeout"]],
       ["host: 0.0.0.0\ninsecure: [true]\n", ["insecure"]],
@@ -327,7 +327,7 @@ describe("loadConfig()", () => {
       [{ bootstrap: "true", "raft-bind-addr": "0.0.0.0:7000", "join-token": "t" }, "raft.advertise_addr"],
       [{ bootstrap: "true", "raft-bind-addr": "10.0.0.1:7000" }, "--raft-bind-addr"],
       [{ bootstrap: "true", "raft-bind-addr": "127.0.0.1:0" }, "raft.advertise_addr"],
-      [{ join: "nowhere" }, "--join"],
+      [{ join: "no:where" }, "--join"],
       [{ "node-id": "a b" }, "--node-id"],
       [{ "health-max-last-contact": "299ms" }, "--health-max-last-contact"],
     ];

@@ -1,4 +1,5 @@
 import { err, ok, type Result } from "../base/index.ts";
+import { explainErrors } from "./config-file.ts";
 import { buildConfig, type Config } from "./config.ts";
 import { splitValue, strayCharactersError } from "./raw-value.ts";
 import type { ConfigError, Setting } from "./setting.ts";
@@ -45,5 +46,6 @@ export function loadConfig(sources: Sources): Result<Config, readonly ConfigErro
   // If the file failed to parse, a setting that seems missing may be in it, so conflicts are not reported.
   const { isFileOnly = false, arePeersDiscovered = false } = sources;
   if (isFileRead) all.push(...validateConfig(config, { rawValues, invalid, isFileOnly, arePeersDiscovered }));
-  return all.length > 0 ? err(all) : ok(config);
+  if (all.length === 0) return ok(config);
+  return err(sources.file === undefined || sources.file.isGenerated === true ? all : explainErrors(sources.file, all));
 }

@@ -1,21 +1,16 @@
 import { durationProblem, err, ok, parseDuration as parseMs, type Result } from "../base/index.ts";
 
-const POWERS = ["B", "KiB", "MiB", "GiB"];
-
 /** In ms. The error completes "KEY …". */
 export function parseDuration(text: string): Result<number, string> {
   const ms = parseMs(text);
   return ms === undefined ? err(durationProblem(text)) : ok(ms);
 }
 
-/**
- * `512KiB`, `1MiB` in bytes, also as `512Ki` and in any case. Not `512KB`, which may mean 1000 or 1024. The error
- * completes "KEY …".
- */
+/** In bytes: `512KiB` or `512Ki` count in 1024s, `512kB` in 1000s, in any case. The error completes "KEY …". */
 export function parseSize(text: string): Result<number, string> {
-  const match = /^(\d+(?:\.\d+)?) ?(?:([kmg]i)b?|b)$/i.exec(text.trim());
-  if (match === null) return err(`must be a number with one of the units ${POWERS.join(", ")}, such as 512KiB`);
-  const unit = `${match[2] ?? ""}B`.toLowerCase();
-  const power = POWERS.findIndex((one) => one.toLowerCase() === unit);
-  return ok(Number(match[1]) * 1024 ** power);
+  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) ?([kmg]ib?|[kmg]?b)$/.exec(text.trim().toLowerCase()) ?? [];
+  if (amount === undefined)
+    return err("must be a number with one of the units B, KiB, MiB, GiB, kB, MB, GB, such as 512KiB");
+  const power = "bkmg".indexOf(unit.charAt(0));
+  return ok(unit.includes("i") ? Number(amount) * 1024 ** power : Math.round(Number(amount) * 1000 ** power));
 }

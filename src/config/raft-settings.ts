@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { IS_CLIENT } from "./client-agent-settings.ts";
-import { duration, flag, integer, list, path, size, text } from "./kinds.ts";
+import { duration, flag, integer, list, mapped, path, size, text } from "./kinds.ts";
+import { ipVersion } from "./network.ts";
 import { defaultRaftDirectory } from "./raft-directory.ts";
 import { PEER_TLS } from "./tls-settings.ts";
 
@@ -34,11 +35,19 @@ const BOOTSTRAP_EXPECT = integer({
   help: "number of new servers that bootstrap a cluster together; all need the same join addresses; 0: off",
 });
 
-const JOIN_ADDRESSES = list({
-  key: "raft.join_addresses",
-  flag: "join",
-  help: "peer addresses (HOST:PORT) of the servers to join; repeatable, or comma-separated",
-});
+const JOIN_ADDRESSES = mapped(
+  list({
+    key: "raft.join_addresses",
+    flag: "join",
+    help: "peer addresses (HOST:PORT) of the servers to join, with port 7000 by default; repeatable, or comma-separated",
+  }),
+  (addresses): readonly string[] => addresses.map(withPeerPort),
+);
+
+function withPeerPort(address: string): string {
+  if (/^(?:[\w.-]*[.a-z][\w.-]*|\[.*\])$/i.test(address)) return `${address}:7000`;
+  return ipVersion(address) === 6 ? `[${address}]:7000` : address;
+}
 
 const TIMEOUT = { min: 300, max: MINUTE_MS };
 

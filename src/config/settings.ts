@@ -78,6 +78,11 @@ export const SETTING_TREE = {
     isReloadable: true,
     default: "info",
     choices: ["debug", "info", "warn", "error"],
+    synonyms: new Map([
+      ["trace", "debug"],
+      ["warning", "warn"],
+      ["err", "error"],
+    ] as const),
     help: "minimum level of log messages",
   }),
   logFormat: choice({

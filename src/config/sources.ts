@@ -10,7 +10,8 @@ export interface Sources {
   /** Flag name without dashes → values as given; `true` for a flag without value. */
   readonly flags: ReadonlyMap<string, readonly string[]>;
   readonly environment: Environment;
-  readonly file?: { readonly name: string; readonly text: string };
+  /** `isGenerated`: no user has seen its text, so errors name no lines. */
+  readonly file?: { readonly name: string; readonly text: string; readonly isGenerated?: boolean };
   /** Whether this is `konsul agent --dev`, which has some other defaults. */
   readonly isDev?: boolean;
   /** Only the file is checked. Flags and variables are unknown. */

@@ -24,7 +24,8 @@ export function decodeText(bytes: Uint8Array): Result<string, string> {
   try {
     text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    return err(`it is not ${encoding.toUpperCase()}: save it as UTF-8`);
+    const line = new TextDecoder(encoding).decode(bytes).split("\uFFFD", 1).join("").split("\n").length;
+    return err(`it is not ${encoding.toUpperCase()}: save it as UTF-8 (line ${line})`);
   }
   if (text.includes("\0")) return err("it contains NUL bytes: save it as UTF-8 text");
   return ok(text.replaceAll(/\r\n?/g, "\n"));

@@ -33,7 +33,11 @@ test("files in another encoding are rejected by name, as other data than theirs 
     [["validate", "agent.json"], "agent.json", '{"node_name": "für"}'],
   ] as const) {
     save(name, Buffer.from(text, "latin1"));
-    expect(await consul(...words)).toEqual([1, "", `Cannot read ${name}: it is not UTF-8: save it as UTF-8\n`]);
+    expect(await consul(...words)).toEqual([
+      1,
+      "",
+      `Cannot read ${name}: it is not UTF-8: save it as UTF-8 (line 1)\n`,
+    ]);
   }
   save("utf-16.json", Buffer.from(`\ufeff${keys}`, "utf16le"));
   expect(await consul("kv", "import", "@utf-16.json")).toEqual([0, "Imported: für\n", ""]);

@@ -64,7 +64,7 @@ describe("kv import", () => {
       ['{"key":"u/b","value_base64":"x"}', "must be base64"],
       ['{"key":"u/b","value":"1","flags":18446744073709551616}', "from 0 to 2^64-1"],
       ['{"value":"1"}', "Line 2 of FILE has no key"],
-      ['{"key":"u/b","value"}', "Line 2 of FILE is not JSON"],
+      ['{"key":"u/b","value"}', "FILE: line 2: a colon must follow the name"],
       ["nonsense", "Line 2 of FILE is not JSON"],
       ['{"key":"u/b",', "truncated"],
       [`{"key":"u/b","value":"${"x".repeat(600_000)}"}`, 'Line 2 of FILE, key "u/b": The value has 600000 bytes'],

@@ -48,7 +48,7 @@ export const ACL_COMMANDS: readonly Command[] = [
         help: "kv:prefix:web/:read,list or cluster:read; a deny rule takes precedence",
         isRepeatable: true,
       },
-      { name: "file", value: "FILE", help: 'JSON with "rules", as in the API; - reads standard input' },
+      { name: "file", value: "FILE", help: 'JSON or YAML with "rules", as in the API; - reads standard input' },
     ],
     load: async () => (await import("../acl.ts")).policySet,
   }),

@@ -1,4 +1,4 @@
-import { formatDuration, isBase64, parseDuration, parseExact, messageOf } from "../../base/index.ts";
+import { formatDuration, isBase64, jsonProblem, parseDuration, parseExact } from "../../base/index.ts";
 import { suggestion } from "../../config/index.ts";
 import { toFields } from "../agent-api/json-record.ts";
 import { CommandFailed } from "../errors.ts";
@@ -30,12 +30,9 @@ export function readEntry(
   { file, isConsul }: { readonly file: string; readonly isConsul: boolean },
 ): Entry & { readonly holder?: string } {
   const place = `Line ${object.line} of ${file}`;
-  let fields: Fields;
-  try {
-    fields = toFields(parseExact(object.text));
-  } catch (cause) {
-    throw new CommandFailed(`${place} is not JSON: ${messageOf(cause)}`);
-  }
+  const problem = jsonProblem(object.text, object.line);
+  if (problem !== undefined) throw new CommandFailed(`Error parsing ${file}: ${problem}`);
+  const fields = toFields(parseExact(object.text));
   // Consul's own API writes its names with a capital letter.
   const consul = "Key" in fields ? lowerCase(fields) : fields;
   const { key } = consul;

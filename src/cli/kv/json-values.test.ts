@@ -31,7 +31,7 @@ test("a file in UTF-16 gives the same objects as one in UTF-8", async () => {
 
 test("a file that is cut off, or holds something else, is rejected with its line", async () => {
   for (const [text, wanted] of [
-    ['{"a":1}\n{"b":"}', "Line 2 of f has an unterminated object"],
+    ['{"a":1}\n{"b":"}', "f: line 2: a string has no closing quote"],
     ['[{"a":1},\n', "Line 2 of f ends inside a list"],
     ["\n \n", "There is nothing in f"],
     ["\n\nkey,value\n", 'Line 3 of f is not JSON: an object is expected where "k" is'],

@@ -1,4 +1,4 @@
-import { copyBytes, fromUtf8, utf8 } from "../../base/index.ts";
+import { copyBytes, foreignSyntax, fromUtf8, jsonProblem, utf8 } from "../../base/index.ts";
 import { CommandFailed } from "../errors.ts";
 
 /** One object of a file that holds many. */
@@ -68,7 +68,7 @@ class Splitter {
       if (byte === NEWLINE) this.#line += 1;
       else if (this.#depth === 0) {
         if (byte === OPEN) [from, this.#depth, this.#firstLine] = [at, 1, this.#line];
-        else this.#between(byte, this.#position + at);
+        else this.#between(chunk, at);
       } else if (byte === QUOTE) this.#isInString = true;
       else if (byte === OPEN || byte === BEGIN) this.#depth += 1;
       else if (byte === CLOSE || byte === END) {
@@ -81,9 +81,11 @@ class Splitter {
   }
 
   end(): void {
+    // A stray quote or bracket hides the end of its object.
+    const problem = this.#depth > 0 ? jsonProblem(Buffer.concat(this.#parts).toString(), this.#firstLine) : undefined;
+    if (problem !== undefined) throw new CommandFailed(`Error parsing ${this.#file}: ${problem}`);
     if (!this.#isListed && !this.#hasObjects)
       throw new CommandFailed(`There is nothing in ${this.#file}: did the export fail?`);
-    if (this.#depth > 0) throw this.#error(this.#firstLine, "has an unterminated object: is the file truncated?");
     if (this.#isListed && !this.#isEnded) throw this.#error(this.#line, "ends inside a list: is the file truncated?");
   }
 
@@ -111,11 +113,14 @@ class Splitter {
   }
 
   /** Between objects there may be only whitespace, and a list's brackets and commas. */
-  #between(byte: number, position: number): void {
+  #between(chunk: Uint8Array, at: number): void {
+    const [byte = 0, position] = [chunk[at], this.#position + at];
     if (byte === 0x20 || byte === 0x09 || byte === 0x0d || byte === BYTE_ORDER_MARK[position]) return;
     if (byte === BEGIN && !this.#isListed) this.#isListed = true;
     else if (byte === END && this.#isListed && !this.#isEnded) this.#isEnded = true;
     else if (byte !== COMMA || !this.#isListed || this.#isEnded) {
+      const cause = foreignSyntax(new TextDecoder().decode(chunk.subarray(at, at + 7)));
+      if (cause !== undefined) throw new CommandFailed(`Error parsing ${this.#file}: line ${this.#line}: ${cause}`);
       const isText = byte > 0x20 && byte < 0x7f;
       throw this.#error(
         this.#line,

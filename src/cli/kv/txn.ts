@@ -40,8 +40,6 @@ function readTransaction({ positionals: [file] }: ParsedArgs): string {
   const body = input.trimStart().startsWith("[") ? `{"operations": ${input}}` : input;
   const name = file === undefined || file === "-" ? "Standard input" : file;
   parseJson(input, name);
-  // Duplicate fields are found only within an object.
-  if (body !== input) parseJson(body, name);
   return body;
 }
 

@@ -28,7 +28,7 @@ export interface Loaded {
 export function loadSettings(settings: Settings, role: Role): Loaded {
   const { isDev } = role;
   const { values, peers } = toKonsul(settings, { ...role, own: interfaceAddresses() });
-  const file = { name: "consul", text: JSON.stringify(values) };
+  const file = { name: "consul", text: JSON.stringify(values), isGenerated: true };
   const config = loadConfig({ flags: new Map(), environment: {}, isDev, file, arePeersDiscovered: true });
   if (config.ok) return { config: config.value, peers };
   throw new SettingsError(config.error.map((mistake) => withConsulNames(settings, mistake)).join("\n"));

@@ -1,3 +1,4 @@
+import { jsonProblem } from "../../base/syntax-problem.ts";
 import type { Skipped } from "../text/skipped.ts";
 import { changeKeys, type Change, type Content, type UndoFunction } from "./key-transactions.ts";
 import { flag, list, map, nullable, number, object, or, text } from "./decode.ts";
@@ -222,7 +223,7 @@ export function readImport(content: string): ImportFile {
   const file = content.replace(/^\uFEFF/, "").trim();
   if (file === "") throw new Error("The file is empty");
   const isList = file.startsWith("[");
-  const found = isList ? withTextFlags(file) : linesOf(file);
+  const found = explained(content, () => (isList ? withTextFlags(file) : linesOf(file)));
   const given = list(ENTRY)(found, "the file");
   if (given.some(({ key }) => key === "")) throw new Error("A key in the file has no name");
   const isConsul = isList && given.every(({ value, ttl }) => ttl === undefined && (value === null || isBase64(value)));
@@ -232,6 +233,19 @@ export function readImport(content: string): ImportFile {
       isConsul || value === null ? { key, flags, ttl, value_base64: value ?? encoded } : { key, flags, ttl, value },
     );
   return { entries, isConsul, skipped: given.flatMap(skippedOf) };
+}
+
+/** Replaces the browser's syntax error by the line and the cause. */
+function explained(content: string, parse: () => unknown): unknown {
+  try {
+    return parse();
+  } catch (cause) {
+    if (!(cause instanceof SyntaxError)) throw cause;
+    const lines = content.replace(/^\uFEFF/, "").split("\n");
+    const values = isJson(lines[0] ?? "") ? lines : [lines.join("\n")];
+    const problems = values.map((value, at) => (value.trim() === "" ? undefined : jsonProblem(value, at + 1)));
+    throw new Error(problems.find((problem) => problem !== undefined) ?? cause.message, { cause });
+  }
 }
 
 function isBase64(value: string): boolean {

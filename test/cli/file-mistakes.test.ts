@@ -1,0 +1,89 @@
+// Every reader of files meets every common mistake of its formats. Each text is right in its first line only.
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { startAgent, stopAgents } from "../api/agent.ts";
+import { konsul } from "./command.ts";
+
+const LATIN_1 = [Buffer.from('{\n"\xe4": 1}', "latin1"), /not UTF-8/] as const;
+const MISTAKES = {
+  json: [
+    ['{"a": 1,\n“b”: 2}', /line 2: “ is a typographic quote/],
+    ['{"a": 1,\n// note\n"b": 2}', /line 2: .*comment/],
+    ['{"a": 1,\n"b": 2\n"c": 3}', /line 2: a comma is missing/],
+    ['{"a": 1,\n"a": 2}', /line 2: "a" appears twice/],
+    ['{"a": 1,\n"b": [2', /line 2: .*truncated/],
+    ['{"a": 1,\n"b": "C:\\konsul"}', /line 2: a backslash/],
+    ['{"a": 1,\n\u00A0"b": 2}', /line 2: a no-break space/],
+    [Buffer.from('\uFEFF{"a": 1,\r\n"b": "x}', "utf16le"), /line 2: a string has no closing quote/],
+    LATIN_1,
+  ],
+  // YAML allows these.
+  strictJson: [
+    ['{"a": 1,\n"b": 2,\n}', /line 2: JSON allows no comma before }/],
+    ["{\"a\": 1,\n'b': 2}", /line 2: .*not single quotes/],
+    ['{"a": 1,\nb: 2}', /line 2: a name must be in double quotes/],
+  ],
+  yaml: [
+    ["a:\n\tb: 2\n", /line 2: a tab/],
+    ["a:\n\u00A0\u00A0b: 2\n", /line 2: a no-break space/],
+    ["a: 1\n\u200Bb: 2\n", /line 2: .*U\+200B/],
+    ["a: 1\nb: “x”\n", /line 2: “ is a typographic quote/],
+    ["a: 1\nb:2\nc: 3\n", /line 2: a space must follow "b:"/],
+    ["# note\nport:9000\n", /line 2: a space must follow "port:"/],
+    ["a: 1\n---\nb: 2\n", /line 2: --- begins a second document/],
+    ["a: 1\na: 2\n", /line 2: a appears twice/],
+    ['a: 1\nb: "x\nc: 3\n', /line 2: a string has no closing quote/],
+    ["a: 1\nb: [2, 3\n", /line 2: .*truncated/],
+    ["a: 1\nb: *.example\n", /line 2: .*must be in quotes/],
+    ["a: 1\n<<<<<<< HEAD\nb: 2\n", /line 2: a merge conflict/],
+  ],
+  hcl: [
+    ["a = 1\nb = “x”\n", /line 2: “ is a typographic quote/],
+    ["a = 1\nb = 'x'\n", /line 2: .*not single quotes/],
+    ["a = 1\nb = x\nc = 3\n", /line 2 .*double quotes/],
+    ["a = 1\nb 2\n", /line 2: "b" must be followed by =/],
+    ["a {\nb = 2", /line 2: .*truncated/],
+    ['a = 1\nb = "x\n', /line 2: a string has no closing quote/],
+    LATIN_1,
+  ],
+  hclAsConfiguration: [["# note\nserver = true\nports { http = 1 }\n", /line 2: .*consul agent/]],
+  hclAsPolicy: [['key "a" {\n  policy = "read"\n}\n', /consul acl policy create/]],
+} as const;
+
+const READERS: readonly (readonly [command: string, ...formats: (keyof typeof MISTAKES)[]])[] = [
+  ["konsul config validate FILE", "json", "yaml", "hclAsConfiguration"],
+  ["konsul config validate NAMING_SERVICE_FILE", "json", "yaml", "hcl"],
+  ["konsul acl policy set p --file FILE", "json", "strictJson", "yaml", "hclAsPolicy"],
+  ["konsul kv txn FILE", "json", "strictJson"],
+  ["konsul kv import FILE", "json", "strictJson"],
+  ["consul kv import @FILE", "json", "strictJson"],
+  ["consul validate FILE", "hcl"],
+  ["consul services register FILE", "hcl"],
+];
+
+const directory = mkdtempSync(join(tmpdir(), "konsul-mistakes-"));
+let url = "";
+beforeAll(async () => void ({ url } = await startAgent({})));
+afterAll(async () => {
+  await stopAgents();
+  rmSync(directory, { recursive: true });
+});
+
+for (const [command, ...formats] of READERS)
+  test(`${command} names the line and the cause`, async () => {
+    const wrong: unknown[] = [];
+    for (const format of formats)
+      for (const [text, cause] of MISTAKES[format]) {
+        const file = `f.${format.replace("strictJson", "json").replace(/As.*/, "")}`;
+        writeFileSync(join(directory, file), text);
+        writeFileSync(join(directory, "k.yaml"), `client: true\nmachine.services: [${file}]\n`);
+        const [argv0, ...words] = command.replace("NAMING_SERVICE_FILE", "k.yaml").replace("FILE", file).split(" ");
+        const environment = { CONSUL_HTTP_ADDR: url };
+        const { code, out, problems } = await konsul(words, { argv0, url, environment, cwd: directory });
+        const said = out + problems;
+        if (code === 0 || !cause.test(said) || !said.includes(file)) wrong.push([String(text), code, said]);
+      }
+    expect(wrong).toEqual([]);
+  });
