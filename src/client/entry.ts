@@ -34,8 +34,12 @@ export function valueFields(bytes: Uint8Array): Pick<KeyEntry, "value" | "value_
   try {
     return { value: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes) };
   } catch {
-    return { value_base64: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")) };
+    return { value_base64: toBase64(bytes) };
   }
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }
 
 /** Tells versions apart. The index alone does not, because another cluster can have the same one. */

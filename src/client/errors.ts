@@ -74,6 +74,12 @@ export function hasCode(error: unknown, code: ErrorCode): error is KonsulError {
   return error instanceof KonsulError && error.code === code;
 }
 
+/** The agent, or the version of its cluster, is older than a parameter of the request. Nothing was done. */
+export function isTooNew(error: unknown, parameter: string): boolean {
+  if (hasCode(error, "conflict")) return error.details.reason === "cluster-version";
+  return hasCode(error, "bad_request") && error.details.field === parameter;
+}
+
 export function toError(cause: unknown): Error {
   return cause instanceof Error ? cause : new Error(String(cause));
 }

@@ -1,6 +1,7 @@
 import { follow, type WatchSettings } from "./blocking-query.ts";
-import { isTransient, isTransientStatus, KonsulError } from "./errors.ts";
+import { isTransient, KonsulError } from "./errors.ts";
 import { KeptSession } from "./kept-session.ts";
+import { LockWrites, type LockedKey } from "./lock-writes.ts";
 import { nativeSessions, type SessionSettings } from "./native-sessions.ts";
 import { bodyOf, withQuery } from "./reply.ts";
 import { mayBeApplied } from "./retry.ts";
@@ -13,9 +14,7 @@ const RELEASE_MS = 3000;
 /** Between tries of a caller whose token may not read the key. */
 const POLL_MS = 500;
 
-export interface LockRequest extends SessionSettings, WatchSettings {
-  readonly key: string;
-  readonly value: Uint8Array;
+export interface LockRequest extends LockedKey, SessionSettings, WatchSettings {
   /** See `KeptSession`. */
   readonly lostAfterMs: number;
   /** The longest wait for the lock. With 0, it is tried once. */
@@ -122,11 +121,13 @@ class Claim {
   readonly #transport: Transport;
   readonly #request: LockRequest;
   readonly #path: string;
+  readonly #writes: LockWrites;
   #mayHold = false;
 
   private constructor(transport: Transport, request: LockRequest, session: KeptSession) {
     [this.#transport, this.#request, this.session] = [transport, request, session];
     this.#path = withQuery("/kv", { key: request.key });
+    this.#writes = new LockWrites(transport, request, session.id);
   }
 
   static async open(transport: Transport, request: LockRequest, wait: Wait): Promise<Claim> {
@@ -187,23 +188,18 @@ class Claim {
     const { session } = this;
     const timeoutMs = session.isLost ? 0 : Math.min(RELEASE_MS, this.#transport.options.timeoutMs);
     session.abandon();
-    if (this.#mayHold) {
-      const path = withQuery(this.#path, { release: session.id });
-      const request = { method: "PUT", path, body: this.#request.value, retry: "always", timeoutMs } as const;
-      const reply = await this.#transport.request(request).catch(() => undefined);
-      if (reply === undefined || isTransientStatus(reply.status)) return;
-    }
+    // A session that ends with its lock starts the lock delay, so a release that may still arrive goes first.
+    if (this.#mayHold && (await this.#writes.release(timeoutMs).then(() => false, isTransient))) return;
     await session.end();
   }
 
   async #tryAcquire(): Promise<LockWritten> {
-    const { value: body, signal } = this.#request;
-    const path = withQuery(this.#path, { acquire: this.session.id });
+    const { signal } = this.#request;
     const mayHaveHeld = this.#mayHold;
     signal?.throwIfAborted();
     this.#mayHold = true;
     try {
-      return bodyOf<LockWritten>(await this.#transport.attempt({ method: "PUT", path, body, retry: "always", signal }));
+      return await this.#writes.acquire(signal);
     } catch (error) {
       if (error instanceof KonsulError && error.status !== undefined && !mayBeApplied(error))
         this.#mayHold = mayHaveHeld;

@@ -22,8 +22,13 @@ export interface LeadOptions {
    * the next one after a restore, or after an operator deleted its session.
    */
   readonly lockDelay?: Duration | undefined;
-  /** Stored in the key, to tell others who holds it. Default: empty. */
+  /**
+   * Replaces the key's value, to tell others who holds it, and stays after the release. Default: the key keeps its
+   * value, and a key that only the lock needed is deleted with the release.
+   */
   readonly value?: Value | undefined;
+  /** Delete the key with the release, whatever it holds. It needs the permission to delete the key. */
+  readonly deleteKey?: boolean | undefined;
   /** Ends the wait for the lock. Once the work runs, it aborts the work's signal. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -56,7 +61,7 @@ export async function withLock<Result>(
   options: LockOptions,
   work: Work<Result>,
 ): Promise<Result> {
-  checkOptions(options, ["ttl", "lockDelay", "value", "wait", "signal"]);
+  checkOptions(options, ["ttl", "lockDelay", "value", "deleteKey", "wait", "signal"]);
   checkFunction("work", work);
   const request = toRequest(key, options);
   const scope = context.scope(options.signal);
@@ -68,7 +73,7 @@ export async function withLock<Result>(
 }
 
 export async function lead(context: Context, key: string, options: LeadOptions, work: Work<unknown>): Promise<void> {
-  checkOptions(options, ["ttl", "lockDelay", "value", "signal"]);
+  checkOptions(options, ["ttl", "lockDelay", "value", "deleteKey", "signal"]);
   checkFunction("work", work);
   const request = toRequest(key, options);
   const scope = context.scope(options.signal);
@@ -146,7 +151,7 @@ function beforeEachRead(signal: AbortSignal, update: () => void): AbortSignal {
   return signal;
 }
 
-function toRequest(key: string, { ttl = "15s", lockDelay, value = "", wait }: LockOptions): LockRequest {
+function toRequest(key: string, { ttl = "15s", lockDelay, value, deleteKey, wait }: LockOptions): LockRequest {
   const ttlMs = toMs("ttl", ttl, TTL_MS_MIN);
   const lockDelayMs = lockDelay === undefined ? Math.min(ttlMs, LOCK_DELAY_MS_MAX) : toMs("lockDelay", lockDelay);
   // A restore ends the session at once, and only the lock delay then keeps others out.
@@ -154,7 +159,8 @@ function toRequest(key: string, { ttl = "15s", lockDelay, value = "", wait }: Lo
   const waitMs = wait === undefined ? Infinity : toMs("wait", wait);
   return {
     key: checkName("key", key),
-    value: toBytes(value),
+    value: value === undefined ? undefined : toBytes(value),
+    deletesKey: deleteKey,
     name: "konsul-client",
     ttlMs,
     lockDelayMs,

@@ -71,6 +71,8 @@ function otherCommand(prng, index) {
     { kind: "registry-convert" },
     { kind: "history-erase", key, isPrefix: prng.chance(0.5) },
     { kind: "history-purge", key, isPrefix: prng.chance(0.5) },
+    { kind: "lock-take", key, session: prng.pick(["s1", "s2"]), value: key, replacesValue: prng.chance(0.5) },
+    { kind: "lock-return", key, session: prng.pick(["s1", "s2"]), deletesUnused: prng.chance(0.5) },
     { kind: "lease-grant", id: prng.pick(["l1", "l2"]), ttlMs: 1000 },
     { kind: "lease-put", id: prng.pick(["l1", "l2", "l3"]), ttlMs: 1000, key, value: key, flags: 0n },
     { kind: "lease-revoke", ids: ["l1", "l3"] },

@@ -29,6 +29,22 @@ async function begin(key: string, flags: readonly string[], script: string) {
   return { lock, worker: Number((await untilLines(file))[0]) };
 }
 
+test("a lock changes no data of its key, and labels only a key that has none", async () => {
+  const inside = async (key: string, script = "", flags: readonly string[] = []) => {
+    const command = ["sh", "-c", `curl -s '${agent.url}/kv/${key}?raw'; ${script}`];
+    return (await konsul(["lock", key, ...flags, "--", ...command], { url: agent.url })).out;
+  };
+  await agent.call("PUT /kv/data?flags=7&ttl=1h", "100");
+  expect(await inside("data")).toBe("100");
+  expect((await agent.call("GET /kv/data")).body).toMatchObject({ value: "100", flags: 7, ttl: "1h" });
+  expect(await inside("data", `curl -so /dev/null -X PUT -d 150 ${agent.url}/kv/data`, ["--name", "me"])).toBe("me");
+  expect((await agent.call("GET /kv/data")).body.value).toBe("150");
+  expect(await inside("unused")).toStartWith("konsul lock on ");
+  expect((await agent.call("GET /kv/unused")).status).toBe(404);
+  await agent.call("PUT /kv/crashed", "konsul lock on dead-host (pid 1)");
+  expect(await inside("crashed")).toMatch(/^konsul lock on (?!dead-host)/);
+});
+
 test("a command that does not obey is killed before a short lock delay is over", async () => {
   const { lock, worker } = await begin("short", ["--lock-delay", "2s"], "trap '' TERM");
   const { body } = await agent.call("GET /kv/short");

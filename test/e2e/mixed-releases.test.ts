@@ -44,7 +44,15 @@ async function retrySessionAt(url: string, name: string) {
   if (first.status === 200 && second.status === 200) expect(second.body.id).toBe(first.body.id);
   else expect([first, second].map(({ body }) => body.field)).toContain("Idempotency-Key");
   await using konsul = new Konsul({ addresses: [url], timeout: "60s" });
-  expect(await konsul.withLock(`${name}/client`, {}, ({ fencingToken }) => fencingToken)).toBeGreaterThan(0);
+  const key = `${name}/client`;
+  await done(url, `PUT /kv/${key}?flags=7`, "100");
+  const seen = await konsul.withLock(key, {}, async ({ fencingToken }) => {
+    const { value, flags, lock_index: token } = await done(url, `GET /kv/${key}?consistent`);
+    await konsul.kv.update(key, () => "150");
+    return [value, flags, token - fencingToken];
+  });
+  const { value, flags, session } = await done(url, `GET /kv/${key}?consistent`);
+  expect([seen, value, flags, session]).toEqual([["100", 7, 0], "150", 7, undefined]);
 }
 
 async function stateAt(url: string, names: readonly string[]) {

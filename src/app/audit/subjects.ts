@@ -63,6 +63,8 @@ export const SUBJECTS: { readonly [Kind in Command["kind"]]: Describe<Extract<Co
   "session-open": ofSession,
   "session-destroy": ({ id }, { sessions }) => [["sessions", id], ...heldKeys(sessions.keysOf(id))],
   "lock-acquire": ({ key, session }) => [...ofKey({ key }), ["sessions", session]],
+  "lock-take": ({ key, session }) => [...ofKey({ key }), ["sessions", session]],
+  "lock-return": ({ key, session }) => [...ofKey({ key }), ["sessions", session]],
   "lock-release": ({ key, session }) => [...ofKey({ key }), ["sessions", session]],
   "service-register": ofInstance,
   "service-register-checked": ofInstance,

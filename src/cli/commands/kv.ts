@@ -207,7 +207,11 @@ export const KV_COMMANDS: readonly Command[] = [
         value: "NUMBER",
         help: "exit code if another process holds the lock or has already run the job (default: 1)",
       },
-      { name: "name", value: "TEXT", help: "a label for the holder, stored as the key's value" },
+      {
+        name: "name",
+        value: "TEXT",
+        help: "a label for the holder, which replaces the key's value (default: an existing key keeps its value)",
+      },
     ],
     note: "The command gets the key, the fencing token and the session in KONSUL_LOCK_KEY, KONSUL_LOCK_INDEX and KONSUL_LOCK_SESSION. If konsul lock gets SIGKILL, its command is also killed on systems with /proc (Linux). Elsewhere it keeps running, and a second one may start after the TTL and lock delay.",
     load: async () => (await import("../lock/lock.ts")).lock,

@@ -1,11 +1,11 @@
 import { LogLevels } from "consola/core";
-import { hostname } from "node:os";
 import { hasCode, Lock, type LockRequest } from "../../client/index.ts";
 import { parseDuration } from "../../config/index.ts";
 import { Client, toCommandError } from "../agent-api/client.ts";
 import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
+import { ownLabel, replaceOldLabel } from "./label.ts";
 import { runUnderLock } from "./locked-command.ts";
 import { LastRun } from "./once-per.ts";
 import { stopTimes } from "./stop-times.ts";
@@ -38,12 +38,16 @@ async function runLocked(args: ParsedArgs): Promise<number> {
   const periodMs = durationOf(args, "once-per");
   const waitMs = durationOf(args, "wait") ?? Infinity;
   const client = new Client(args);
-  const name = args.one("name") ?? `konsul lock on ${hostname()} (pid ${process.pid})`;
+  const name = args.one("name") ?? ownLabel();
   const times = stopTimes({ ttlMs, lockDelayMs });
   // If no agent can be reached at the start, the command fails. Later it waits for the agent to return.
   await client.json("GET", "/health/live");
-  const held = await acquire(client, { key, name, ttlMs, lockDelayMs, lostAfterMs: times.lostAfterMs, waitMs });
+  const bytes = new TextEncoder().encode(name);
+  const content = args.one("name") === undefined ? { label: bytes } : { value: bytes };
+  const { lostAfterMs } = times;
+  const held = await acquire(client, { key, ...content, name, ttlMs, lockDelayMs, lostAfterMs, waitMs });
   try {
+    if ("label" in content) await replaceOldLabel(client, key, name);
     const { session, fencingToken, takenAway } = held;
     const environment = {
       KONSUL_LOCK_KEY: key,
@@ -61,12 +65,11 @@ async function runLocked(args: ParsedArgs): Promise<number> {
 }
 
 /** @throws Conflict when the lock was not free in time, else CommandFailed */
-async function acquire(client: Client, request: Omit<LockRequest, "value">): Promise<Lock> {
-  const { key, name } = request;
+async function acquire(client: Client, request: LockRequest): Promise<Lock> {
+  const { key } = request;
   try {
     return await Lock.acquire(client.transport, {
       ...request,
-      value: new TextEncoder().encode(name),
       onTaken: () => say.info(`Waiting for the lock ${key}`),
       onError: () => say.info("Waiting for the cluster"),
     });

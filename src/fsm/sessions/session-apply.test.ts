@@ -30,6 +30,11 @@ const GOLDEN: readonly (readonly [Command, string])[] = [
     { kind: "lock-release", key, value: EMPTY_BYTES, flags: 0n, session: "s" },
     "01 33 01000000 73 01000000 6b 0000000000000000 00000000",
   ],
+  [
+    { kind: "lock-take", key, value: utf8("v"), replacesValue: true, session: "s" },
+    "01 35 01000000 73 01000000 6b 01000000 76 01",
+  ],
+  [{ kind: "lock-return", key, deletesUnused: false, session: "s" }, "01 36 01000000 73 01000000 6b 00"],
 ];
 
 describe("commands of sessions and locks", () => {
@@ -66,6 +71,20 @@ function release(fsm: KonsulFsm, session: string): FsmResult {
 }
 
 describe("a lock", () => {
+  test("that is taken again by its holder undoes no write, and its key is deleted only while it is unused", () => {
+    const fsm = withSessions();
+    const take = () => applyNext(fsm, { kind: "lock-take", key, value: key, replacesValue: true, session: "a" });
+    const giveBack = () => applyNext(fsm, { kind: "lock-return", key, deletesUnused: true, session: "a" });
+    expect(take()).toEqual(take());
+    giveBack();
+    expect(fsm.kv.get(key)).toBeUndefined();
+    take();
+    applyNext(fsm, { kind: "kv-set", key, value: utf8("written"), flags: 7n });
+    take();
+    giveBack();
+    expect(fsm.kv.get(key)).toMatchObject({ value: utf8("written"), flags: 7n, lock: { session: "" } });
+  });
+
   test("has one holder, who may write again and keeps its token; the next one has a higher token", () => {
     const fsm = withSessions();
     expect(acquire(fsm, "a")).toEqual({ kind: "lock-acquired", modifyIndex: 3, lockIndex: 3 });

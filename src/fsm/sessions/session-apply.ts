@@ -26,8 +26,10 @@ export function applySession(tables: SessionTables, moment: Moment, command: Ses
     case "session-destroy":
       return destroy(tables, moment, command);
     case "lock-acquire":
+    case "lock-take":
       return acquire(tables, moment, command);
     case "lock-release":
+    case "lock-return":
       return release(tables, moment, command);
     default:
       return unreachable(command);
@@ -83,7 +85,7 @@ function destroy(
 function acquire(
   tables: SessionTables,
   { index, time }: Moment,
-  command: SessionCommand<"lock-acquire">,
+  command: SessionCommand<"lock-acquire" | "lock-take">,
 ): SessionResult {
   const { sessions, delays, kv } = tables;
   const { key, value, session } = command;
@@ -94,21 +96,32 @@ function acquire(
   const until = delays.get(key)?.until ?? 0;
   if (holder === "" && until > time) return { kind: "lock-delayed", remainingMs: until - time };
   if (until > 0) delays.delete(key);
+  if (command.kind === "lock-take" && row?.lock?.session === session)
+    return { kind: "lock-acquired", modifyIndex: row.modifyIndex, lockIndex: row.lock.index };
   // The index of this entry: it rises even when the key was deleted, or a backup was put back.
   const count = row?.lock?.count === undefined ? {} : { count: row.lock.count + 1 };
   const lock = row?.lock?.session === session ? row.lock : { session, index, ...count };
-  const { flags } = command;
+  const content =
+    command.kind === "lock-acquire"
+      ? { value, flags: command.flags }
+      : { value, flags: 0n, ...row, ...(command.replacesValue && { value }) };
   const createIndex = row?.createIndex ?? index;
-  kv.set(key, kvRow({ value, flags, createIndex, modifyIndex: index, lock }));
+  kv.set(key, kvRow({ ...content, createIndex, modifyIndex: index, lock }));
   return { kind: "lock-acquired", modifyIndex: index, lockIndex: lock.index };
 }
 
-function release({ kv }: SessionTables, { index }: Moment, command: SessionCommand<"lock-release">): SessionResult {
-  const { key, value, session } = command;
+function release(
+  { kv }: SessionTables,
+  { index }: Moment,
+  command: SessionCommand<"lock-release" | "lock-return">,
+): SessionResult {
+  const { key, session } = command;
   const row = kv.get(key);
   if (row?.lock?.session !== session) return { kind: "lock-held", session: row?.lock?.session ?? "" };
-  const { flags } = command;
-  kv.set(key, kvRow({ ...row, value, flags, modifyIndex: index, lock: { ...row.lock, session: "" } }));
+  const isUnused = row.createIndex === row.lock.index && row.modifyIndex === row.lock.index;
+  const written = command.kind === "lock-release" ? { value: command.value, flags: command.flags } : {};
+  if (command.kind === "lock-return" && command.deletesUnused && isUnused) kv.delete(key);
+  else kv.set(key, kvRow({ ...row, ...written, modifyIndex: index, lock: { ...row.lock, session: "" } }));
   return { kind: "lock-released", modifyIndex: index, lockIndex: row.lock.index };
 }
 

@@ -3,7 +3,7 @@ import { commandFormat, type CommandOf } from "../command-format.ts";
 import { COMMAND_LIMITS, SESSION_LIMITS } from "../limits.ts";
 import { binding, terms } from "./session-row.ts";
 
-const { bytes, text, u64, where } = format;
+const { bytes, flag, text, u64, where } = format;
 
 const id = where(text(SESSION_LIMITS.idBytesMax), "A session's id must not be empty", (value) => value !== "");
 
@@ -25,6 +25,16 @@ export const sessionCommands = commandFormat({
   "lock-acquire": [0x32, lock],
   /** Sets a key and gives its lock back. */
   "lock-release": [0x33, lock],
+  /**
+   * Of cluster version 5: takes a lock, and keeps the key's flags and lease. `value` is that of a new key, and with
+   * `replacesValue` of any. For the holder it changes nothing, so a late duplicate undoes no write.
+   */
+  "lock-take": [0x35, { session: id, key: lock.key, value: lock.value, replacesValue: flag }],
+  /**
+   * Of cluster version 5: gives a lock back, and keeps the key's data. `deletesUnused`: deletes the key if this
+   * acquisition created it and nobody has written it since.
+   */
+  "lock-return": [0x36, { session: id, key: lock.key, deletesUnused: flag }],
 });
 
 export type SessionCommand<Kind = unknown> = CommandOf<typeof sessionCommands, Kind>;

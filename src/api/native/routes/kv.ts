@@ -15,7 +15,7 @@ import {
   type ServerContext,
   type WriteCall,
 } from "../../../app/index.ts";
-import { fromUtf8, utf8, type LogIndex } from "../../../base/index.ts";
+import { fromUtf8, utf8 } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type AclNeed, type KvCommand, type KvResult, type KvRow } from "../../../fsm/index.ts";
 import { parameter, type QueryParameter } from "../../http/index.ts";
 import { contentTypeHint, parseFlags, readValue } from "../bodies/body.ts";
@@ -50,7 +50,7 @@ import {
 } from "../schemas/keys.ts";
 import { anyOf } from "../schemas/schema.ts";
 import { eraseHistory, pastPage, revertKey, revertPrefix } from "./kv-history.ts";
-import { putLocked } from "./locks.ts";
+import { LOCK, lockCommand, putLocked } from "./locks.ts";
 
 /** The maximum that the command format allows. */
 const KEYS_DELETED_MAX = 100_000;
@@ -219,15 +219,6 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
     });
 }
 
-const LOCK = [
-  parameter(
-    "acquire",
-    "string",
-    "the ID of the session that acquires the lock; the response has the fencing token `lock_index`",
-  ),
-  parameter("release", "string", "the ID of the session that releases the lock"),
-];
-
 /** A request to the key-value routes. The key is validated, and is empty only in a recursive delete. */
 export interface KvCall extends WriteCall, NamedKey {
   readonly respond: Responder;
@@ -242,8 +233,8 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;
   const { value, flags } = written;
-  const lock = lockOperation(query, cas);
-  if (lock !== undefined) return putLocked(context, call, { ...lock, key, value, flags });
+  const lock = lockCommand(query, { key, value, flags, cas });
+  if (lock !== undefined) return putLocked(context, call, lock);
   const { respond, keyText, request } = call;
   const stores = { respond, keyText, hint: contentTypeHint(request, value) };
   const ttlMs = query.durationMs("ttl");
@@ -265,23 +256,6 @@ export function storedResponse(
   context.kvCounters.put.increase();
   if (result.kind !== "kv-set") throw failureOf(result);
   return respond.json({ message: "Stored", key: keyText, modify_index: result.modifyIndex, hint });
-}
-
-/** Parses `?acquire=` or `?release=`. @throws ApiError */
-function lockOperation(
-  query: Query,
-  cas: LogIndex | undefined,
-): { readonly kind: "lock-acquire" | "lock-release"; readonly session: string } | undefined {
-  const [acquire, release] = [query.text("acquire"), query.text("release")];
-  const given = acquire ?? release;
-  if (given === undefined) return undefined;
-  const name = acquire === undefined ? "release" : "acquire";
-  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has its own TTL`);
-  if (acquire !== undefined && release !== undefined) throw badRequest("release", "does not go with acquire");
-  if (cas !== undefined) throw badRequest("cas", `does not go with ${name}`);
-  const session = fromUtf8(given);
-  if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be a session ID from POST /sessions");
-  return { kind: `lock-${name}`, session };
 }
 
 function getKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {

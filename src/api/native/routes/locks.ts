@@ -1,5 +1,6 @@
 import {
   ApiError,
+  badRequest,
   lockLimitProblem,
   unexpectedResult,
   withoutIdempotency,
@@ -9,6 +10,9 @@ import {
   type WriteCall,
 } from "../../../app/index.ts";
 import type { SessionCommand, SessionResult } from "../../../fsm/index.ts";
+import { parameter } from "../../http/index.ts";
+import type { WrittenValue } from "../bodies/body.ts";
+import type { Query } from "../query.ts";
 import type { Responder } from "../respond.ts";
 
 export interface LockCall extends WriteCall {
@@ -16,13 +20,54 @@ export interface LockCall extends WriteCall {
   readonly keyText: string;
 }
 
-/** Sets a key and acquires or releases its lock in one log entry. */
-export async function putLocked(
-  context: ServerContext,
-  call: LockCall,
-  command: SessionCommand<"lock-acquire" | "lock-release">,
-): Promise<Response> {
-  const isAcquire = command.kind === "lock-acquire";
+type LockCommand = SessionCommand<"lock-acquire" | "lock-release" | "lock-take" | "lock-return">;
+
+export const LOCK = [
+  parameter(
+    "acquire",
+    "string",
+    "the ID of the session that acquires the lock; the response has the fencing token `lock_index`",
+  ),
+  parameter("release", "string", "the ID of the session that releases the lock"),
+  parameter(
+    "preserve",
+    "string",
+    "with `acquire` or `release`: `all` keeps the value, flags and TTL of an existing key; `metadata`, with `acquire`, replaces only the value",
+  ),
+  parameter(
+    "delete_unused",
+    "boolean",
+    "with `release` and `preserve`: deletes the key if this lock created it and nobody has written it since",
+  ),
+];
+
+/** Parses `?acquire=` or `?release=`. Undefined: the request has neither. @throws ApiError */
+export function lockCommand(query: Query, put: WrittenValue & { readonly key: Uint8Array }): LockCommand | undefined {
+  const { key, value, flags, cas } = put;
+  const [acquire, release, preserve] = [query.raw("acquire"), query.raw("release"), query.raw("preserve")];
+  const session = acquire ?? release;
+  const deletesUnused = query.flag("delete_unused");
+  if (deletesUnused && (release === undefined || preserve === undefined))
+    throw badRequest("delete_unused", "requires release and preserve");
+  if (session === undefined && preserve !== undefined) throw badRequest("preserve", "requires acquire or release");
+  if (session === undefined) return undefined;
+  const name = acquire === undefined ? "release" : "acquire";
+  if (query.has("ttl")) throw badRequest("ttl", `does not go with ${name}: a session has its own TTL`);
+  if (acquire !== undefined && release !== undefined) throw badRequest("release", "does not go with acquire");
+  if (cas !== undefined) throw badRequest("cas", `does not go with ${name}`);
+  if (!/^[\w-]{1,64}$/.test(session)) throw badRequest(name, "must be a session ID from POST /sessions");
+  if (preserve === undefined) return { kind: `lock-${name}`, session, key, value, flags };
+  if (preserve !== "all" && (preserve !== "metadata" || name === "release"))
+    throw badRequest("preserve", `must be all, or metadata with acquire: it is "${preserve}"`);
+  if (flags !== 0n) throw badRequest("flags", "does not go with preserve");
+  if (name === "acquire") return { kind: "lock-take", session, key, value, replacesValue: preserve === "metadata" };
+  if (value.length > 0) throw badRequest("value", "does not go with release and preserve");
+  return { kind: "lock-return", session, key, deletesUnused };
+}
+
+/** Acquires or releases the lock of a key, in one log entry with the change of its data. */
+export async function putLocked(context: ServerContext, call: LockCall, command: LockCommand): Promise<Response> {
+  const isAcquire = command.kind === "lock-acquire" || command.kind === "lock-take";
   const rejection = isAcquire ? lockLimitProblem(context.replica.fsm.sessions, command) : undefined;
   if (rejection !== undefined) throw new ApiError("conflict", rejection);
   const options = writeOptionsOf(context, call);
@@ -35,10 +80,7 @@ export async function putLocked(
   return call.respond.json({ message, key: call.keyText, modify_index: modifyIndex, lock_index: lockIndex });
 }
 
-function lockError(
-  { kind, session }: SessionCommand<"lock-acquire" | "lock-release">,
-  result: SessionResult,
-): ApiError {
+function lockError({ kind, session }: LockCommand, result: SessionResult): ApiError {
   if (result.kind === "session-not-found") return noSession(session);
   if (result.kind === "lock-delayed") {
     const retryAfter = Math.max(1, Math.ceil(result.remainingMs / 1000));
@@ -51,7 +93,7 @@ function lockError(
   if (result.kind !== "lock-held") return unexpectedResult(result);
   const holder = result.session === "" ? null : result.session;
   const message =
-    kind === "lock-release" && holder === null
+    (kind === "lock-release" || kind === "lock-return") && holder === null
       ? "Nobody holds this lock, so it cannot be released"
       : `Session ${result.session} holds this lock: the key was not changed`;
   return new ApiError("lock_held", message, { fields: { session: holder } });
