@@ -1,4 +1,5 @@
-import { ConnectionError } from "./connection-error.ts";
+import { isOfAgent } from "./agent-response.ts";
+import { ConnectionError, isTlsFailure } from "./connection-error.ts";
 import { Scope, sleep } from "./scope.ts";
 
 /** How long a probe may be pending before the next address is probed as well. */
@@ -26,13 +27,20 @@ export class AgentList {
     if (this.#isProbed || this.#addresses.length === 1) return this.#current;
     const first = this.#current;
     const scope = new Scope(signal).limit(limitMs);
+    const foreign: string[] = [];
     try {
-      const address = await this.#firstToRespond(scope.signal);
+      const address = await this.#firstToRespond(scope.signal, foreign);
       [this.#at, this.#isProbed] = [this.#addresses.indexOf(address), true];
       return address;
     } catch (error) {
       signal.throwIfAborted();
-      const cause: unknown = error instanceof AggregateError ? error.errors[0] : error;
+      // A proxy may pass on requests although it does not pass on the probe. If not, the request's error says more.
+      if (foreign[0] !== undefined) {
+        [this.#at, this.#isProbed] = [this.#addresses.indexOf(foreign[0]), true];
+        return foreign[0];
+      }
+      const causes: readonly unknown[] = error instanceof AggregateError ? error.errors : [error];
+      const cause = causes.find(isTlsFailure) ?? causes[0];
       throw new ConnectionError({ url: first, cause, timeoutMs: scope.exceededMs, probed: this.#addresses });
     } finally {
       scope.abort();
@@ -49,10 +57,11 @@ export class AgentList {
     return this.#addresses[this.#at] ?? "";
   }
 
-  async #firstToRespond(signal: AbortSignal): Promise<string> {
+  /** Adds the addresses at which no agent, but another server responds to `foreign`. */
+  async #firstToRespond(signal: AbortSignal, foreign: string[]): Promise<string> {
     const probes: Promise<string>[] = [];
     for (const address of [...this.#addresses.slice(this.#at), ...this.#addresses.slice(0, this.#at)]) {
-      const probe = this.#probe(address, signal);
+      const probe = this.#probe(address, signal, foreign);
       probes.push(probe);
       const found = await Promise.race([Promise.any(probes), probe, sleep(HEAD_START_MS, signal)]).catch(() => {});
       if (typeof found === "string") return found;
@@ -60,9 +69,10 @@ export class AgentList {
     return Promise.any(probes);
   }
 
-  async #probe(address: string, signal: AbortSignal): Promise<string> {
+  async #probe(address: string, signal: AbortSignal, foreign: string[]): Promise<string> {
     const response = await this.#fetch(`${address}/health/live`, { signal, redirect: "manual" });
-    await response.arrayBuffer();
-    return address;
+    if (isOfAgent(response, "/health/live", new Uint8Array(await response.arrayBuffer()))) return address;
+    foreign.push(address);
+    throw new Error(`${address} is not an agent`);
   }
 }

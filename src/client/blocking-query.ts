@@ -1,6 +1,7 @@
 import { ConnectionError } from "./connection-error.ts";
-import { isTransient, KonsulError } from "./errors.ts";
-import { errorOf, notAnAgent, withQuery, type Reply } from "./reply.ts";
+import { ForeignResponseError, isTransient, type KonsulError } from "./errors.ts";
+import { Failures } from "./failures.ts";
+import { errorOf, withQuery, type Reply } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
 
@@ -10,7 +11,7 @@ const POLL_MS = 2000;
 export interface WatchSettings {
   /** Ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Is called for the first of a series of failures, which are retried. */
+  /** Is called for failures, which are retried: see `Failures`. */
   readonly onError?: ((error: KonsulError) => void) | undefined;
 }
 
@@ -43,11 +44,12 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
   let index = typeof from === "number" ? String(from) : undefined;
   let consistent = from === "consistent";
   let cluster: string | null = null;
-  for (let failures = 0; !isAborted(signal);) {
+  const failures = new Failures(onError);
+  while (!isAborted(signal)) {
     let reading: Reading<State> | undefined;
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
-      const waitMs = isPolled || failures > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
+      const waitMs = isPolled || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
       const parameters = index === undefined ? { consistent } : { index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
       const reply = await transport.attempt({
@@ -57,17 +59,11 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       });
       const { status, headers } = reply;
       if (status >= 300 && status !== 404) throw errorOf(reply);
-      // A proxy without a backend responds with 404, which must not look like a deleted key or an empty service.
-      if (isForeign(reply)) {
-        transport.skip(reply.url);
-        const error = notAnAgent(reply);
-        throw index === undefined ? error : new KonsulError("unreachable", error.message, { status });
-      }
       const isSameCluster = headers.get("x-konsul-cluster") === cluster;
       reading = await read(reply, waitMs > 1 && isSameCluster && performance.now() - sentAt >= waitMs);
       // An agent without a leader learns of no changes, and another one may.
       if (headers.get("x-konsul-known-leader") === "false") transport.skip(reply.url);
-      failures = 0;
+      failures.reset();
       if (reading === undefined) continue;
       cluster = headers.get("x-konsul-cluster");
       index = reading.index?.toString() ?? headers.get("x-konsul-index") ?? headers.get("x-consul-index") ?? undefined;
@@ -75,19 +71,19 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
       // Without a quorum, a linearizable read fails or hangs.
-      if (!(error instanceof ConnectionError) || error.mayHaveArrived) consistent = false;
-      failures += 1;
-      if (failures === 1) onError?.(error);
-      await sleep(backoffMs(failures), signal);
+      if (
+        error instanceof ConnectionError
+          ? error.mayHaveArrived
+          : !(error instanceof ForeignResponseError) || error.status === 504
+      )
+        consistent = false;
+      failures.add(error);
+      await sleep(backoffMs(failures.count), signal);
       continue;
     }
     yield reading.state;
     if (isPolled || index === undefined) await sleep(POLL_MS, signal);
   }
-}
-
-function isForeign({ status, headers }: Reply): boolean {
-  return status === 404 && !headers.has("x-konsul-index") && !headers.has("x-consul-index");
 }
 
 /** Leaves out each state that equals the one before it. */

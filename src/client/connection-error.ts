@@ -4,6 +4,9 @@ import { KonsulError } from "./errors.ts";
 const NOT_CONNECTED =
   /^(?:ECONNREFUSED|ConnectionRefused|FailedToOpenSocket|ENOTFOUND|EAI_AGAIN|E(?:HOST|NET)UNREACH|UND_ERR_CONNECT_TIMEOUT|EPROTO|ERR_SSL_WRONG_VERSION_NUMBER)$|CERT|VERIFY|ALTNAME|^Malformed_HTTP|^HPE_INVALID_CONSTANT$/;
 const NOT_CONNECTED_TEXT = /client error \(Connect\)|^bad port$/;
+/** The same for a certificate that either side rejects. */
+const TLS_FAILED = /CERT|VERIFY|ALTNAME|ALERT_UNKNOWN_CA/;
+const TLS_FAILED_TEXT = /invalid peer certificate|received fatal alert/;
 
 export interface ConnectionFailure {
   readonly url: string;
@@ -34,7 +37,8 @@ export class ConnectionError extends KonsulError {
     const systemCode = codes.find((code) => typeof code === "string") ?? "";
     const reason = timeoutMs === undefined ? systemCode || (chain.at(-1)?.message ?? String(cause)) : undefined;
     const from = probed === undefined ? new URL(url).origin : `any of ${probed.join(", ")}`;
-    const message = `No response from ${from}${reason === undefined ? ` within ${timeoutMs} ms` : `: ${reason}`}`;
+    const hint = isTlsFailure(cause) ? " (a TLS certificate is not trusted)" : "";
+    const message = `No response from ${from}${reason === undefined ? ` within ${timeoutMs} ms` : `: ${reason}`}${hint}`;
     super("unreachable", `${message}${redirectAdvice(failure)}`, { requestId, cause });
     const isUnconnected = NOT_CONNECTED.test(systemCode) || chain.some((one) => NOT_CONNECTED_TEXT.test(one.message));
     // Not enumerable, so that a logged error shows only the documented fields.
@@ -43,6 +47,12 @@ export class ConnectionError extends KonsulError {
     this.systemCode = systemCode;
     this.mayHaveArrived = probed === undefined && (hasBegun || !isUnconnected);
   }
+}
+
+export function isTlsFailure(cause: unknown): boolean {
+  return causesOf(cause).some(
+    (one) => ("code" in one && TLS_FAILED.test(String(one.code))) || TLS_FAILED_TEXT.test(one.message),
+  );
 }
 
 /** Explains an address that the user never gave. Agents before 0.5.0 redirect even a client that asks them to forward. */

@@ -11,7 +11,6 @@ export class Context {
   readonly #closing = new Scope();
   readonly #closed = new Scope();
   readonly #running = new Set<Promise<unknown>>();
-  #hasConnected = false;
   #close: Promise<void> | undefined;
 
   constructor(options: TransportOptions, onError: (error: Error) => void) {
@@ -37,10 +36,9 @@ export class Context {
 
   /** Precedes work that retries without end, so that a wrong address is an error and not a hang. @throws KonsulError */
   async connect(signal: AbortSignal | undefined): Promise<void> {
-    if (this.#hasConnected) return;
+    if (this.transport.hasReached) return;
     const reply = await this.transport.request({ path: "/health/live", signal });
     if (bodyOf<{ readonly status?: unknown }>(reply).status !== "live") throw notAnAgent(reply);
-    this.#hasConnected = true;
   }
 
   /** Runs a watch, which ends without an error when the signal aborts or the client closes. */

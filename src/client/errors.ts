@@ -61,8 +61,36 @@ export class LockLostError extends KonsulError {
   }
 }
 
+/** A proxy, or any other server, responded in place of an agent. The response says nothing about the data. */
+export class ForeignResponseError extends KonsulError {
+  readonly #isOutage: boolean;
+
+  /** `isOutage`: the client has reached an agent before, or has other addresses. Otherwise its address may be wrong. */
+  constructor({ url, status, text }: ForeignResponse, isOutage: boolean) {
+    const { origin } = new URL(url);
+    const message =
+      isOutage || status >= 500
+        ? `A proxy or another server at ${origin} responded with status ${status}, in place of a Konsul agent`
+        : `The server at ${origin} is not a Konsul agent (status ${status}): check the address, and any proxy`;
+    super("invalid_response", message, { status, details: text === undefined ? {} : { text } });
+    this.#isOutage = isOutage;
+  }
+
+  /** A request that is too large for the proxy stays so. */
+  get isOutage(): boolean {
+    return this.#isOutage && ![413, 414, 431].includes(this.status ?? 0);
+  }
+}
+
+export interface ForeignResponse {
+  readonly url: string;
+  readonly status: number;
+  readonly text?: string | undefined;
+}
+
 /** Whether the same request may succeed later, or at another agent. */
 export function isTransient(error: unknown): error is KonsulError {
+  if (error instanceof ForeignResponseError && error.isOutage) return true;
   return error instanceof KonsulError && (error.code === "unreachable" || isTransientStatus(error.status ?? 0));
 }
 

@@ -1,5 +1,6 @@
 import { isAborted, type WatchSettings } from "./blocking-query.ts";
 import { isTransient, KonsulError } from "./errors.ts";
+import { Failures } from "./failures.ts";
 import { parseObject, withQuery } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
@@ -25,23 +26,24 @@ export async function* followEvents(transport: Transport, query: EventQuery): As
   const { scope, signal, onError } = query;
   const silenceMs = KEEP_ALIVE_MS + transport.options.attemptMs;
   let last = query.after;
-  for (let failures = 0; !isAborted(signal);) {
+  const failures = new Failures(onError);
+  while (!isAborted(signal)) {
     let failure = new KonsulError("unreachable", "The agent ended the event stream");
     try {
       const path = withQuery("/watch", { ...scope, last_event_id: last });
       for await (const event of parseEvents(transport.stream({ path, signal }, silenceMs))) {
         if (isAborted(signal)) return;
         if (event.name !== "") yield event;
-        [last, failures] = [event.id, 0];
+        last = event.id;
+        failures.reset();
       }
     } catch (error) {
       if (isAborted(signal)) return;
       if (!isTransient(error)) throw error;
       failure = error;
     }
-    failures += 1;
-    if (failures === 1) onError?.(failure);
-    await sleep(backoffMs(failures), signal);
+    failures.add(failure);
+    await sleep(backoffMs(failures.count), signal);
   }
 }
 

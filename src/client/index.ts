@@ -2,10 +2,11 @@
 export { isValidToken, parseAddresses } from "./addresses.ts";
 export { distinct, follow } from "./blocking-query.ts";
 export { ConnectionError, redirectAdvice } from "./connection-error.ts";
-export { hasCode, isTransientStatus, KonsulError } from "./errors.ts";
+export { ForeignResponseError, hasCode, isTransient, isTransientStatus, KonsulError } from "./errors.ts";
 export { followEvents, type ServerEvent } from "./event-stream.ts";
 export { KeptSession, type SessionCalls } from "./kept-session.ts";
 export { followPrefix, keyPages } from "./key-pages.ts";
 export { Lock, type LockRequest } from "./lock.ts";
 export { errorOf, withQuery, type Reply } from "./reply.ts";
+export { mayBeApplied } from "./retry.ts";
 export { Transport, type AgentRequest } from "./transport.ts";

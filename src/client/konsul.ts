@@ -10,7 +10,7 @@ import {
   type ReadOptions,
 } from "./arguments.ts";
 import { Context } from "./context.ts";
-import { isTransient, OutcomeUnknownError } from "./errors.ts";
+import { isLasting } from "./failures.ts";
 import { KeyValueStore } from "./kv.ts";
 import { asDeclared } from "./reply.ts";
 import { Services } from "./services.ts";
@@ -31,7 +31,8 @@ export interface KonsulOptions {
   readonly timeout?: Duration | undefined;
   /**
    * Is told of failures in the background, which the client retries: of watches, heartbeats and elections. It gets the
-   * first of each series. Default: `console.warn` for those that will not pass by themselves, such as a denied token.
+   * first of each series, and the first that will not pass by itself, such as a denied token, an untrusted certificate
+   * or a proxy's own page. Default: `console.warn` for the latter.
    */
   readonly onError?: ((error: Error) => void) | undefined;
   /** Replaces the global `fetch`, for example to add a client certificate or tracing. */
@@ -51,7 +52,7 @@ export class Konsul implements AsyncDisposable {
   /** Sends no request. */
   constructor(options: KonsulOptions = {}) {
     checkOptions(options, ["addresses", "token", "timeout", "onError", "fetch"]);
-    const { timeout = "10s", onError = warnUnlessTransient } = options;
+    const { timeout = "10s", onError = warnIfLasting } = options;
     const send = options.fetch ?? (async (url, init) => fetch(url, init));
     checkFunction("onError", onError);
     checkFunction("fetch", send);
@@ -140,7 +141,7 @@ function variable(name: string): string | undefined {
   }
 }
 
-function warnUnlessTransient(error: Error): void {
+function warnIfLasting(error: Error): void {
   // oxlint-disable-next-line no-console
-  if (!(error instanceof OutcomeUnknownError) && !isTransient(error)) console.warn(`konsul-client: ${String(error)}`);
+  if (isLasting(error)) console.warn(`konsul-client: ${String(error)}`);
 }

@@ -1,5 +1,6 @@
 import { follow, type WatchSettings } from "./blocking-query.ts";
 import { isTransient, KonsulError } from "./errors.ts";
+import { Failures, isLasting } from "./failures.ts";
 import { KeptSession } from "./kept-session.ts";
 import { LockWrites, type LockedKey } from "./lock-writes.ts";
 import { nativeSessions, type SessionSettings } from "./native-sessions.ts";
@@ -69,12 +70,12 @@ export class Lock {
 class Wait {
   readonly #request: LockRequest;
   readonly #deadline: number;
-  #failures = 0;
-  #isReported = false;
+  readonly #failures: Failures<KonsulError>;
   #taken: KonsulError | undefined;
 
   constructor(request: LockRequest) {
     this.#request = request;
+    this.#failures = new Failures(request.onError);
     this.#deadline = performance.now() + request.waitMs;
   }
 
@@ -88,7 +89,8 @@ class Wait {
     const message = `The lock ${this.#request.key} was not free in time: ${why}`;
     const error = new KonsulError("lock_held", message, { status, requestId, details });
     const isFirst = this.#taken === undefined;
-    [this.#taken, this.#failures, this.#isReported] = [error, 0, false];
+    this.#taken = error;
+    this.#failures.reset();
     if (this.leftMs === 0) throw error;
     if (isFirst) this.#request.onTaken?.();
   }
@@ -99,8 +101,7 @@ class Wait {
   }
 
   report(error: KonsulError): void {
-    if (!this.#isReported) this.#request.onError?.(error);
-    this.#isReported = true;
+    this.#failures.add(error);
   }
 
   /** Pauses before a retry. @throws KonsulError after the deadline */
@@ -109,8 +110,7 @@ class Wait {
     signal?.throwIfAborted();
     if (this.leftMs === 0) throw this.#taken ?? error;
     this.report(error);
-    this.#failures += 1;
-    await sleep(Math.min(this.leftMs, backoffMs(this.#failures)), signal);
+    await sleep(Math.min(this.leftMs, backoffMs(this.#failures.count)), signal);
     signal?.throwIfAborted();
   }
 }
@@ -226,6 +226,7 @@ class Claim {
       path: this.#path,
       from,
       signal,
+      onError: (error) => isLasting(error) && this.#request.onError?.(error),
       read: (reply) => ({ state: reply.status === 404 ? undefined : bodyOf<KeyEntry>(reply) }),
     });
   }

@@ -33,11 +33,6 @@ export function nativeSessions(
           retry: "always",
           signal,
         });
-        // The response of a proxy says nothing about the session: another agent may still renew it in time.
-        if (!reply.headers.has("x-konsul-index") && [200, 404].includes(reply.status)) {
-          transport.skip(reply.url);
-          return false;
-        }
         if (reply.status === 200) return true;
         throw reply.status === 404 ? new Error("the session ended") : errorOf(reply);
       } catch (error) {

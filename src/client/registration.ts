@@ -1,6 +1,7 @@
 import { checkInteger, checkList, checkName, checkObject, checkOptions, toMs, type Duration } from "./arguments.ts";
 import type { Context } from "./context.ts";
 import { hasCode, toError } from "./errors.ts";
+import { Failures } from "./failures.ts";
 import { withQuery } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 
@@ -82,17 +83,18 @@ export async function register(
 async function keepRegistered(context: Context, instance: Instance, signal: AbortSignal): Promise<void> {
   const { transport, onError } = context;
   const intervalMs = instance.ttlMs / 3;
-  for (let [failures, delayMs] = [0, intervalMs]; ;) {
+  const failures = new Failures(onError);
+  for (let delayMs = intervalMs; ;) {
     await sleep(delayMs, signal);
     if (signal.aborted) break;
     const sentAt = performance.now();
     try {
       if (!(await heartbeat(context, instance, signal))) await send(context, instance, signal);
-      [failures, delayMs] = [0, intervalMs - (performance.now() - sentAt)];
+      failures.reset();
+      delayMs = intervalMs - (performance.now() - sentAt);
     } catch (error) {
-      failures += 1;
-      delayMs = backoffMs(failures, intervalMs);
-      if (failures === 1 && !signal.aborted) onError(toError(error));
+      if (!signal.aborted) failures.add(toError(error));
+      delayMs = backoffMs(failures.count, intervalMs);
     }
   }
   const path = withQuery(`/deregister/${encodeURIComponent(instance.name)}`, { id: instance.id });

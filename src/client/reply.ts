@@ -1,6 +1,6 @@
 import { parseExact } from "../base/exact-json.ts";
 import type { ErrorResponse } from "./api-types.ts";
-import { KonsulError } from "./errors.ts";
+import { ForeignResponseError, KonsulError } from "./errors.ts";
 
 const TEXT_CHARACTERS_MAX = 1000;
 
@@ -38,13 +38,17 @@ export function errorOf({ status, headers, bytes }: Omit<Reply, "url">): KonsulE
   return new KonsulError("invalid_response", `The agent or a proxy responded with status ${status}`, {
     status,
     requestId,
-    details: { text: text.trim().slice(0, TEXT_CHARACTERS_MAX) },
+    details: { text: excerptOf(bytes) },
   });
 }
 
+/** For a response with an agent's headers, but without the body that its route declares. */
 export function notAnAgent({ url, status }: Pick<Reply, "url" | "status">): KonsulError {
-  const message = `The server at ${new URL(url).origin} is not a Konsul agent: check the address, and any proxy`;
-  return new KonsulError("invalid_response", message, { status });
+  return new ForeignResponseError({ url, status }, false);
+}
+
+export function excerptOf(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes).trim().slice(0, TEXT_CHARACTERS_MAX);
 }
 
 export function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {

@@ -1,5 +1,5 @@
 import { ConnectionError } from "./connection-error.ts";
-import type { KonsulError } from "./errors.ts";
+import { ForeignResponseError, type KonsulError } from "./errors.ts";
 
 /**
  * When a request may be sent again. `always`: it is a read, or repeating it is harmless. `with-key`: it is a write that
@@ -14,6 +14,8 @@ const OF_ONE_AGENT: ReadonlySet<string> = new Set(["untrusted_node", "disk_full"
 export function mayBeApplied(error: KonsulError): boolean {
   if (error instanceof ConnectionError) return error.mayHaveArrived;
   const { status = 0, code } = error;
+  // A proxy may show a page, or redirect to one, when its connection to the agent breaks.
+  if (error instanceof ForeignResponseError && status < 400) return error.isOutage;
   return status >= 500 && (status !== 503 || code === "invalid_response");
 }
 

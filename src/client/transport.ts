@@ -1,7 +1,15 @@
 import { AgentList, type Fetch } from "./agent-list.ts";
+import { hasAgentHeaders, isJson, isOfAgent } from "./agent-response.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
-import { isTransient, isTransientStatus, KonsulError, OutcomeUnknownError } from "./errors.ts";
-import { bodyOf, errorOf, notAnAgent, type Reply } from "./reply.ts";
+import {
+  ForeignResponseError,
+  isTransient,
+  isTransientStatus,
+  KonsulError,
+  OutcomeUnknownError,
+  type ForeignResponse,
+} from "./errors.ts";
+import { bodyOf, errorOf, excerptOf, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
 
@@ -56,10 +64,16 @@ interface Opened {
 export class Transport {
   readonly options: TransportOptions;
   readonly #agents: AgentList;
+  #hasReached = false;
 
   constructor(options: TransportOptions) {
     this.options = options;
     this.#agents = new AgentList(options.addresses, options.fetch);
+  }
+
+  /** Whether a request has ever succeeded. From then on, a response that is not an agent's means an outage. */
+  get hasReached(): boolean {
+    return this.#hasReached;
   }
 
   /** The body of a successful response, after retries. @throws KonsulError, or the reason of the signal */
@@ -72,13 +86,12 @@ export class Transport {
       const isUnknown = retryOf(request) !== "always" && error instanceof KonsulError && mayBeApplied(error);
       throw isUnknown ? new OutcomeUnknownError(error) : error;
     }
-    if (!reply.headers.has("x-konsul-index")) throw notAnAgent(reply);
     return bodyOf(reply);
   }
 
   /**
-   * Retries until the timeout, and returns the last response of any status. If an attempt may have applied a write, and
-   * no later one tells its result, the failure of that attempt is the outcome. @throws ConnectionError
+   * Retries until the timeout, and returns an agent's last response of any status. If an attempt may have applied a write, and
+   * no later one tells its result, the failure of that attempt is the outcome. @throws KonsulError
    */
   async request(given: AgentRequest): Promise<Reply> {
     const request = prepare(given);
@@ -167,7 +180,9 @@ export class Transport {
   }
 
   #isOfOneAgent(error: KonsulError): boolean {
-    return error instanceof ConnectionError && error.failure.probed === undefined && this.options.addresses.length > 1;
+    const isOfAddress =
+      error instanceof ConnectionError ? error.failure.probed === undefined : error instanceof ForeignResponseError;
+    return isOfAddress && this.options.addresses.length > 1;
   }
 
   async #attempt(request: Prepared): Promise<Reply> {
@@ -196,14 +211,13 @@ export class Transport {
       const { ok, status, headers } = response;
       const target = status === 307 && redirects < REDIRECTS_MAX ? headers.get("location") : null;
       const location = token === undefined || target === null || mayGetToken(target, url, headers) ? target : null;
-      // The page of a proxy has status 200, too.
-      const isForeign = ok && !headers.has("x-konsul-index") && !isJson(headers);
-      if (location === null && !isForeign) return { address, url, response };
-      void response.body?.cancel().catch(() => {});
-      if (location === null || !URL.canParse(location, url)) {
-        this.#agents.skip(address);
-        throw notAnAgent({ url, status });
+      // The page of a proxy has status 200, too. Only the body tells whose an error is.
+      if (location === null && (!ok || isOfAgent(response, request.path))) {
+        this.#hasReached ||= ok && hasAgentHeaders(response);
+        return { address, url, response };
       }
+      void response.body?.cancel().catch(() => {});
+      if (location === null || !URL.canParse(location, url)) throw this.#foreign(address, { url, status });
       url = new URL(location, url).href;
     }
   }
@@ -211,8 +225,9 @@ export class Transport {
   async #read(request: Prepared, opened: Opened, scope: Scope): Promise<Reply> {
     const { address, url, response } = opened;
     const { ok, status, headers } = response;
+    let bytes: Uint8Array;
     try {
-      const bytes = new Uint8Array(await response.arrayBuffer());
+      bytes = new Uint8Array(await response.arrayBuffer());
       // A response that ends with its connection has no other sign of being complete.
       if (
         ok &&
@@ -220,11 +235,18 @@ export class Transport {
         !/(?:[}\]]|^(?:null|true|false))\s*$/.test(new TextDecoder().decode(bytes.subarray(-8)))
       )
         throw new Error("the response is truncated");
-      if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
-      return { url, status, headers, bytes };
     } catch (cause) {
       throw this.#failed(request, { address, url, cause, hasBegun: true }, scope);
     }
+    if (!isOfAgent(response, request.path, bytes))
+      throw this.#foreign(address, { url, status, text: excerptOf(bytes) });
+    if (isTransientStatus(status) && status !== 429) this.#agents.skip(address);
+    return { url, status, headers, bytes };
+  }
+
+  #foreign(address: string, response: ForeignResponse): KonsulError {
+    this.#agents.skip(address);
+    return new ForeignResponseError(response, this.#hasReached || this.options.addresses.length > 1);
   }
 
   /** What a request throws whose connection failed or was aborted. */
@@ -285,8 +307,4 @@ function toFailure(reply: Reply): Reply | Failure {
 function settle({ error, reply }: Failure): Reply {
   if (reply === undefined) throw error;
   return reply;
-}
-
-function isJson(headers: Headers): boolean {
-  return headers.get("content-type")?.startsWith("application/json") === true;
 }

@@ -17,7 +17,7 @@ test("the first token is not lost with the answer", async () => {
       const answer = await fetch(`${agent.url}${pathname}${search}`, { method: request.method, headers, ...body });
       if (request.method === "GET") return answer;
       lost += 1;
-      return Response.json({ error: "outcome_unknown", message: "It may have happened" }, { status: 504 });
+      return agentJson({ error: "outcome_unknown", message: "It may have happened" }, { status: 504 });
     },
   });
   const { code, out } = await konsul(["acl", "bootstrap"], { url: String(proxy.url) });
@@ -80,3 +80,8 @@ test("a policy that was printed can be stored again, in either dialect and under
   expect([edited.code, edited.problems]).toEqual([1, expect.stringContaining("differ from consul_rules")]);
   expect((await acl(["policy", "set", "own", "--rule", "kv:reed"])).problems).toContain('it has ["reed"]');
 });
+
+/** With a header by which the client tells an agent from a proxy. */
+function agentJson(body: unknown, { status = 200 } = {}): Response {
+  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+}

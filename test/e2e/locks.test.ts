@@ -187,11 +187,11 @@ test("konsul lock runs nothing under a lock that it heard of too late, and goes 
     port: 0,
     fetch: async ({ method, url }) => {
       const { pathname, searchParams } = new URL(url);
-      if (pathname === "/sessions") return Response.json({ id: sessions.shift() });
+      if (pathname === "/sessions") return agentJson({ id: sessions.shift() });
       // Plays a leader that stood still: its answers stem from a time when the session was alive.
       if (`${pathname}${searchParams.get("acquire")}`.includes("first")) await Bun.sleep(2 * ttlMs);
       else if (method === "GET") await Bun.sleep(100);
-      return Response.json({ session: "second", lock_index: 7, modify_index: 7 });
+      return agentJson({ session: "second", lock_index: 7, modify_index: 7 });
     },
   });
   try {
@@ -202,3 +202,8 @@ test("konsul lock runs nothing under a lock that it heard of too late, and goes 
     await agent.stop(true);
   }
 });
+
+/** With a header by which the client tells an agent from a proxy. */
+function agentJson(body: unknown, { status = 200 } = {}): Response {
+  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+}

@@ -1,10 +1,11 @@
 // The TypeScript client and the command line where they reach the agents only through something else.
-import { afterEach, expect, test } from "bun:test";
+import { afterEach, expect, spyOn, test } from "bun:test";
 import { Client } from "../../src/cli/agent-api/client.ts";
 import { ParsedArgs } from "../../src/cli/command.ts";
 import { Konsul } from "../../src/client/package.ts";
-import { startCluster, stopAgents } from "../api/agent.ts";
+import { startAgent, startCluster, stopAgents } from "../api/agent.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { until } from "../until.ts";
 
 afterEach(stopAgents);
 
@@ -38,5 +39,114 @@ test("a redirect that cannot be followed names its origin and the setting that a
   for (const message of await Promise.all(writes.map(async (write) => write.catch(String)))) {
     expect(message).toMatch(new RegExp(`${origin} redirected .* follower_writes: forward`));
     expect(message).not.toContain("Start one");
+  }
+});
+
+/** What gateways send in place of an agent's response. */
+const PAGES = {
+  "200 page": () => new Response("<h1>Maintenance</h1>"),
+  "200 JSON": () => Response.json({ status: "maintenance" }),
+  302: () => new Response(null, { status: 302, headers: { Location: "/maintenance" } }),
+  400: () => new Response("Bad request", { status: 400 }),
+  401: () => Response.json({ error: "unauthenticated" }, { status: 401, headers: { "X-Request-Id": "1" } }),
+  403: () => new Response("Forbidden", { status: 403 }),
+  404: () => Response.json({ error: "not_found", key: "k", name: "web" }, { status: 404 }),
+  408: () => new Response("", { status: 408 }),
+  429: () => new Response("", { status: 429 }),
+  503: () => new Response("No backend", { status: 503 }),
+};
+
+test.each(Object.keys(PAGES))("a proxy's own %s ends no call, and is no result of one", async (name) => {
+  const agent = await startAgent();
+  let pagesLeft = new Map<string, number>();
+  // Each kind of request meets the page twice, from the first request of a call to its last.
+  const gateway = async (url: string, init: RequestInit) => {
+    const { pathname, searchParams } = new URL(url);
+    const kind = `${init.method} ${pathname} ${[...searchParams.keys()].join()}`;
+    const left = pagesLeft.get(kind) ?? 2;
+    pagesLeft.set(kind, left - 1);
+    return left > 0 ? PAGES[name]() : fetch(url, init);
+  };
+  const errors: Error[] = [];
+  await using konsul = new Konsul({
+    addresses: [agent.url],
+    timeout: "60s",
+    fetch: gateway,
+    onError: (one) => errors.push(one),
+  });
+  const { kv, services } = konsul;
+  pagesLeft = new Map([["PUT /kv key", 0]]);
+  await kv.put("k", "first");
+  pagesLeft.clear();
+  const changes = kv.changes({ key: "k", after: "1" });
+  await services.register({ name: "web", id: "w", port: 80, ttl: "1h" });
+  const results = await Promise.all([
+    kv.get("k").then((entry) => entry?.value),
+    Array.fromAsync(kv.keys({ prefix: "k" })),
+    kv
+      .watch({ key: "k" })
+      .next()
+      .then(({ value }) => value?.value),
+    kv
+      .watch({ prefix: "k" })
+      .next()
+      .then(({ value }) => value?.size),
+    changes.next().then(({ value }) => value?.type),
+    services.discover("web").then((found) => found.pick()?.id),
+    konsul.withLock("lock", { ttl: "1h" }, () => "held"),
+    konsul.lead("leader", { ttl: "1h" }, () => {}),
+  ]);
+  expect(results).toEqual(["first", ["k"], "first", 1, "put", "w", "held", undefined]);
+  expect(await kv.delete("k")).toBe(true);
+  expect(new Set(errors.map((error) => error["code"]))).toEqual(new Set(["invalid_response"]));
+});
+
+test.each(Object.keys(PAGES))("an address with a proxy's %s is left for an agent", async (name) => {
+  const agent = await startAgent();
+  using proxy = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: PAGES[name] });
+  const addresses = [proxy.url.origin, agent.url];
+  await using konsul = new Konsul({ addresses, timeout: "60s" });
+  await konsul.kv.put("k", "1");
+  expect(await cliAt(addresses.join(",")).json("GET", "/kv/k")).toMatchObject({ value: "1" });
+  expect(await cliAt(addresses[0]).json("GET", "/kv/k").catch(String)).toContain("a Konsul agent");
+});
+
+test("a write whose response a proxy replaced by a page has an unknown outcome, and one that is too large fails at once", async () => {
+  const agent = await startAgent();
+  let [page, count]: [(() => Response) | undefined, number] = [undefined, 0];
+  const gateway = async (url: string, init: RequestInit) => ((count += 1), page?.() ?? fetch(url, init));
+  await using konsul = new Konsul({ addresses: [agent.url], timeout: "1s", fetch: gateway });
+  await until("the agent is reached", async () => konsul.kv.put("k", "1").catch(() => undefined));
+  page = PAGES["200 page"];
+  expect(await konsul.kv.put("k", "2").catch(({ code }) => code)).toBe("outcome_unknown");
+  [page, count] = [() => new Response("", { status: 413 }), 0];
+  expect([await konsul.kv.put("k", "3").catch(({ status }) => status), count]).toEqual([413, 1]);
+});
+
+test("a certificate that is no longer trusted is warned of, also after the restart that brought it", async () => {
+  const agent = await startAgent();
+  using warn = spyOn(console, "warn").mockImplementation(() => {});
+  const works = [
+    async (konsul: Konsul) => konsul.kv.watch({ key: "k" }).next(),
+    async (konsul: Konsul) => konsul.kv.changes({ key: "k" }).next(),
+    async (konsul: Konsul) => konsul.lead("k", {}, () => {}),
+  ];
+  for (const work of [...works, undefined]) {
+    let codes: string[] = [];
+    const send = async (url: string, init: RequestInit) => {
+      const code = codes.length > 1 ? codes.shift() : codes[0];
+      if (code === undefined) return fetch(url, init);
+      throw new TypeError("fetch failed", { cause: Object.assign(new Error(), { code }) });
+    };
+    await using konsul = new Konsul({ addresses: [agent.url], timeout: "60s", fetch: send });
+    await (work === undefined
+      ? konsul.services.register({ name: "web", port: 80, ttl: "1s" })
+      : konsul.kv.put("k", ""));
+    warn.mockClear();
+    codes = ["ECONNREFUSED", "ECONNREFUSED", "UNABLE_TO_VERIFY_LEAF_SIGNATURE"];
+    void work?.(konsul);
+    await until("it is warned of", () => warn.mock.calls.length > 0);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("TLS certificate is not trusted")]]);
+    codes = [];
   }
 });

@@ -86,17 +86,16 @@ test("a download waits no longer than it was told to, for the response and for e
 test("a write that the agent does once is repeated with the same key until its outcome is known", async () => {
   const asked: (string | null)[] = [];
   const answers = [
-    Response.json({ error: "outcome_unknown", message: "It may or may not have happened" }, { status: 504 }),
-    Response.json({ error: "no_leader", message: "It did not happen" }, { status: 503 }),
-    Response.json({ modify_index: 7 }),
+    agentJson({ error: "outcome_unknown", message: "It may or may not have happened" }, { status: 504 }),
+    agentJson({ error: "no_leader", message: "It did not happen" }, { status: 503 }),
+    agentJson({ modify_index: 7 }),
   ];
   const server = Bun.serve({
     port: 0,
     fetch: ({ headers }) => {
       asked.push(headers.get("idempotency-key"));
       return (
-        answers[asked.length - 1] ??
-        Response.json({ error: "no_leader", message: "It did not happen" }, { status: 503 })
+        answers[asked.length - 1] ?? agentJson({ error: "no_leader", message: "It did not happen" }, { status: 503 })
       );
     },
   });
@@ -114,13 +113,14 @@ test("a write that the agent does once is repeated with the same key until its o
   expect([asked.length, new Set(asked).size]).toEqual([3, 1]);
   // A refusal of the second attempt says nothing about the first one.
   asked.length = 0;
-  answers.splice(0, 3, Response.json({ error: "outcome_unknown" }, { status: 504 }));
+  answers.splice(0, 3, agentJson({ error: "outcome_unknown" }, { status: 504 }));
   expect((await clientFor("1s").write("PUT", "/kv?key=a", "1")).status).toBe(504);
   await server.stop(true);
 });
 
 test("a response that ends with its connection is incomplete without its last bracket", async () => {
-  const cut = 'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n{"a":1,"b';
+  const cut =
+    'HTTP/1.1 200 OK\r\nX-Konsul-Index: 1\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n{"a":1,"b';
   const socket = { data: (one: Bun.Socket) => void one.end(cut) };
   const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
   const client = new Client(new ParsedArgs([], new Map([["http-addr", [`http://127.0.0.1:${server.port}`]]])));
@@ -130,10 +130,15 @@ test("a response that ends with its connection is incomplete without its last br
 
 test("a download waits for a leader like any other request, and never begins again after its first part", async () => {
   const text = JSON.stringify({ error: "no_leader", message: "There is no leader" });
-  const leaderless = `HTTP/1.1 503 Unavailable\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
+  const leaderless = `HTTP/1.1 503 Unavailable\r\nX-Konsul-Index: 1\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
   const { client, asked, stop } = breakingServer([leaderless, leaderless, WHOLE, HALF, WHOLE]);
   expect(Buffer.concat(await Array.fromAsync(client.download("/snapshot"))).toString()).toBe("{}");
   expect(await failureOf(Array.fromAsync(client.download("/snapshot")))).toContain("before the response was complete");
   expect(asked).toHaveLength(4);
   stop();
 });
+
+/** With a header by which the client tells an agent from a proxy. */
+function agentJson(body: unknown, { status = 200 } = {}): Response {
+  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+}

@@ -1,6 +1,16 @@
-import { ConnectionError, errorOf, KonsulError, Transport, type AgentRequest, type Reply } from "../../client/index.ts";
+import {
+  ConnectionError,
+  errorOf,
+  ForeignResponseError,
+  isTransient,
+  KonsulError,
+  mayBeApplied,
+  Transport,
+  type AgentRequest,
+  type Reply,
+} from "../../client/index.ts";
 import type { ParsedArgs } from "../command.ts";
-import { CommandFailed } from "../errors.ts";
+import { CommandFailed, Unreachable } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
 import { connectionOf, type Connection } from "./connection.ts";
 import { toRecord } from "./json-record.ts";
@@ -84,7 +94,11 @@ export class Client {
   retryPolicy(hasKey = false): (error: KonsulError) => boolean {
     let explainAt = performance.now() + SILENT_MS;
     return (error) => {
-      if (isOfOneAgent(error)) return this.#connection.addresses.length > 1 || this.#isRedirected(error.failure.url);
+      if (isOfOneAgent(error))
+        return (
+          this.#connection.addresses.length > 1 ||
+          (error instanceof ConnectionError && error.failure.redirectedBy !== undefined)
+        );
       if (!RETRIED.has(error.code) && !(hasKey && error.status === 504)) return false;
       if (performance.now() >= explainAt) {
         explainAt = Infinity;
@@ -123,9 +137,14 @@ export function toCommandError(cause: KonsulError, method?: string): CommandFail
 export function toCommandError(cause: unknown, method?: string): unknown;
 export function toCommandError(cause: unknown, method = "GET"): unknown {
   if (cause instanceof ConnectionError) return noResponse(cause, method);
+  if (cause instanceof ForeignResponseError && isTransient(cause)) {
+    const isUnknown = method !== "GET" && mayBeApplied(cause);
+    return new Unreachable(`${cause.message}${isUnknown ? ". The write may or may not have happened" : ""}`);
+  }
   if (!(cause instanceof KonsulError)) return cause;
   const { code, message, status, details } = cause;
-  if ("text" in details) return new CommandFailed(`The agent responded with status ${status}`);
+  if ("text" in details && !(cause instanceof ForeignResponseError))
+    return new CommandFailed(`The agent responded with status ${status}`);
   if (code === "invalid_response") return new CommandFailed(message);
   const wanted = code === "permission_denied" ? "a token that has the permission," : "a token";
   const hint = status === 401 || status === 403 ? `. Pass ${wanted} with --token or KONSUL_TOKEN` : "";
@@ -150,8 +169,8 @@ export function isUnknownParameter({ status, bytes }: ApiResponse): boolean {
   return status === 400 && String(toRecord(bytes)["message"]).includes("is no parameter of this route");
 }
 
-function isOfOneAgent(error: KonsulError): error is ConnectionError {
-  return error instanceof ConnectionError && error.failure.probed === undefined;
+function isOfOneAgent(error: KonsulError): boolean {
+  return error instanceof ConnectionError ? error.failure.probed === undefined : error instanceof ForeignResponseError;
 }
 
 /** The connection was closed before a response began. */

@@ -19,7 +19,7 @@ function agent(answer: (request: Request) => Response): { readonly address: stri
     port: 0,
     fetch: (request) => {
       const { pathname } = new URL(request.url);
-      if (pathname === "/health/live") return new Response("ok");
+      if (pathname === "/health/live") return agentJson({ status: "live" });
       asked.push(`${request.method} ${pathname}`);
       return answer(request);
     },
@@ -41,10 +41,10 @@ function clientOf(addresses: readonly string[], timeout = "5s"): Client {
 }
 
 const NOBODY = "http://127.0.0.1:9";
-const noLeader = (): Response => Response.json({ error: "no_leader", message: "none" }, { status: 503 });
+const noLeader = (): Response => agentJson({ error: "no_leader", message: "none" }, { status: 503 });
 
 test("an agent that cannot be reached is passed over, for reads and for writes", async () => {
-  const { address, asked } = agent(() => Response.json({ from: "second" }));
+  const { address, asked } = agent(() => agentJson({ from: "second" }));
   const client = clientOf([NOBODY, address]);
   expect(await client.json("PUT", "/kv/a", "{}")).toEqual({ from: "second" });
   expect(await client.json("GET", "/kv/a")).toEqual({ from: "second" });
@@ -53,14 +53,14 @@ test("an agent that cannot be reached is passed over, for reads and for writes",
 
 test("a write that an agent may have got is not sent to the next one", async () => {
   const silent = agent(() => new Response(new ReadableStream(), OF_AGENT));
-  const other = agent(() => Response.json({}));
+  const other = agent(() => agentJson({}));
   const write = clientOf([silent.address, other.address], "300ms").json("PUT", "/kv/a", "{}");
   expect(await write.catch(String)).toContain("The write may or may not have happened");
   expect([silent.asked, other.asked]).toEqual([["PUT /kv/a"], []]);
 });
 
 test("a write waits for a leader, as nothing was written without one", async () => {
-  const { address, asked } = agent(() => (asked.length < 3 ? noLeader() : Response.json({ stored: true })));
+  const { address, asked } = agent(() => (asked.length < 3 ? noLeader() : agentJson({ stored: true })));
   expect(await clientOf([address]).json("PUT", "/kv/a", "{}")).toEqual({ stored: true });
   expect(asked.length).toBe(3);
 });
@@ -71,15 +71,15 @@ test("no leader within --timeout is a failure, in the agent's words", async () =
 });
 
 test("an agent that serves nothing is asked once if it is the only one, else the next one responds", async () => {
-  const removed = agent(() => Response.json({ error: "untrusted_node", message: "removed" }, { status: 503 }));
-  const other = agent(() => Response.json({ from: "second" }));
+  const removed = agent(() => agentJson({ error: "untrusted_node", message: "removed" }, { status: 503 }));
+  const other = agent(() => agentJson({ from: "second" }));
   expect(await clientOf([removed.address]).json("GET", "/kv/a").catch(String)).toContain("removed (untrusted_node)");
   expect(removed.asked.length).toBe(1);
   expect(await clientOf([removed.address, other.address]).json("GET", "/kv/a")).toEqual({ from: "second" });
 });
 
 test("changes are followed on the next agent where one has none to tell any more", async () => {
-  const cutOff = agent(() => Response.json({ error: "stale", message: "no leader for long" }, { status: 503 }));
+  const cutOff = agent(() => agentJson({ error: "stale", message: "no leader for long" }, { status: 503 }));
   const other = agent(() => new Response("event: put\nid: 1\ndata: {}\n\n", OF_AGENT));
   const client = clientOf([cutOff.address, other.address]);
   const events = followEvents(client.transport, { scope: { prefix: "" } });
@@ -132,7 +132,7 @@ test("a token that no header can carry is named, and not taken for an agent that
 });
 
 test("an empty no_proxy does not hide NO_PROXY, so that a token does not go to the proxy", async () => {
-  const proxy = agent(() => Response.json({}));
+  const proxy = agent(() => agentJson({}));
   const before = { ...process.env };
   Object.assign(process.env, { http_proxy: proxy.address, no_proxy: "", NO_PROXY: "agent.invalid" });
   try {
@@ -147,3 +147,8 @@ test("an empty no_proxy does not hide NO_PROXY, so that a token does not go to t
   }
   expect(proxy.asked).toEqual([]);
 });
+
+/** With a header by which the client tells an agent from a proxy. */
+function agentJson(body: unknown, { status = 200 } = {}): Response {
+  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+}

@@ -18,7 +18,7 @@ async function healthOf(
     fetch: ({ url }) => {
       const { pathname, host } = new URL(url);
       asked.push(pathname);
-      return Response.json(pathname === "/cluster/leader" ? { http_address: host } : known);
+      return agentJson(pathname === "/cluster/leader" ? { http_address: host } : known);
     },
   });
   const flags = new Map([["http-addr", [server.url.href]]]);
@@ -54,7 +54,7 @@ test("cluster status guesses no lag of a node that is unreachable", async () => 
     zone: null,
   };
   const body = { state: "degraded", nodes: [{ ...node, last_contact_ms: null, lag_entries: 1_049_901 }] };
-  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => Response.json(body) });
+  const server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: () => agentJson(body) });
   await status(new ParsedArgs([], new Map([["http-addr", [server.url.href]]])));
   await server.stop(true);
   expect(printed.mock.calls.join("")).toMatch(/a .*unreachable.* -\n$/);
@@ -66,12 +66,15 @@ test("a demoted voter is told with the tolerance that is left", async () => {
     hostname: "127.0.0.1",
     port: 0,
     fetch: ({ url }) =>
-      Response.json(
-        url.endsWith("/status") ? { voters: 2, failure_tolerance: 0 } : { message: "Demoted", node_id: "c" },
-      ),
+      agentJson(url.endsWith("/status") ? { voters: 2, failure_tolerance: 0 } : { message: "Demoted", node_id: "c" }),
   });
   expect(await demote(new ParsedArgs(["c"], new Map([["http-addr", [server.url.href]]])))).toBe(0);
   await server.stop(true);
   expect(told.mock.calls.map(([line]) => line)).toEqual(["Demoted c\n", "2 voters left: the failure tolerance is 0\n"]);
   told.mockRestore();
 });
+
+/** With a header by which the client tells an agent from a proxy. */
+function agentJson(body: unknown, { status = 200 } = {}): Response {
+  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+}
