@@ -1,10 +1,11 @@
-// Packs src/client as the npm package konsul-client: an ES module with type declarations.
+// Packs src/client as the npm package konsul-client: an ES module and a CommonJS build, with type declarations.
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { versionOf } from "./executable.ts";
 
 const ENTRY = "./dist/client/package";
+const COMMONJS_ENTRY = "./commonjs/client/package";
 const README = `# konsul-client
 
 The TypeScript client for Konsul, for Node.js 20.4 and later, Bun and Deno. It has no dependencies.
@@ -27,7 +28,10 @@ export function packClient(root: string, directory: string): string {
   const temporary = mkdtempSync(join(tmpdir(), "konsul-client-"));
   try {
     const content = join(temporary, "package");
-    compile(root, join(content, "dist"));
+    compile(root, join(content, "dist"), []);
+    const commonjs = ["--module", "commonjs", "--verbatimModuleSyntax", "false"];
+    compile(root, join(content, "commonjs"), commonjs);
+    writeFileSync(join(content, "commonjs", "package.json"), '{ "type": "commonjs" }\n');
     cpSync(join(root, "LICENSE"), join(content, "LICENSE"));
     writeFileSync(join(content, "README.md"), README);
     writeFileSync(join(content, "package.json"), `${JSON.stringify(manifestOf(version), undefined, 2)}\n`);
@@ -46,16 +50,27 @@ function manifestOf(version: string): object {
     license: "MIT",
     type: "module",
     types: `${ENTRY}.d.ts`,
-    exports: { ".": { types: `${ENTRY}.d.ts`, default: `${ENTRY}.js` }, "./package.json": "./package.json" },
+    main: `${COMMONJS_ENTRY}.js`,
+    exports: {
+      ".": {
+        // Where `require` can load an ES module, a program gets one copy of the error classes.
+        "module-sync": `${ENTRY}.js`,
+        bun: `${ENTRY}.js`,
+        require: { types: `${COMMONJS_ENTRY}.d.ts`, default: `${COMMONJS_ENTRY}.js` },
+        types: `${ENTRY}.d.ts`,
+        default: `${ENTRY}.js`,
+      },
+      "./package.json": "./package.json",
+    },
     sideEffects: false,
     engines: { node: ">=20.4" },
   };
 }
 
 /** The project's libraries are those of the web and of Node.js 20, so anything else fails here. */
-function compile(root: string, into: string): void {
+function compile(root: string, into: string, flags: readonly string[]): void {
   const project = join(root, "src", "client", "tsconfig.package.json");
-  run([process.execPath, join(root, "node_modules", ".bin", "tsc"), "-p", project, "--outDir", into]);
+  run([process.execPath, join(root, "node_modules", ".bin", "tsc"), "-p", project, "--outDir", into, ...flags]);
   // The compiler rewrites the extensions of imports only in JavaScript.
   for (const path of new Bun.Glob("**/*.d.ts").scanSync({ cwd: into, absolute: true }))
     writeFileSync(path, readFileSync(path, "utf8").replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));

@@ -77,9 +77,11 @@ export {
   type ServiceState,
 } from "./insight/service-state.ts";
 export { asciiKey, checkKey, checkPrefix, checkWrittenKey } from "./keys/key.ts";
+export { untilTurn } from "./keys/key-queue.ts";
 export { bindKvCounters } from "./keys/kv-counters.ts";
 export { lockLimitProblem } from "./keys/lock-limit.ts";
 export { PagingSnapshots } from "./keys/paging-snapshots.ts";
+export { putOnLease } from "./keys/put-on-lease.ts";
 export { putWithTtl } from "./keys/put-with-ttl.ts";
 export { CHARACTERS_BEFORE_MATCH, shortText, textOf } from "./keys/value-text.ts";
 export { describeChange, permissionToSee } from "./past/change-description.ts";

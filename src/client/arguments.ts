@@ -28,7 +28,7 @@ export interface ReadOptions extends CallOptions {
 
 /** Above every limit of the server, which explains those. A URL that is much longer fails with obscure errors. */
 const NAME_CHARACTERS_MAX = 4096;
-const FLAGS: ReadonlySet<string> = new Set(["stale", "dryRun", "deleteKey", "includeUnhealthy"]);
+const FLAGS: ReadonlySet<string> = new Set(["stale", "dryRun", "deleteKey", "withState", "includeUnhealthy"]);
 
 /** Rejects options that the call does not know, so that a misspelled condition or limit is never ignored. */
 export function checkOptions<Options extends object>(

@@ -1,7 +1,7 @@
 import { ConnectionError } from "./connection-error.ts";
 import { ForeignResponseError, isTransient, type KonsulError } from "./errors.ts";
 import { Failures } from "./failures.ts";
-import { errorOf, withQuery, type Reply } from "./reply.ts";
+import { errorOf, withQuery, type Parameters, type Reply } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
 
@@ -24,6 +24,8 @@ export interface BlockingQuery<State> extends WatchSettings {
   readonly read: (reply: Reply, hasTimedOut: boolean) => Promise<Reading<State> | undefined> | Reading<State>;
   /** `consistent`: begin with a linearizable read, if the cluster has a leader. A number: no state before this index. */
   readonly from?: "consistent" | number | undefined;
+  /** Further parameters of each query that has an index. */
+  readonly whileBlocking?: Parameters;
   /** Repeat the query every few seconds instead of holding a connection. */
   readonly isPolled?: boolean | undefined;
 }
@@ -50,7 +52,7 @@ export async function* follow<State>(transport: Transport, query: BlockingQuery<
     try {
       // After a failure, the agent may belong to another cluster, where the index would hide changes: do not wait.
       const waitMs = isPolled || failures.count > 0 || index === undefined ? 1 : Math.ceil(timeoutMs / 2);
-      const parameters = index === undefined ? { consistent } : { index, wait: `${waitMs}ms` };
+      const parameters = index === undefined ? { consistent } : { ...query.whileBlocking, index, wait: `${waitMs}ms` };
       const sentAt = performance.now();
       const reply = await transport.attempt({
         path: withQuery(path, parameters),

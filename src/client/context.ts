@@ -1,12 +1,16 @@
 import { KonsulError } from "./errors.ts";
 import { bodyOf, notAnAgent } from "./reply.ts";
+import { holdRequest } from "./runtime.ts";
 import { Scope, sleep } from "./scope.ts";
 import { Transport, type TransportOptions } from "./transport.ts";
+import { Turns } from "./turns.ts";
 
 /** What the parts of one client share: the transport, and the work that `close` ends. */
 export class Context {
   readonly transport: Transport;
   readonly onError: (error: Error) => void;
+  readonly updates = new Turns();
+  readonly acquisitions = new Turns();
   /** Ends watches, registrations and locks. Requests continue, so that these can clean up. */
   readonly #closing = new Scope();
   readonly #closed = new Scope();
@@ -47,12 +51,14 @@ export class Context {
     items: (signal: AbortSignal) => AsyncIterable<Item>,
   ): AsyncGenerator<Item, void> {
     const scope = new Scope(signal, this.#closing.signal);
+    const release = holdRequest(this.onError);
     try {
       await this.connect(scope.signal);
       yield* items(scope.signal);
     } catch (error) {
       if (!scope.signal.aborted) throw error;
     } finally {
+      release();
       scope.abort();
     }
   }

@@ -56,14 +56,26 @@ export function followPrefix(
   prefix: string,
   settings: Omit<BlockingQuery<never>, "path" | "read">,
 ): AsyncGenerator<readonly KeyEntry[]> {
-  const read = async (reply: Reply, hasTimedOut: boolean): Promise<Reading<readonly KeyEntry[]> | undefined> => {
-    const { entries = [], next } = pageOf(reply);
-    if (next === undefined) return { state: entries.map(unerased) };
-    if (hasTimedOut) return undefined;
-    const parameters = { prefix, min_index: reply.headers.get("x-konsul-index") ?? undefined };
-    return readAll(transport, { parameters, signal: settings.signal, isStrict: true });
-  };
-  return follow(transport, { ...settings, path: withQuery("/kv/", { prefix, limit: PAGE_SIZE }), read });
+  const read = async (reply: Reply, hasTimedOut: boolean): Promise<Reading<readonly KeyEntry[]> | undefined> =>
+    hasTimedOut && pageOf(reply).next !== undefined ? undefined : readPrefix(transport, prefix, reply, settings.signal);
+  return follow(transport, { ...settings, path: prefixPath(prefix), read });
+}
+
+export function prefixPath(prefix: string): string {
+  return withQuery("/kv/", { prefix, limit: PAGE_SIZE });
+}
+
+/** All entries under a prefix, given the response to `prefixPath`. @throws KonsulError */
+export async function readPrefix(
+  transport: Transport,
+  prefix: string,
+  reply: Reply,
+  signal: AbortSignal | undefined,
+): Promise<Reading<readonly KeyEntry[]>> {
+  const { entries = [], next } = pageOf(reply);
+  if (next === undefined) return { state: entries.map(unerased) };
+  const parameters = { prefix, min_index: reply.headers.get("x-konsul-index") ?? undefined };
+  return readAll(transport, { parameters, signal, isStrict: true });
 }
 
 /** A list of the past can name a key whose value was erased. @throws KonsulError, as a read of that key does */

@@ -1,4 +1,4 @@
-import { isValidToken, parseAddresses } from "./addresses.ts";
+import { parseAddresses } from "./addresses.ts";
 import {
   checkFunction,
   checkList,
@@ -12,8 +12,9 @@ import {
 import { Context } from "./context.ts";
 import { isLasting } from "./failures.ts";
 import { KeyValueStore } from "./kv.ts";
-import { asDeclared } from "./reply.ts";
+import { variable } from "./runtime.ts";
 import { Services } from "./services.ts";
+import { toSecret, type TokenSource } from "./token.ts";
 import { lead, withLock, type HeldLock, type LeadOptions, type LockOptions } from "./with-lock.ts";
 
 export interface KonsulOptions {
@@ -22,8 +23,11 @@ export interface KonsulOptions {
    * Default: the comma-separated list in `KONSUL_HTTP_ADDR`, or `http://127.0.0.1:8888`.
    */
   readonly addresses?: readonly string[] | undefined;
-  /** The secret of an ACL token. Default: `KONSUL_TOKEN`. */
-  readonly token?: string | undefined;
+  /**
+   * The secret of an ACL token, or a function that returns the current one. It is called for each request, so it should
+   * be fast. Default: `KONSUL_TOKEN`.
+   */
+  readonly token?: TokenSource | undefined;
   /**
    * How long a call is retried. One attempt may take half of it, and the last one may end after it: pass
    * `AbortSignal.timeout()` for a hard limit. Default: 10 s.
@@ -70,7 +74,7 @@ export class Konsul implements AsyncDisposable {
    *
    * `work` must stop when its signal aborts. That happens before another holder can get the lock, unless somebody
    * deletes the key. The call then rejects with a `LockLostError`, even if `work` returns normally. Locks are not
-   * reentrant, and waiters are not served in order.
+   * reentrant, and waiters of different clients are not served in order.
    */
   async withLock<Result>(
     key: string,
@@ -124,21 +128,9 @@ function parse(list: string, source: string): readonly string[] {
   return parseAddresses(list, source);
 }
 
-function tokenOf({ token }: KonsulOptions): string | undefined {
-  const source = token === undefined ? "KONSUL_TOKEN" : "token";
-  // A token that was read from a file ends with a line break.
-  const secret = checkText(source, token ?? variable(source) ?? "").trim();
-  if (!isValidToken(secret)) throw new TypeError(`${source} must consist of visible ASCII characters`);
-  return secret === "" ? undefined : secret;
-}
-
-function variable(name: string): string | undefined {
-  try {
-    return asDeclared<{ process?: { env: Record<string, string | undefined> } }>(globalThis).process?.env[name];
-  } catch {
-    // Deno without --allow-env.
-    return undefined;
-  }
+function tokenOf({ token }: KonsulOptions): TokenSource | undefined {
+  if (typeof token === "function") return token;
+  return toSecret(token === undefined ? "KONSUL_TOKEN" : "token", token ?? variable("KONSUL_TOKEN"));
 }
 
 function warnIfLasting(error: Error): void {

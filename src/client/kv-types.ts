@@ -71,6 +71,11 @@ export type Change =
   | { readonly type: "delete"; readonly id: string; readonly key: string; readonly modifyIndex: number }
   | { readonly type: "reset"; readonly id: string };
 
+/** `state` has all entries by key, and replaces whatever came before it. */
+export type StateOrChange =
+  | { readonly type: "state"; readonly id: string; readonly entries: Map<string, Entry> }
+  | Exclude<Change, { readonly type: "reset" }>;
+
 export interface HistoryOptions extends ReadOptions {
   /** At most so many versions, up to 1000. Default: 20. */
   readonly limit?: number | undefined;

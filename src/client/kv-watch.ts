@@ -1,14 +1,14 @@
 import { checkName, checkOptions, checkText } from "./arguments.ts";
-import { distinct, follow } from "./blocking-query.ts";
+import { distinct, follow, isAborted, type Reading } from "./blocking-query.ts";
 import type { Context } from "./context.ts";
 import { digestOf, toEntry, type Entry } from "./entry.ts";
 import { followEvents, type EventQuery } from "./event-stream.ts";
-import { followPrefix } from "./key-pages.ts";
-import type { Change, ChangesOptions, KeyWatchOptions, PrefixWatchOptions } from "./kv-types.ts";
+import { followPrefix, prefixPath, readPrefix } from "./key-pages.ts";
+import type { Change, ChangesOptions, KeyWatchOptions, PrefixWatchOptions, StateOrChange } from "./kv-types.ts";
 import { asDeclared, bodyOf, withQuery, type Reply } from "./reply.ts";
 import type { KeyEntry } from "./api-types.ts";
 
-type Options = Partial<KeyWatchOptions & PrefixWatchOptions & ChangesOptions>;
+type Options = Partial<KeyWatchOptions & PrefixWatchOptions & ChangesOptions & { readonly withState: boolean }>;
 
 /** By blocking queries. Events would not do: nothing in their stream marks the end of a transaction. */
 export function watchKeys(
@@ -22,7 +22,7 @@ export function watchKeys(
     const settings = { signal, onError, from: "consistent" } as const;
     if ("prefix" in scope) {
       for await (const entries of distinct(followPrefix(transport, scope.prefix, settings), digestOf))
-        yield new Map(entries.map((wire) => [wire.key, toEntry(wire)]));
+        yield toMap(entries);
       return;
     }
     const states = follow(transport, { ...settings, path: withQuery("/kv", scope), read: readKey });
@@ -30,19 +30,61 @@ export function watchKeys(
   });
 }
 
-export function watchChanges(context: Context, options: Options): AsyncGenerator<Change, void> {
-  checkOptions(options, ["key", "prefix", "after", "signal"]);
+export function watchChanges(context: Context, options: Options): AsyncGenerator<Change | StateOrChange, void> {
+  checkOptions(options, ["key", "prefix", "after", "withState", "signal"]);
   const scope = scopeOf(options);
   const after = options.after === undefined ? undefined : checkName("after", options.after);
-  const { transport, onError } = context;
-  return context.watch<Change>(options.signal, async function* (signal) {
-    for await (const { name, id, data } of followEvents(transport, { scope, after, signal, onError })) {
-      const wire = asDeclared<KeyEntry>(data);
-      if (name === "put") yield { type: name, id, key: wire.key, entry: toEntry(wire) };
-      else if (name === "delete") yield { type: name, id, key: wire.key, modifyIndex: wire.modify_index };
-      else if (name === "reset") yield { type: name, id };
+  return context.watch<Change | StateOrChange>(options.signal, (signal) =>
+    (options.withState === true ? statesAndChanges : changes)(context, { scope, after, signal }),
+  );
+}
+
+async function* changes({ transport, onError }: Context, query: EventQuery): AsyncGenerator<Change> {
+  for await (const { name, id, data } of followEvents(transport, { ...query, onError })) {
+    const wire = asDeclared<KeyEntry>(data);
+    if (name === "put") yield { type: name, id, key: wire.key, entry: toEntry(wire) };
+    else if (name === "delete") yield { type: name, id, key: wire.key, modifyIndex: wire.modify_index };
+    else if (name === "reset") yield { type: name, id };
+  }
+}
+
+async function* statesAndChanges(context: Context, query: EventQuery): AsyncGenerator<StateOrChange> {
+  for (let { after } = query; !isAborted(query.signal); after = undefined) {
+    if (after === undefined) {
+      const state = await readState(context, query);
+      if (state === undefined) return;
+      after = state.id;
+      yield state;
     }
-  });
+    for await (const change of changes(context, { ...query, after })) {
+      if (change.type === "reset") break;
+      yield change;
+    }
+  }
+}
+
+/** Its ID is the position of the stream that follows it. Undefined: the signal aborted. */
+async function readState(
+  { transport, onError }: Context,
+  { scope, signal }: EventQuery,
+): Promise<StateOrChange | undefined> {
+  const read = async (reply: Reply): Promise<Reading<StateOrChange>> => {
+    const found: Reading<readonly KeyEntry[]> =
+      "key" in scope ? readKey(reply) : await readPrefix(transport, scope.prefix, reply, signal);
+    const [index, cluster] = [
+      found.index ?? reply.headers.get("x-konsul-index"),
+      reply.headers.get("x-konsul-cluster"),
+    ];
+    const id = cluster === null || cluster === "" ? `${index}` : `${index}@${cluster}`;
+    return { state: { type: "state", id, entries: toMap(found.state) } };
+  };
+  const path = "key" in scope ? withQuery("/kv", scope) : prefixPath(scope.prefix);
+  for await (const state of follow(transport, { path, read, from: "consistent", signal, onError })) return state;
+  return undefined;
+}
+
+function toMap(entries: readonly KeyEntry[]): Map<string, Entry> {
+  return new Map(entries.map((wire) => [wire.key, toEntry(wire)]));
 }
 
 function readKey(reply: Reply): { readonly state: readonly KeyEntry[] } {

@@ -17,9 +17,9 @@ import { hasCode } from "./errors.ts";
 import { keyPages, unerased, type Page } from "./key-pages.ts";
 import { readHistory, revert } from "./kv-history.ts";
 import type * as kv from "./kv-types.ts";
+import { update } from "./kv-update.ts";
 import { watchChanges, watchKeys } from "./kv-watch.ts";
 import { withQuery, type Parameters } from "./reply.ts";
-import { backoffMs, sleep } from "./scope.ts";
 import type { Transport } from "./transport.ts";
 import type { PrefixDeleted, KeyEntry, TransactionResult, KeyWritten } from "./api-types.ts";
 
@@ -57,7 +57,7 @@ export class KeyValueStore {
   /**
    * Reads a key, and writes what `change` returns with compare-and-set. After a conflict it starts over, until it
    * succeeds or the signal aborts, so `change` must be free of side effects. If `change` returns undefined, nothing is
-   * written. Returns the resulting entry.
+   * written. The key keeps its flags, and its TTL or lease. Returns the resulting entry.
    *
    * @example await konsul.kv.update("visits", (entry) => String(Number(entry?.value ?? 0) + 1));
    */
@@ -68,22 +68,10 @@ export class KeyValueStore {
   ): Promise<Entry | undefined> {
     checkFunction("change", change);
     checkOptions(options, ["ttl", "signal"]);
-    const { signal } = options;
-    for (let conflicts = 1; ; conflicts += 1) {
-      const old = await this.#read(key, { signal });
-      const value = await change(old && toEntry(old));
-      if (value === undefined) return old && toEntry(old);
-      const bytes = toBytes(value);
-      const conditions = { cas: old?.modify_index ?? 0, ttl: options.ttl ?? old?.ttl, signal };
-      try {
-        const { modifyIndex } = await this.#write(key, bytes, conditions, { flags: old?.flags });
-        const indexes = { modify_index: modifyIndex, create_index: old?.create_index ?? modifyIndex };
-        return toEntry({ key, flags: 0, ...indexes, ...valueFields(bytes) });
-      } catch (error) {
-        if (!hasCode(error, "cas_conflict")) throw error;
-      }
-      await sleep(backoffMs(conflicts) / 5, signal);
-    }
+    checkName("key", key);
+    if (options.ttl !== undefined) toMs("ttl", options.ttl);
+    const read = async (): Promise<KeyEntry | undefined> => this.#read(key, { signal: options.signal });
+    return update(this.#context, { ...options, key, read, change });
   }
 
   /** Deletes a key. Returns false if it did not exist. */
@@ -151,8 +139,17 @@ export class KeyValueStore {
     return watchKeys(this.#context, options);
   }
 
-  /** Yields every change of a key or under a prefix, in order and exactly once, also across failovers. */
-  changes(options: kv.ChangesOptions): AsyncGenerator<kv.Change, void> {
+  /**
+   * Yields the current entries as a `state`, and then every change after it. A new `state` takes the place of each
+   * `reset`. So a copy that applies them all misses nothing.
+   */
+  changes(options: kv.ChangesOptions & { readonly withState: true }): AsyncGenerator<kv.StateOrChange, void>;
+  /**
+   * Yields every change of a key or under a prefix, in order and exactly once, also across failovers. Without `after`,
+   * it begins at some time after the iteration has begun.
+   */
+  changes(options: kv.ChangesOptions): AsyncGenerator<kv.Change, void>;
+  changes(options: kv.ChangesOptions): AsyncGenerator<kv.Change | kv.StateOrChange, void> {
     return watchChanges(this.#context, options);
   }
 
@@ -185,10 +182,10 @@ export class KeyValueStore {
     }
   }
 
-  async #write(key: string, body: Uint8Array, options: kv.PutOptions, more: Parameters = {}): Promise<kv.WriteResult> {
+  async #write(key: string, body: Uint8Array, options: kv.PutOptions): Promise<kv.WriteResult> {
     const { cas, ttl, signal } = options;
     const lifetime = ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`;
-    const path = keyPath(key, { cas: checkInteger("cas", cas, 0), ttl: lifetime, ...more });
+    const path = keyPath(key, { cas: checkInteger("cas", cas, 0), ttl: lifetime });
     const written = await this.#transport.json<KeyWritten>({ method: "PUT", path, body, retry: "with-key", signal });
     return { modifyIndex: written.modify_index };
   }

@@ -33,15 +33,25 @@ export class LockWrites {
   readonly #transport: Transport;
   readonly #locked: LockedKey;
   readonly #session: string;
+  #seenIndex = 0;
 
   constructor(transport: Transport, locked: LockedKey, session: string) {
     [this.#transport, this.#locked, this.#session] = [transport, locked, session];
   }
 
+  /** The index of the state by which the last acquisition was decided. */
+  get seenIndex(): number {
+    return this.#seenIndex;
+  }
+
   /** One attempt. @throws KonsulError */
   async acquire(signal: AbortSignal | undefined): Promise<LockWritten> {
     const { value, label } = this.#locked;
-    const send: Send = async (request) => this.#transport.attempt({ ...request, retry: "always", signal });
+    const send: Send = async (request) => {
+      const reply = await this.#transport.attempt({ ...request, retry: "always", signal });
+      this.#seenIndex = Number(reply.headers.get("x-konsul-index") ?? this.#seenIndex);
+      return reply;
+    };
     const path = this.#path({ acquire: this.#session, preserve: value === undefined ? "all" : "metadata" });
     try {
       return bodyOf<LockWritten>(await send({ method: "PUT", path, body: value ?? label }));

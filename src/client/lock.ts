@@ -1,5 +1,5 @@
 import { follow, type WatchSettings } from "./blocking-query.ts";
-import { isTransient, KonsulError } from "./errors.ts";
+import { isTooNew, isTransient, KonsulError } from "./errors.ts";
 import { Failures, isLasting } from "./failures.ts";
 import { KeptSession } from "./kept-session.ts";
 import { LockWrites, type LockedKey } from "./lock-writes.ts";
@@ -123,6 +123,8 @@ class Claim {
   readonly #path: string;
   readonly #writes: LockWrites;
   #mayHold = false;
+  /** Agents before 0.5.0 wake all waiters at once. */
+  #hasQueue = true;
 
   private constructor(transport: Transport, request: LockRequest, session: KeptSession) {
     [this.#transport, this.#request, this.session] = [transport, request, session];
@@ -207,23 +209,27 @@ class Claim {
     }
   }
 
-  /** Waits until the holder is gone or the lock delay is over, but no longer than `waitMs`. */
+  /** Waits until the lock is free and it is this session's turn, but no longer than `waitMs`. */
   async #untilFree({ details }: KonsulError, waitMs: number): Promise<void> {
     const { session: holder, retry_after_ms: delayMs } = details;
     const scope = new Scope(this.#request.signal, this.session.signal).limit(waitMs);
     try {
-      if (typeof holder !== "string") return await sleep(typeof delayMs === "number" ? delayMs : POLL_MS, scope.signal);
-      for await (const entry of this.#entries("consistent", scope.signal)) if (entry?.session !== holder) return;
-    } catch {
-      await sleep(POLL_MS, scope.signal);
+      if (typeof holder !== "string") await sleep(typeof delayMs === "number" ? delayMs : POLL_MS, scope.signal);
+      const from = this.#hasQueue ? this.#writes.seenIndex : "consistent";
+      for await (const entry of this.#entries(from, scope.signal, this.#hasQueue))
+        if (entry?.session === undefined || entry.session === this.session.id) return;
+    } catch (error) {
+      if (isTooNew(error, "queue")) this.#hasQueue = false;
+      else await sleep(POLL_MS, scope.signal);
     } finally {
       scope.close();
     }
   }
 
-  #entries(from: "consistent" | number, signal: AbortSignal): AsyncGenerator<KeyEntry | undefined> {
+  #entries(from: "consistent" | number, signal: AbortSignal, isQueued = false): AsyncGenerator<KeyEntry | undefined> {
     return follow(this.#transport, {
       path: this.#path,
+      whileBlocking: isQueued ? { queue: "lock" } : {},
       from,
       signal,
       onError: (error) => isLasting(error) && this.#request.onError?.(error),

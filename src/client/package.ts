@@ -8,4 +8,5 @@ export type * from "./kv-types.ts";
 export type { KeyValueStore } from "./kv.ts";
 export type { CheckDefinition, Registration, ServiceDefinition } from "./registration.ts";
 export type { Discovery, Instance, InstanceFilter, Services } from "./services.ts";
+export type { TokenSource } from "./token.ts";
 export type { HeldLock, LeadOptions, LockOptions } from "./with-lock.ts";

@@ -1,9 +1,10 @@
 import { checkInteger, checkList, checkName, checkObject, checkOptions, toMs, type Duration } from "./arguments.ts";
 import type { Context } from "./context.ts";
-import { hasCode, toError } from "./errors.ts";
+import { hasCode, isTooNew, toError } from "./errors.ts";
 import { Failures } from "./failures.ts";
 import { withQuery } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
+import type { AgentRequest } from "./transport.ts";
 
 const TTL_MS_MIN = 1000;
 const ATTEMPT_MS_MIN = 1000;
@@ -11,7 +12,10 @@ const ATTEMPT_MS_MIN = 1000;
 /** An instance of a service, as it is registered. */
 export interface ServiceDefinition {
   readonly name: string;
-  /** Tells the instances of a service apart: a second one with the same ID replaces the first. Default: the name. */
+  /**
+   * Tells the instances of a service apart: a second one with the same ID replaces the first. Default: NAME-ADDRESS-PORT.
+   * Without `address` it is the name, and NAME-PORT once another process has taken that.
+   */
   readonly id?: string | undefined;
   /** Default: the address of the agent. Required if the client has several `addresses`. */
   readonly address?: string | undefined;
@@ -54,8 +58,13 @@ export interface Registration extends AsyncDisposable {
 interface Instance {
   readonly name: string;
   readonly id: string;
+  /** The ID that it moves to if another process takes `id`. Undefined: the caller chose `id`, or it is unique. */
+  readonly spareId: string | undefined;
+  readonly address: string | undefined;
+  readonly port: number;
   readonly ttlMs: number;
-  readonly body: string;
+  /** The body of its registration, without the ID. */
+  readonly fields: object;
 }
 
 export async function register(
@@ -63,12 +72,12 @@ export async function register(
   definition: ServiceDefinition,
   signal: AbortSignal | undefined,
 ): Promise<Registration> {
-  const instance = toInstance(definition, context.transport.options.addresses.length);
+  const kept = new KeptInstance(context, toInstance(definition, context.transport.options.addresses.length));
   const scope = context.scope();
-  const registered = send(context, instance, signal);
+  const registered = kept.register(signal);
   const ended = context.track(
     registered.then(
-      async () => keepRegistered(context, instance, scope.signal),
+      async () => kept.keepUntil(scope.signal),
       () => scope.close(),
     ),
   );
@@ -77,48 +86,95 @@ export async function register(
     scope.abort();
     await ended;
   };
-  return { name: instance.name, id: instance.id, close, [Symbol.asyncDispose]: close };
+  return {
+    name: definition.name,
+    get id() {
+      return kept.id;
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
 }
 
-async function keepRegistered(context: Context, instance: Instance, signal: AbortSignal): Promise<void> {
-  const { transport, onError } = context;
-  const intervalMs = instance.ttlMs / 3;
-  const failures = new Failures(onError);
-  for (let delayMs = intervalMs; ;) {
-    await sleep(delayMs, signal);
-    if (signal.aborted) break;
-    const sentAt = performance.now();
+class KeptInstance {
+  readonly #context: Context;
+  #instance: Instance;
+  #secret: string | undefined;
+
+  constructor(context: Context, instance: Instance) {
+    [this.#context, this.#instance] = [context, instance];
+  }
+
+  get id(): string {
+    return this.#instance.id;
+  }
+
+  async register(signal: AbortSignal | undefined): Promise<void> {
+    const { transport } = this.#context;
+    // If this fails, so does the request, which then retries.
+    const secret = await transport.secret(signal).catch(() => undefined);
+    const body = JSON.stringify({ id: this.id, ...this.#instance.fields });
+    await transport.json({ method: "PUT", path: "/register", body, retry: "with-key", signal });
+    this.#secret = secret;
+  }
+
+  /** Sends heartbeats until the signal aborts, and then deregisters. */
+  async keepUntil(signal: AbortSignal): Promise<void> {
+    const { onError } = this.#context;
+    const intervalMs = this.#instance.ttlMs / 3;
+    const failures = new Failures(onError);
+    for (let delayMs = intervalMs; ;) {
+      await sleep(delayMs, signal);
+      if (signal.aborted) break;
+      const sentAt = performance.now();
+      try {
+        if (!(await this.#heartbeat(signal))) await this.register(signal);
+        failures.reset();
+        delayMs = intervalMs - (performance.now() - sentAt);
+      } catch (error) {
+        if (!signal.aborted) failures.add(toError(error));
+        delayMs = backoffMs(failures.count, intervalMs);
+      }
+    }
+    await this.#sendIfOwn("deregister", { method: "DELETE", retry: "with-key" }).catch((error: unknown) => {
+      if (!hasCode(error, "not_found") && !hasCode(error, "closed") && !isReplaced(error)) onError(toError(error));
+    });
+  }
+
+  /** False: the instance must be registered again. */
+  async #heartbeat(signal: AbortSignal): Promise<boolean> {
+    const { transport } = this.#context;
+    const { ttlMs, spareId } = this.#instance;
+    // An agent that hangs must leave time to reach another one within the TTL.
+    const attemptMs = Math.min(transport.options.attemptMs, Math.max(ATTEMPT_MS_MIN, Math.ceil(ttlMs / 3)));
     try {
-      if (!(await heartbeat(context, instance, signal))) await send(context, instance, signal);
-      failures.reset();
-      delayMs = intervalMs - (performance.now() - sentAt);
+      await this.#sendIfOwn("heartbeat", { method: "PUT", retry: "always", signal, attemptMs, timeoutMs: ttlMs / 3 });
+      // A client agent syncs an instance with the token that registered it.
+      return (await transport.secret(signal)) === this.#secret;
     } catch (error) {
-      if (!signal.aborted) failures.add(toError(error));
-      delayMs = backoffMs(failures.count, intervalMs);
+      if (isReplaced(error) && spareId !== undefined)
+        this.#instance = { ...this.#instance, id: spareId, spareId: undefined };
+      else if (!hasCode(error, "not_found")) throw error;
+      return false;
     }
   }
-  const path = withQuery(`/deregister/${encodeURIComponent(instance.name)}`, { id: instance.id });
-  await transport.json({ method: "DELETE", path, retry: "with-key" }).catch((error: unknown) => {
-    if (!hasCode(error, "not_found") && !hasCode(error, "closed")) onError(toError(error));
-  });
-}
 
-async function send({ transport }: Context, { body }: Instance, signal: AbortSignal | undefined): Promise<void> {
-  await transport.json({ method: "PUT", path: "/register", body, retry: "with-key", signal });
-}
-
-/** False: the cluster does not know the instance. */
-async function heartbeat({ transport }: Context, { name, id, ttlMs }: Instance, signal: AbortSignal): Promise<boolean> {
-  const path = withQuery(`/heartbeat/${encodeURIComponent(name)}`, { id });
-  // An agent that hangs must leave time to reach another one within the TTL.
-  const attemptMs = Math.min(transport.options.attemptMs, Math.max(ATTEMPT_MS_MIN, Math.ceil(ttlMs / 3)));
-  try {
-    await transport.json({ method: "PUT", path, retry: "always", signal, attemptMs, timeoutMs: ttlMs / 3 });
-    return true;
-  } catch (error) {
-    if (hasCode(error, "not_found")) return false;
-    throw error;
+  /** Agents before 0.5.0 cannot check that the ID still belongs to this address and port. */
+  async #sendIfOwn(route: "heartbeat" | "deregister", request: Omit<AgentRequest, "path">): Promise<void> {
+    const { transport } = this.#context;
+    const { name, id, address, port } = this.#instance;
+    const path = withQuery(`/${route}/${encodeURIComponent(name)}`, { id });
+    try {
+      await transport.json({ ...request, path: withQuery(path, { port, address }) });
+    } catch (error) {
+      if (!isTooNew(error, "port")) throw error;
+      await transport.json({ ...request, path });
+    }
   }
+}
+
+function isReplaced(error: unknown): boolean {
+  return hasCode(error, "conflict") && error.details.reason === "replaced";
 }
 
 function toInstance(definition: ServiceDefinition, addressCount: number): Instance {
@@ -135,9 +191,9 @@ function toInstance(definition: ServiceDefinition, addressCount: number): Instan
     "checks",
   ] as const;
   checkOptions(definition, known, "the service");
-  const { name, id = name, ttl = "15s", deregisterAfter, checks = [], ...rest } = definition;
+  const { name, id, ttl = "15s", deregisterAfter, checks = [], ...rest } = definition;
   checkName("name", name);
-  checkName("id", id);
+  if (id !== undefined) checkName("id", id);
   checkList("checks", checks);
   checkObject("meta", rest.meta ?? {});
   if (checkInteger("port", rest.port, 0) === undefined) throw new TypeError("port is required");
@@ -149,7 +205,13 @@ function toInstance(definition: ServiceDefinition, addressCount: number): Instan
     deregister_after: toWireDuration("deregisterAfter", deregisterAfter),
     checks: checks.map(toWireCheck),
   };
-  return { name, id, ttlMs, body: JSON.stringify({ name, id, ...rest, ...fields }) };
+  const { port } = rest;
+  const address = rest.address === "" ? undefined : rest.address;
+  const ids =
+    id === undefined && address === undefined
+      ? { id: name, spareId: `${name}-${port}` }
+      : { id: id ?? `${name}-${address}-${port}`.replaceAll("/", "-"), spareId: undefined };
+  return { name, ...ids, address, port, ttlMs, fields: { name, ...rest, ...fields } };
 }
 
 function toWireCheck(check: CheckDefinition): object {

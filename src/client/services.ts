@@ -10,6 +10,8 @@ import type { Service, ServiceInstance } from "./api-types.ts";
 
 /** After a failure that no quick retry cures, such as a denied token. */
 const RESTART_MS = 5000;
+/** The names of the checks that put an instance, or its node, into maintenance. */
+const MAINTENANCE = /^_(?:node_maintenance$|service_maintenance:)/;
 
 export interface Instance {
   readonly id: string;
@@ -143,14 +145,14 @@ function readInstances(reply: Reply): { readonly state: readonly Instance[] } {
 }
 
 function toInstances({ instances }: Service): readonly Instance[] {
-  return instances.map(({ id, address, port, tags, meta, weight, status }) => ({
+  return instances.map(({ id, address, port, tags, meta, weight, status, checks }) => ({
     id,
     address,
     port,
     tags,
     meta,
     weight,
-    status,
+    status: status === "critical" && checks.some(({ name }) => MAINTENANCE.test(name)) ? "maintenance" : status,
   }));
 }
 

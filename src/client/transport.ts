@@ -12,13 +12,14 @@ import {
 import { bodyOf, errorOf, excerptOf, type Reply } from "./reply.ts";
 import { isResultOfWrite, mayBeApplied, mayPassSoon, type Retry } from "./retry.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
+import { secretOf, type TokenSource } from "./token.ts";
 
 const REDIRECTS_MAX = 3;
 const BACKOFF_MS_MAX = 400;
 
 export interface TransportOptions {
   readonly addresses: readonly string[];
-  readonly token: string | undefined;
+  readonly token: TokenSource | undefined;
   /** How long a request is retried. */
   readonly timeoutMs: number;
   /** The time limit of one attempt. */
@@ -45,8 +46,15 @@ export interface AgentRequest {
   readonly shouldRetry?: ((error: KonsulError) => boolean) | undefined;
 }
 
-/** `id` is the request ID of a write, and its idempotency key. */
-type Prepared = AgentRequest & { readonly retry: Retry; readonly id: string | undefined };
+interface Prepared extends AgentRequest {
+  readonly retry: Retry;
+  /** The request ID of a write, and its idempotency key. */
+  readonly id: string | undefined;
+  /** That of the last attempt. */
+  secret?: string | undefined;
+  /** An attempt may have applied the write. Its idempotency key is known only under the same token. */
+  isUnknown?: true;
+}
 
 /** A failed attempt, with its response if there was one. */
 interface Failure {
@@ -108,7 +116,8 @@ export class Transport {
         if (!("error" in failure)) return failure;
         const { error, reply } = failure;
         if (isResultOfWrite(error)) return settle(failure);
-        if (request.retry !== "always" && mayBeApplied(error)) unknown ??= failure;
+        if (request.retry !== "always" && mayBeApplied(error))
+          [unknown, request.isUnknown] = [unknown ?? failure, true];
         const leftMs = deadline - performance.now();
         // An agent that hangs can use up the whole timeout. Another one still gets its turn.
         const isInTime = leftMs > 0 || (attempts === 1 && this.#isOfOneAgent(error));
@@ -169,6 +178,11 @@ export class Transport {
     }
   }
 
+  /** The current token. @throws KonsulError, or the reason of the signal */
+  async secret(signal: AbortSignal | undefined): Promise<string | undefined> {
+    return secretOf(this.options.token, signal, this.options.attemptMs);
+  }
+
   /** Leaves the agent of this URL, by default the current one: it responds, but too slowly or with old data. */
   skip(url?: string): void {
     this.#agents.skip(url);
@@ -188,6 +202,10 @@ export class Transport {
   async #attempt(request: Prepared): Promise<Reply> {
     const scope = new Scope(request.signal, this.options.signal);
     try {
+      const reply = await this.#read(request, await this.#open(request, scope), scope);
+      // A blocking query outlasts the token with which it was sent.
+      const isDenied = (reply.status === 401 || reply.status === 403) && request.isUnknown !== true;
+      if (!isDenied || (await this.secret(scope.signal)) === request.secret) return reply;
       return await this.#read(request, await this.#open(request, scope), scope);
     } finally {
       scope.close();
@@ -196,7 +214,9 @@ export class Transport {
 
   /** Follows redirects itself, so that the token goes along. */
   async #open(request: Prepared, scope: Scope): Promise<Opened> {
-    const { fetch, token, attemptMs } = this.options;
+    const { fetch, attemptMs } = this.options;
+    if (request.isUnknown !== true) request.secret = await this.secret(scope.signal);
+    const token = request.secret;
     scope.signal.throwIfAborted();
     const address = await this.#agents.choose(scope.signal, attemptMs);
     scope.limit(request.attemptMs ?? attemptMs);

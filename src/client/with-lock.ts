@@ -2,6 +2,7 @@ import { checkFunction, checkName, checkOptions, toBytes, toMs, type Duration, t
 import type { Context } from "./context.ts";
 import { LockLostError } from "./errors.ts";
 import { Lock, type LockRequest } from "./lock.ts";
+import { holdRequest } from "./runtime.ts";
 import { backoffMs, Scope, sleep } from "./scope.ts";
 
 const TTL_MS_MIN = 1000;
@@ -106,8 +107,8 @@ async function runLocked<Result>(
   work: Work<Result>,
 ): Promise<Result> {
   const { transport, onError } = context;
-  await context.connect(request.signal);
-  const lock = await Lock.acquire(transport, { ...request, onError });
+  const lock = await acquire(context, request);
+  const release = holdRequest(onError);
   const scope = new Scope(request.signal);
   let lost: LockLostError | undefined;
   const lose = (reason: string | undefined): void => {
@@ -132,9 +133,26 @@ async function runLocked<Result>(
     if (lost !== undefined && error !== lost) lost.cause = error;
     throw lost ?? error;
   } finally {
+    release();
     closed.close();
     scope.abort();
     await lock.release();
+  }
+}
+
+/** Only the first of a client's callers has a session and waits at the agent. One whose time is up tries once. */
+async function acquire(context: Context, request: LockRequest): Promise<Lock> {
+  const { transport, onError } = context;
+  const { key, signal } = request;
+  await context.connect(signal);
+  const deadline = performance.now() + request.waitMs;
+  const endTurn = await context.acquisitions.take(key, signal, request.waitMs);
+  const release = holdRequest(onError);
+  try {
+    return await Lock.acquire(transport, { ...request, waitMs: Math.max(0, deadline - performance.now()), onError });
+  } finally {
+    release();
+    endTurn();
   }
 }
 

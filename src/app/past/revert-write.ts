@@ -1,6 +1,7 @@
-import { EMPTY_BYTES, unreachable, type LogIndex } from "../../base/index.ts";
-import type { EtcdTxn, KvResult } from "../../fsm/index.ts";
+import { unreachable, type LogIndex } from "../../base/index.ts";
+import type { KvResult } from "../../fsm/index.ts";
 import type { Context } from "../context.ts";
+import { putOnLease } from "../keys/put-on-lease.ts";
 import { putWithTtl } from "../keys/put-with-ttl.ts";
 import { write, type WriteCall } from "../write.ts";
 import type { RevertStep } from "./revert-plan.ts";
@@ -22,32 +23,9 @@ export async function writeStep(context: Context, call: WriteCall, { key, step, 
       return write(context, call, { kind: "kv-set", ...target, value, flags });
     case "set-with-ttl":
       return putWithTtl(context, call, { ...target, value, flags, ttlMs: step.ttlMs });
-    case "set-on-lease": {
-      const result = await write(context, call, putOnLease({ key, value, lease: step.lease }, cas));
-      if (result.kind !== "etcd-done") return { kind: "not-found" };
-      if (!result.hasSucceeded)
-        return { kind: "cas-conflict", modifyIndex: context.replica.fsm.kv.get(key)?.modifyIndex ?? 0 };
-      return {
-        kind: "kv-set",
-        modifyIndex: result.revision,
-        createIndex: context.replica.fsm.kv.get(key)?.createIndex ?? 0,
-      };
-    }
+    case "set-on-lease":
+      return putOnLease(context, call, { key, value, lease: step.lease, cas });
     default:
       return unreachable(step);
   }
-}
-
-function putOnLease(
-  put: { readonly key: Uint8Array; readonly value: Uint8Array; readonly lease: string },
-  cas: LogIndex | undefined,
-): EtcdTxn {
-  const bounds = { from: put.key, to: Uint8Array.of(...put.key, 0) };
-  const unchanged = { ...bounds, of: "modified", is: "equal", number: BigInt(cas ?? 0), value: EMPTY_BYTES } as const;
-  return {
-    kind: "etcd-txn",
-    comparisons: cas === undefined ? [] : [unchanged],
-    success: [{ kind: "put", put: { ...put, wantsBefore: false } }],
-    failure: [],
-  };
 }

@@ -75,6 +75,6 @@ test("a demoted voter is told with the tolerance that is left", async () => {
 });
 
 /** With a header by which the client tells an agent from a proxy. */
-function agentJson(body: unknown, { status = 200 } = {}): Response {
-  return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
+function agentJson(body: unknown, init: ResponseInit = {}): Response {
+  return Response.json(body, { ...init, headers: { "X-Konsul-Index": "1" } });
 }

@@ -62,6 +62,15 @@ beforeAll(async () => {
 });
 afterAll(cleanUp);
 
+test.if(requires("node"))("a CommonJS program compiles, and runs where require loads no ES module, as in Jest", () => {
+  const program = `import { Konsul } from "konsul-client";
+    new Konsul({ addresses: ["${single.url}"] }).withLock("commonjs", {}, () => console.log("held"));`;
+  writeFileSync(join(project, "old.cts"), program);
+  run([...TSC, "--strict", "--target", "es2022", "--module", "node16", "--outDir", "out", "old.cts"]);
+  const canRequire = run(["node", "-p", "process.features.require_module"]).trim() === "true";
+  expect(run(["node", ...(canRequire ? ["--no-experimental-require-module"] : []), "out/old.cjs"])).toBe("held\n");
+});
+
 describe.each(Object.entries(RUNTIMES))("%s", (name, runtime) => {
   const isInstalled = requires(runtime[0]);
 

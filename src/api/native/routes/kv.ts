@@ -5,6 +5,7 @@ import {
   checkPrefix,
   checkWrittenKey,
   keyAt,
+  putOnLease,
   putWithTtl,
   rejectErased,
   resultOf,
@@ -24,6 +25,7 @@ import { failureOf } from "../keys/key-failure.ts";
 import { expiryFields, keyFields } from "../keys/key-fields.ts";
 import { keyList } from "../keys/key-list.ts";
 import { parseKey, rawParameter, type NamedKey } from "../keys/key-path.ts";
+import { prepareQueuedRead, QUEUE } from "../keys/queued-read.ts";
 import { remotePage } from "../keys/remote-page.ts";
 import { listResponse, MAX_AGE } from "../lists.ts";
 import { CAS, READ } from "../parameters.ts";
@@ -136,6 +138,16 @@ async function deleteAll(context: ServerContext, call: Call, query: Query): Prom
 
 const DRY_RUN = parameter("dry_run", "boolean", "with `revert`: only report what it would do");
 
+const KEY_READ_PARAMETERS = [
+  ...READ,
+  ...QUEUE,
+  parameter("raw", "boolean", "returns only the value, as bytes"),
+  parameter("at", "string", `reads the key at a point in time: ${POINT_IN_TIME}`),
+  parameter("versions", "boolean", "returns the key's history instead"),
+  parameter("brief", "boolean", "with `versions`: the first changed line instead of each value"),
+  parameter("limit", "integer", `with \`versions\`: 1 to ${VERSIONS.max}, ${VERSIONS.default} by default`),
+];
+
 const DELETED = [
   CAS,
   parameter("recurse", "boolean", "deletes all keys with this prefix"),
@@ -168,15 +180,7 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
       needs: exact("read"),
       summary: "Reads a key",
       name,
-      query: [
-        ...own,
-        ...READ,
-        parameter("raw", "boolean", "returns only the value, as bytes"),
-        parameter("at", "string", `reads the key at a point in time: ${POINT_IN_TIME}`),
-        parameter("versions", "boolean", "returns the key's history instead"),
-        parameter("brief", "boolean", "with `versions`: the first changed line instead of each value"),
-        parameter("limit", "integer", `with \`versions\`: 1 to ${VERSIONS.max}, ${VERSIONS.default} by default`),
-      ],
+      query: [...own, ...KEY_READ_PARAMETERS],
       responses: { 200: KEY_READ, 404: "the key does not exist", ...HISTORY_FAILURES },
     })
     .put(path, withKey(putKey), {
@@ -188,6 +192,11 @@ function addKey(router: Router, path: string, keyOf: KeyOf, own: readonly QueryP
         CAS,
         parameter("flags", "string", "0 to 2^64-1, for the client's own use"),
         parameter("ttl", "string", "the key expires after this duration, such as 60s, unless it is written again"),
+        parameter(
+          "keep_lease",
+          "boolean",
+          "with `cas`: writes only the value, so that the key keeps its flags and its etcd lease",
+        ),
         parameter("revert", "string", `instead of a value, reverts the key to a point in time: ${POINT_IN_TIME}`),
         DRY_RUN,
         ...LOCK,
@@ -233,10 +242,17 @@ async function putKey(context: ServerContext, call: KvCall, query: Query): Promi
     body instanceof Uint8Array ? { value: body, flags: parseFlags(query.raw("flags")), cas: undefined } : body;
   const cas = query.index("cas") ?? written.cas;
   const { value, flags } = written;
+  const keepsLease = query.flag("keep_lease");
+  const other = keepsLease ? ["ttl", "flags", "acquire", "release"].find((name) => query.has(name)) : undefined;
+  if (other !== undefined) throw badRequest(other, "does not go with keep_lease");
   const lock = lockCommand(query, { key, value, flags, cas });
   if (lock !== undefined) return putLocked(context, call, lock);
   const { respond, keyText, request } = call;
   const stores = { respond, keyText, hint: contentTypeHint(request, value) };
+  if (keepsLease) {
+    if (cas === undefined || cas === 0) throw badRequest("keep_lease", "requires cas with the key's modify_index");
+    return storedResponse(context, stores, await putOnLease(context, call, { key, value, lease: undefined, cas }));
+  }
   const ttlMs = query.durationMs("ttl");
   if (ttlMs !== undefined) {
     if (ttlMs < TTL_MS.min || ttlMs > TTL_MS.max) throw badRequest("ttl", "must be from 1s to one year");
@@ -259,7 +275,10 @@ export function storedResponse(
 }
 
 function getKey(context: ServerContext, call: KvCall, query: Query): Response | Promise<Response> {
-  const pending = prepareRead(context, call, query, { key: call.key });
+  const isQueued = query.has("queue") || query.has("turn");
+  const pending = isQueued
+    ? prepareQueuedRead(context, call, query)
+    : prepareRead(context, call, query, { key: call.key });
   return pending === undefined
     ? keyResponse(context, call, query)
     : pending.then(() => keyResponse(context, call, query));

@@ -29,6 +29,7 @@ import { WRITE_FAILURES, type Call } from "../route.ts";
 import type { Router } from "../router.ts";
 import { DEREGISTERED, HEARTBEAT_RECEIVED, REGISTERED, SERVICE, SERVICE_LIST } from "../schemas/services.ts";
 import { instanceFields } from "../services/instance-fields.ts";
+import { ENDPOINT, rejectReplaced } from "../services/replaced-instance.ts";
 import { instancesResponse } from "../services/matching-instances.ts";
 import { summaries } from "../services/summaries.ts";
 
@@ -55,9 +56,14 @@ export function serviceRoutes(router: Router): void {
       atClient: "local-or-server",
       summary: "Deregisters one instance of a service, or all",
       name: NAME,
-      query: [INSTANCE],
+      query: [INSTANCE, ...ENDPOINT],
       idempotencyKey: "accepted",
-      responses: { 200: DEREGISTERED, 404: "the instance does not exist", ...WRITE_FAILURES },
+      responses: {
+        200: DEREGISTERED,
+        404: "the instance does not exist",
+        ...WRITE_FAILURES,
+        409: "a live instance with another address or port has this ID",
+      },
     })
     .put("/heartbeat/:name", heartbeat, {
       needs: onNamed("service", "register"),
@@ -65,9 +71,14 @@ export function serviceRoutes(router: Router): void {
       effect: "heartbeat",
       summary: "Renews the TTL of an instance",
       name: NAME,
-      query: [INSTANCE],
+      query: [INSTANCE, ...ENDPOINT],
       idempotencyKey: "ignored",
-      responses: { 200: HEARTBEAT_RECEIVED, 404: "the instance does not exist", ...WRITE_FAILURES },
+      responses: {
+        200: HEARTBEAT_RECEIVED,
+        404: "the instance does not exist",
+        ...WRITE_FAILURES,
+        409: "a live instance with another address or port has this ID",
+      },
     })
     .get("/services/", listServices, {
       needs: toListServices,
@@ -119,6 +130,7 @@ function localAddress(context: Context, call: Call): string | undefined {
 async function deregister(context: Context, call: Call, query: Query): Promise<Response> {
   const name = nameOf(call);
   const id = idOf(query);
+  rejectReplaced(context, query, { name, id });
   const one = id === undefined ? {} : { id };
   const result = await write(context, call, { kind: "service-deregister", name, ...one });
   if (result.kind !== "service-deregistered") throw conflictOf(result);
@@ -136,6 +148,7 @@ async function heartbeat(context: Context, call: Call, query: Query): Promise<Re
   const { respond } = call;
   const name = nameOf(call);
   const id = idOf(query) ?? name;
+  rejectReplaced(context, query, { name, id });
   const outcome = await context.registry.heartbeat(name, id);
   if (!isRenewed(outcome)) throw noInstance(name, id);
   return respond.json({ message: "Renewed", name, id, status: outcome.status });
