@@ -10,8 +10,6 @@ import type { Service, ServiceInstance } from "./api-types.ts";
 
 /** After a failure that no quick retry cures, such as a denied token. */
 const RESTART_MS = 5000;
-/** The names of the checks that put an instance, or its node, into maintenance. */
-const MAINTENANCE = /^_(?:node_maintenance$|service_maintenance:)/;
 
 export interface Instance {
   readonly id: string;
@@ -152,8 +150,13 @@ function toInstances({ instances }: Service): readonly Instance[] {
     tags,
     meta,
     weight,
-    status: status === "critical" && checks.some(({ name }) => MAINTENANCE.test(name)) ? "maintenance" : status,
+    status: status === "critical" && checks.some(isMaintenance) ? "maintenance" : status,
   }));
+}
+
+/** The maintenance of a node is no check of its instances: it shows in the output of their own. */
+function isMaintenance({ name, output }: ServiceInstance["checks"][number]): boolean {
+  return name.startsWith("_service_maintenance:") || output.startsWith("Node Maintenance Mode: in maintenance");
 }
 
 /** An instance with weight 0 is picked only if all have it. */
