@@ -2,9 +2,9 @@ import type { KeyEntry, KeyWritten } from "./api-types.ts";
 import { toBytes, toMs, type Value } from "./arguments.ts";
 import type { Context } from "./context.ts";
 import { toEntry, valueFields, type Entry } from "./entry.ts";
-import { hasCode, isTransient } from "./errors.ts";
+import { hasCode, isTooNew, isTransient } from "./errors.ts";
 import type { UpdateOptions } from "./kv-types.ts";
-import { withQuery } from "./reply.ts";
+import { withQuery, type Parameters } from "./reply.ts";
 import { backoffMs, sleep } from "./scope.ts";
 
 /** A `change` that takes longer no longer holds up the client's other updates: it may be waiting for one of them. */
@@ -53,15 +53,16 @@ async function write(
   body: Uint8Array,
 ): Promise<Entry> {
   const { key, signal, ttl = old?.ttl } = call;
-  const lifetime = ttl === undefined ? { keep_lease: old?.leased } : { ttl: `${toMs("ttl", ttl)}ms` };
-  const flags = "keep_lease" in lifetime && old?.leased === true ? undefined : old?.flags;
-  const path = withQuery("/kv", { key, cas: old?.modify_index ?? 0, ...lifetime, flags });
-  const { modify_index: index } = await transport.json<KeyWritten>({
-    method: "PUT",
-    path,
-    body,
-    retry: "with-key",
-    signal,
+  const put = async (parameters: Parameters): Promise<KeyWritten> => {
+    const path = withQuery("/kv", { key, cas: old?.modify_index ?? 0, ...parameters });
+    return transport.json({ method: "PUT", path, body, retry: "with-key", signal });
+  };
+  const plain = { ttl: ttl === undefined ? undefined : `${toMs("ttl", ttl)}ms`, flags: old?.flags };
+  const keepsLease = ttl === undefined && old?.leased === true;
+  const { modify_index: index } = await put(keepsLease ? { keep_lease: true } : plain).catch(async (error: unknown) => {
+    // Agents before 0.5.0 can only take the key off its lease.
+    if (keepsLease && isTooNew(error, "keep_lease")) return put(plain);
+    throw error;
   });
   return toEntry({
     key,

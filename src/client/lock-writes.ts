@@ -1,6 +1,6 @@
 import type { KeyEntry, LockWritten } from "./api-types.ts";
 import { toBase64, toEntry } from "./entry.ts";
-import { isTooNew, KonsulError } from "./errors.ts";
+import { hasCode, isTooNew, isTransientStatus, KonsulError } from "./errors.ts";
 import { asDeclared, bodyOf, errorOf, parseObject, withQuery, type Parameters, type Reply } from "./reply.ts";
 import type { AgentRequest, Transport } from "./transport.ts";
 
@@ -18,6 +18,7 @@ export interface LockedKey {
   readonly deletesKey?: boolean | undefined;
 }
 
+type Verb = "acquire" | "release";
 type Send = (request: AgentRequest) => Promise<Reply>;
 
 interface TransactionResult {
@@ -58,7 +59,9 @@ export class LockWrites {
     } catch (error) {
       if (!isTooNew(error, "preserve")) throw error;
     }
-    return this.#untilUnchanged(send, async (entry) => this.#acquireAsRead(send, entry));
+    return this.#untilUnchanged(send, async (entry) => this.#acquireAsRead(send, entry)).catch(async (error: unknown) =>
+      this.#overwriteIfDenied(send, "acquire", error),
+    );
   }
 
   /** Retries each request for `timeoutMs`. @throws KonsulError */
@@ -72,10 +75,9 @@ export class LockWrites {
     } catch (error) {
       if (!isTooNew(error, "preserve")) throw error;
     }
-    // A key with a TTL is left to the end of the session, which keeps it.
     await this.#untilUnchanged(send, async (entry) =>
-      entry?.session === this.#session && entry.expires === undefined ? this.#writeBack(send, "release", entry) : true,
-    );
+      entry?.session === this.#session ? this.#writeBack(send, "release", entry) : true,
+    ).catch(async (error: unknown) => this.#overwriteIfDenied(send, "release", error));
   }
 
   /** False: the lock must still be released. The index keeps the deletion from removing the next holder's lock. */
@@ -88,12 +90,16 @@ export class LockWrites {
   }
 
   async #acquireAsRead(send: Send, entry: KeyEntry | undefined): Promise<LockWritten | undefined> {
-    const { key } = this.#locked;
     if (entry?.session === this.#session) return this.#written(entry.modify_index, entry.lock_index);
     if (entry?.session !== undefined) throw held(entry.session);
-    if (entry?.expires === undefined) return this.#writeBack(send, "acquire", entry);
-    const message = `Locking ${key} would remove its TTL or lease before cluster version 5: lock another key, or finish the upgrade to 0.5.0`;
-    throw new KonsulError("conflict", message, { status: 409, details: { key, reason: "cluster-version" } });
+    return this.#writeBack(send, "acquire", entry);
+  }
+
+  /** A token that may not read the key cannot write back its data, but may still lock it. @throws unknown */
+  async #overwriteIfDenied(send: Send, verb: Verb, error: unknown): Promise<LockWritten> {
+    if (!hasCode(error, "permission_denied") && !hasCode(error, "unauthenticated")) throw error;
+    const { value, label } = this.#locked;
+    return bodyOf(await send({ method: "PUT", path: this.#path({ [verb]: this.#session }), body: value ?? label }));
   }
 
   /** Calls `write` with the current entry, until it returns a result. */
@@ -110,9 +116,25 @@ export class LockWrites {
   }
 
   /** Undefined: the key has changed since it was read. */
-  async #writeBack(send: Send, verb: "acquire" | "release", entry?: KeyEntry): Promise<LockWritten | undefined> {
-    const { key: Key, value, label = new Uint8Array() } = this.#locked;
-    const bytes = (verb === "acquire" ? value : undefined) ?? (entry === undefined ? label : toEntry(entry).bytes());
+  async #writeBack(send: Send, verb: Verb, entry: KeyEntry | undefined): Promise<LockWritten | undefined> {
+    const { value, label = new Uint8Array() } = this.#locked;
+    const body = (verb === "acquire" ? value : undefined) ?? (entry === undefined ? label : toEntry(entry).bytes());
+    const written = await this.#writeIfUnchanged(send, verb, entry, body);
+    if (written !== undefined && entry?.ttl !== undefined) {
+      // The write has removed the TTL. Only a new one can be set, and the lock does not depend on it.
+      const path = this.#path({ cas: written.modify_index, ttl: entry.ttl, flags: String(entry.flags) });
+      await send({ method: "PUT", path, body }).catch(() => {});
+    }
+    return written;
+  }
+
+  async #writeIfUnchanged(
+    send: Send,
+    verb: Verb,
+    entry: KeyEntry | undefined,
+    bytes: Uint8Array,
+  ): Promise<LockWritten | undefined> {
+    const { key: Key } = this.#locked;
     const flags = String(entry?.flags ?? 0);
     const check =
       entry === undefined ? { Verb: "check-not-exists" } : { Verb: "check-index", Index: entry.modify_index };
@@ -123,12 +145,11 @@ export class LockWrites {
     const { Results, Errors } = asDeclared<TransactionResult>(parseObject(new TextDecoder().decode(reply.bytes)) ?? {});
     const index = Results?.at(-1)?.KV.ModifyIndex;
     if (index !== undefined) return this.#written(index);
-    if (Errors?.[0] !== undefined) {
-      rejectUnlessChanged(Errors[0]);
-      return undefined;
-    }
-    if (reply.status !== 404 && reply.status !== 409) throw errorOf(reply);
-    // Cluster version 1 has no such transactions.
+    const [failed] = Errors ?? [];
+    if (failed?.OpIndex === 0 && !failed.What.startsWith("Permission denied")) return undefined;
+    if (failed?.What.endsWith("due to lock delay") === true) throw held(null);
+    if (isTransientStatus(reply.status)) throw errorOf(reply);
+    // The native API names any other failure. It also serves where transactions do not: cluster version 1, large values.
     return bodyOf(await send({ method: "PUT", path: this.#path({ [verb]: this.#session, flags }), body: bytes }));
   }
 
@@ -140,14 +161,6 @@ export class LockWrites {
   #path(parameters: Parameters): string {
     return withQuery("/kv", { key: this.#locked.key, ...parameters });
   }
-}
-
-/** Consul's API has fixed texts in place of error codes. @throws KonsulError */
-function rejectUnlessChanged({ OpIndex, What }: { readonly OpIndex: number; readonly What: string }): void {
-  if (What.startsWith("Permission denied")) throw new KonsulError("permission_denied", What, { status: 403 });
-  if (OpIndex === 0) return;
-  if (What.endsWith("due to lock delay")) throw held(null);
-  throw new KonsulError(What.startsWith("invalid session") ? "not_found" : "conflict", What, { status: 409 });
 }
 
 function held(session: string | null): KonsulError {

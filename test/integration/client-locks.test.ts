@@ -7,6 +7,7 @@ import { captured } from "../cli/in-process.ts";
 import { until } from "../until.ts";
 
 const FLAGS = "18446744073709551615";
+const VALUE_BYTES_MAX = 512 * 1024;
 let agent: TestAgent;
 
 beforeAll(async () => {
@@ -23,7 +24,7 @@ async function asOlderAgent(url: string, init: RequestInit) {
 
 async function dataOf(key: string) {
   const { text, body } = await agent.call(`GET /kv/${key}`);
-  return [body.value ?? body.value_base64, /"flags":(\d+)/.exec(text)?.[1], body.expires];
+  return [body.value ?? body.value_base64, /"flags":(\d+)/.exec(text)?.[1], body.ttl];
 }
 
 describe.each([
@@ -43,17 +44,22 @@ describe.each([
       for (const end of method === "lead" ? ["release"] : ["release", "loss"])
         for (const ttl of ["", "&ttl=1h"]) {
           const key = `${name}/${method}/${end}/${ttl.length}`;
-          await agent.call(`PUT /kv/${key}?flags=${FLAGS}${name === "now" ? ttl : ""}`, new Uint8Array([255, 0]));
+          await agent.call(`PUT /kv/${key}?flags=${FLAGS}${ttl}`, new Uint8Array([255, 0]));
           const seen = [await dataOf(key)];
-          const held = konsul[method](key, {}, async ({ signal }) => {
+          let expires: unknown;
+          const held = konsul[method](key, { ttl: "1m" }, async ({ signal }) => {
             seen.push(await dataOf(key));
             await agent.call(`PUT /kv/${key}?flags=7${ttl}`, "150");
             seen.push(await dataOf(key));
+            expires = (await agent.call(`GET /kv/${key}`)).body.expires;
             if (end === "loss") await lose(key, signal);
           });
           expect(await held.catch(({ code }) => code)).toBe(end === "loss" ? "lock_lost" : undefined);
           expect([key, seen[1], await dataOf(key)]).toEqual([key, seen[0], seen[2]]);
-          expect(await konsul.leader(key)).toBeUndefined();
+          if (name === "now") expect((await agent.call(`GET /kv/${key}`)).body.expires).toBe(expires);
+          expect(await konsul.withLock(key, { wait: "0s" }, () => "free").catch(({ code }) => code)).toBe(
+            end === "loss" ? "lock_held" : "free",
+          );
         }
   });
 
@@ -96,7 +102,7 @@ describe.each([
     expect(await konsul.leader(key)).toBe("next");
   });
 
-  test("the documented permissions suffice, and a lock delay is waited for", async () => {
+  test("the documented permissions suffice, reading is optional, and a lock delay is waited for", async () => {
     const secured = await startAgent({ "acl.enabled": true });
     const root = (await secured.call("POST /acl/bootstrap")).body.secret;
     const cli = async (...words: string[]) =>
@@ -108,13 +114,20 @@ describe.each([
     await cli("session", "delete", session);
     expect(await konsul.withLock("k", {}, async () => konsul.leader("k"))).toBe("kept");
     expect(await konsul.withLock("k", { wait: "0s" }, () => "free")).toBe("free");
+    await cli("acl", "policy", "set", "w", "--rule", "kv:exact:k:write", "--rule", "session:write");
+    await using blind = connect(send, await cli("acl", "token", "create", "--policy", "w"), secured.url);
+    for (const value of ["first", "second"])
+      expect(await blind.withLock("k", { wait: "0s", value }, async () => konsul.leader("k"))).toBe(value);
+    expect(await blind.withLock("other", {}, () => {}).catch(({ code }) => code)).toBe("permission_denied");
   });
-});
 
-test("an older cluster is not asked to lock a key with a TTL", async () => {
-  await using konsul = new Konsul({ addresses: [agent.url], timeout: "60s", fetch: asOlderAgent });
-  await konsul.kv.put("expiring", "1", { ttl: "1h" });
-  expect(await konsul.withLock("expiring", {}, () => {}).catch(String)).toContain("would remove its TTL");
+  test("a key with the largest value can be locked", async () => {
+    await using konsul = connect();
+    const [key, value] = [`${name}/large`, "x".repeat(VALUE_BYTES_MAX)];
+    await konsul.kv.put(key, value);
+    await konsul.withLock(key, {}, () => {});
+    expect((await konsul.kv.get(key))?.value === value).toBe(true);
+  });
 });
 
 test("a key that only the lock needed goes with its release, and any other stays", async () => {
