@@ -654,7 +654,7 @@ export interface ErrorResponse {
   readonly id?: string;
   /** The server that the error is about. */
   readonly node_id?: string;
-  /** The address of the server that could not join. */
+  /** The address of the server that could not join, or of the instance that was not registered. */
   readonly address?: string;
   /** A token that still has the policy. */
   readonly accessor_id?: string;
@@ -1686,6 +1686,8 @@ export interface Registered {
   readonly name: string;
   /** The ID of the instance. */
   readonly id: string;
+  /** The address of the instance; empty if it follows the address of a client agent's node. */
+  readonly address: string;
   /** The index of the instance's last change. */
   readonly modify_index: number;
 }

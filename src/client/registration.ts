@@ -1,20 +1,15 @@
 import { checkInteger, checkList, checkName, checkObject, checkOptions, toMs, type Duration } from "./arguments.ts";
 import type { Context } from "./context.ts";
-import { hasCode, isTooNew, toError } from "./errors.ts";
-import { Failures } from "./failures.ts";
-import { withQuery } from "./reply.ts";
-import { backoffMs, sleep } from "./scope.ts";
-import type { AgentRequest } from "./transport.ts";
+import { KeptInstance, type Instance } from "./kept-instance.ts";
 
 const TTL_MS_MIN = 1000;
-const ATTEMPT_MS_MIN = 1000;
 
 /** An instance of a service, as it is registered. */
 export interface ServiceDefinition {
   readonly name: string;
   /**
-   * Tells the instances of a service apart: a second one with the same ID replaces the first. Default: NAME-ADDRESS-PORT.
-   * Without `address` it is the name, and NAME-PORT once another process has taken that.
+   * Tells the instances of a service apart: a second one with the same ID replaces the first. Default: the name, or
+   * NAME-ADDRESS-PORT if a live instance with another address or port has that ID.
    */
   readonly id?: string | undefined;
   /** Default: the address of the agent. Required if the client has several `addresses`. */
@@ -55,18 +50,6 @@ export interface Registration extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-interface Instance {
-  readonly name: string;
-  readonly id: string;
-  /** The ID that it moves to if another process takes `id`. Undefined: the caller chose `id`, or it is unique. */
-  readonly spareId: string | undefined;
-  readonly address: string | undefined;
-  readonly port: number;
-  readonly ttlMs: number;
-  /** The body of its registration, without the ID. */
-  readonly fields: object;
-}
-
 export async function register(
   context: Context,
   definition: ServiceDefinition,
@@ -94,87 +77,6 @@ export async function register(
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-class KeptInstance {
-  readonly #context: Context;
-  #instance: Instance;
-  #secret: string | undefined;
-
-  constructor(context: Context, instance: Instance) {
-    [this.#context, this.#instance] = [context, instance];
-  }
-
-  get id(): string {
-    return this.#instance.id;
-  }
-
-  async register(signal: AbortSignal | undefined): Promise<void> {
-    const { transport } = this.#context;
-    // If this fails, so does the request, which then retries.
-    const secret = await transport.secret(signal).catch(() => undefined);
-    const body = JSON.stringify({ id: this.id, ...this.#instance.fields });
-    await transport.json({ method: "PUT", path: "/register", body, retry: "with-key", signal });
-    this.#secret = secret;
-  }
-
-  /** Sends heartbeats until the signal aborts, and then deregisters. */
-  async keepUntil(signal: AbortSignal): Promise<void> {
-    const { onError } = this.#context;
-    const intervalMs = this.#instance.ttlMs / 3;
-    const failures = new Failures(onError);
-    for (let delayMs = intervalMs; ;) {
-      await sleep(delayMs, signal);
-      if (signal.aborted) break;
-      const sentAt = performance.now();
-      try {
-        if (!(await this.#heartbeat(signal))) await this.register(signal);
-        failures.reset();
-        delayMs = intervalMs - (performance.now() - sentAt);
-      } catch (error) {
-        if (!signal.aborted) failures.add(toError(error));
-        delayMs = backoffMs(failures.count, intervalMs);
-      }
-    }
-    await this.#sendIfOwn("deregister", { method: "DELETE", retry: "with-key" }).catch((error: unknown) => {
-      if (!hasCode(error, "not_found") && !hasCode(error, "closed") && !isReplaced(error)) onError(toError(error));
-    });
-  }
-
-  /** False: the instance must be registered again. */
-  async #heartbeat(signal: AbortSignal): Promise<boolean> {
-    const { transport } = this.#context;
-    const { ttlMs, spareId } = this.#instance;
-    // An agent that hangs must leave time to reach another one within the TTL.
-    const attemptMs = Math.min(transport.options.attemptMs, Math.max(ATTEMPT_MS_MIN, Math.ceil(ttlMs / 3)));
-    try {
-      await this.#sendIfOwn("heartbeat", { method: "PUT", retry: "always", signal, attemptMs, timeoutMs: ttlMs / 3 });
-      // A client agent syncs an instance with the token that registered it.
-      return (await transport.secret(signal)) === this.#secret;
-    } catch (error) {
-      if (isReplaced(error) && spareId !== undefined)
-        this.#instance = { ...this.#instance, id: spareId, spareId: undefined };
-      else if (!hasCode(error, "not_found")) throw error;
-      return false;
-    }
-  }
-
-  /** Agents before 0.5.0 cannot check that the ID still belongs to this address and port. */
-  async #sendIfOwn(route: "heartbeat" | "deregister", request: Omit<AgentRequest, "path">): Promise<void> {
-    const { transport } = this.#context;
-    const { name, id, address, port } = this.#instance;
-    const path = withQuery(`/${route}/${encodeURIComponent(name)}`, { id });
-    try {
-      await transport.json({ ...request, path: withQuery(path, { port, address }) });
-    } catch (error) {
-      if (!isTooNew(error, "port")) throw error;
-      await transport.json({ ...request, path });
-    }
-  }
-}
-
-function isReplaced(error: unknown): boolean {
-  return hasCode(error, "conflict") && error.details.reason === "replaced";
 }
 
 function toInstance(definition: ServiceDefinition, addressCount: number): Instance {
@@ -205,13 +107,8 @@ function toInstance(definition: ServiceDefinition, addressCount: number): Instan
     deregister_after: toWireDuration("deregisterAfter", deregisterAfter),
     checks: checks.map(toWireCheck),
   };
-  const { port } = rest;
   const address = rest.address === "" ? undefined : rest.address;
-  const ids =
-    id === undefined && address === undefined
-      ? { id: name, spareId: `${name}-${port}` }
-      : { id: id ?? `${name}-${address}-${port}`.replaceAll("/", "-"), spareId: undefined };
-  return { name, ...ids, address, port, ttlMs, fields: { name, ...rest, ...fields } };
+  return { name, id, address, port: rest.port, ttlMs, fields: { name, ...rest, ...fields } };
 }
 
 function toWireCheck(check: CheckDefinition): object {

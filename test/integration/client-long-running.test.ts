@@ -27,26 +27,70 @@ const cli = async (...words: string[]) =>
 
 describe.each(["follower", "client agent"])("at a %s", (kind) => {
   const prefix = kind.slice(0, 3);
+  const local = kind === "follower" ? "-127.0.0.1" : "";
   const listed = async (name: string, equals: unknown) => {
     await using konsul = connect(at["follower"]);
     const read = async () => (await konsul.services.instances(name)).map(({ id, port }) => `${id} ${port}`).toSorted();
     await until(`${name} has the expected instances`, read, { equals });
   };
 
-  test("replicas without an ID do not replace each other", async () => {
+  test("the first replica without an ID has the name, and later ones do not replace it", async () => {
     await using konsul = connect(at[kind]);
-    const [name, local] = [`${prefix}-api`, `${prefix}-local`];
+    const name = `${prefix}-api`;
+    const ids: string[] = [];
     for (const [address, port] of [
       ["10.0.0.1", 80],
       ["10.0.0.1", 81],
       ["fd00::1", 80],
+      [undefined, 80],
+      ["10.0.0.1", 80],
     ] as const)
-      await konsul.services.register({ name, address, port, ttl: "1d" });
-    await listed(name, [`${name}-10.0.0.1-80 80`, `${name}-10.0.0.1-81 81`, `${name}-fd00::1-80 80`]);
-    const first = await konsul.services.register({ name: local, port: 80, ttl: "2s" });
-    await konsul.services.register({ name: local, port: 81, ttl: "1h" });
-    await listed(local, [`${local} 81`, `${local}-80 80`]);
-    expect(first.id).toBe(`${local}-80`);
+      ids.push((await konsul.services.register({ name, address, port, ttl: "1d" })).id);
+    expect(ids).toEqual([name, `${name}-10.0.0.1-81`, `${name}-fd00::1-80`, `${name}${local}-80`, name]);
+    await listed(name, [`${name} 80`, `${ids[1]} 81`, `${ids[2]} 80`, `${ids[3]} 80`].toSorted());
+    const together = await Promise.all(
+      [1, 2, 3].map(async (port) => konsul.services.register({ name: `${name}-together`, port, ttl: "1d" })),
+    );
+    expect(new Set(together.map(({ id }) => id)).size).toBe(3);
+  });
+
+  test("a replica that loses the name moves, and does not keep the other one alive", async () => {
+    await using konsul = connect(at[kind]);
+    const name = `${prefix}-moved`;
+    await konsul.services.register({ name, port: 80, ttl: "2s" });
+    const other = { name, address: "10.0.0.2", port: 80, ttl: "1h" };
+    await at[kind].call("PUT /register", other, { "x-konsul-token": root });
+    await listed(name, [`${name} 80`, `${name}${local}-80 80`]);
+  });
+
+  test("an instance that restarts at another address gets the name back, unless it is in maintenance", async () => {
+    const headers = { "x-konsul-token": root };
+    let [name, reads, isHeld] = [`${prefix}-restarted`, 0, true];
+    // The predecessor ends, and the maintenance begins, before the client looks again.
+    const send = async (url: string, init: RequestInit) => {
+      if (url.includes("/services/")) await until("the test is ready", () => !isHeld);
+      reads += url.includes("/services/") || (reads > 0 && url.includes("/heartbeat/")) ? 1 : 0;
+      return fetch(url, init);
+    };
+    for (const isMaintained of [false, true]) {
+      await using konsul = connect(at[kind], { fetch: send });
+      [name, reads, isHeld] = [`${name}-again`, 0, true];
+      await at[kind].call("PUT /register", { name, address: "10.0.0.1", port: 80, ttl: "1h" }, headers);
+      const own = await konsul.services.register({
+        name,
+        address: "10.0.0.2",
+        port: 81,
+        ttl: "1s",
+        deregisterAfter: "1h",
+      });
+      await at[kind].call(`PUT /health/check/service:${name}`, { status: "critical" }, headers);
+      if (isMaintained)
+        await at[kind].call(`PUT /services/${name}/maintenance?id=${own.id}&enable=true`, undefined, headers);
+      isHeld = false;
+      await until("it has decided", () => reads > 3);
+      expect(own.id).toBe(isMaintained ? `${name}-10.0.0.2-81` : name);
+      await listed(name, isMaintained ? [] : [`${name} 81`]);
+    }
   });
 
   test("a replaced registration leaves the other one alone, and returns when that has died", async () => {
@@ -154,6 +198,24 @@ describe.each(["follower", "client agent"])("at a %s", (kind) => {
   });
 });
 
+test.each([undefined, "web"])(
+  "an instance that its client agent has lost returns beside another node's: %s",
+  async (id) => {
+    const name = `lost-${id}`;
+    await using one = connect(at["client agent"]);
+    await using other = connect(await startMachine(peers, { "raft.node_name": name }));
+    await other.services.register({ name, id, address: "10.0.0.2", port: 80, ttl: "1h" });
+    const own = await one.services.register({ name, id, address: "10.0.0.1", port: 80, ttl: "2s" });
+    const read = async () => (await one.services.instances(name)).map(({ address }) => address).toSorted();
+    await until("both are listed", read, { equals: ["10.0.0.1", "10.0.0.2"] });
+    await at["client agent"].call(`DELETE /deregister/${name}?id=${own.id}`, undefined, { "x-konsul-token": root });
+    await until("both are listed again", read, { equals: ["10.0.0.1", "10.0.0.2"] });
+    expect(own.id).toBe(id ?? name);
+    await own.close();
+    await until("the other stays", read, { equals: ["10.0.0.2"] });
+  },
+);
+
 test("a write is not repeated under another token, which would not know its idempotency key", async () => {
   let [token, sent]: [string, unknown[]] = ["old", []];
   const send = async (_: string, { headers }: RequestInit) => {
@@ -172,7 +234,7 @@ test("a function that fails to return the token is retried", async () => {
   expect(await konsul.kv.get("none")).toBeUndefined();
 });
 
-test("update keeps a key on its etcd lease", async () => {
+test("update keeps a key on its etcd lease, where the agent can", async () => {
   const agent = await startAgent({ "etcd.port": freePorts(1)[0] });
   const etcd = async (path: string, body: object) =>
     (await fetch(`${agent.etcd}/v3/${path}`, { method: "POST", body: JSON.stringify(body) })).json();
@@ -184,6 +246,14 @@ test("update keeps a key on its etcd lease", async () => {
   expect((await konsul.kv.get("leased"))?.value).toBe("0++");
   for (const query of ["keep_lease", "keep_lease&cas=1&ttl=1h"])
     expect((await agent.call(`PUT /kv/leased?${query}`, "")).status).toBe(400);
+  await etcd("kv/put", { key: btoa("older"), value: btoa("0"), lease: ID });
+  const rejection = { error: "bad_request", field: "keep_lease" };
+  const asOlderAgent = async (url: string, init: RequestInit) =>
+    url.includes("keep_lease")
+      ? Response.json(rejection, { status: 400, headers: { "X-Konsul-Index": "1" } })
+      : fetch(url, init);
+  await using older = connect(agent, { token: "", fetch: asOlderAgent });
+  expect((await older.kv.update("older", () => "1"))?.value).toBe("1");
   await etcd("lease/revoke", { ID });
   expect(await konsul.kv.get("leased")).toBeUndefined();
 });

@@ -99,8 +99,8 @@ export function serviceRoutes(router: Router): void {
 
 export async function register(context: Context, call: Call): Promise<Response> {
   const { request, respond, caller } = call;
-  const address = context.clientAgent?.serviceAddress() ?? localAddress(context, call);
-  const read = await readRegistration(request, { ...context.services, address });
+  const agentAddress = context.clientAgent?.serviceAddress() ?? localAddress(context, call);
+  const read = await readRegistration(request, { ...context.services, address: agentAddress });
   const { name, id, instance, cas, hasDeregisterAfter, usesAgentAddress } = read;
   await caller.demand([{ resource: "service", capability: "register", scope: { exact: name } }]);
   const given = cas === undefined ? {} : { cas };
@@ -111,10 +111,9 @@ export async function register(context: Context, call: Call): Promise<Response> 
   const result = usesAgentAddress
     ? await write(context, call, command, { ...options, forwards: true }).catch(rejectRedirect)
     : await write(context, call, command, options);
-  if (result.kind === "service-registered") {
-    return respond.json({ message: "Registered", name, id, modify_index: result.modifyIndex });
-  }
-  throw conflictOf(result);
+  const { address } = instance;
+  if (result.kind !== "service-registered") throw conflictOf(result, { address });
+  return respond.json({ message: "Registered", name, id, address, modify_index: result.modifyIndex });
 }
 
 /** The address of the agent that got the request. A new server is ready shortly before the catalog lists it. */
@@ -198,13 +197,13 @@ function idOf(query: Query): string | undefined {
   return id === undefined ? undefined : checkName("id", id);
 }
 
-function conflictOf(result: ServiceResult): ApiError {
+function conflictOf(result: ServiceResult, fields: { readonly address?: string } = {}): ApiError {
   if (result.kind === "service-not-found") return new ApiError("not_found", "There is no such instance");
   if (result.kind === "service-conflict") {
     const { modifyIndex } = result;
     const now = modifyIndex === 0 ? "it is not registered" : `its modify_index is ${modifyIndex}`;
     return new ApiError("cas_conflict", `The instance was not changed: ${now}`, {
-      fields: { modify_index: modifyIndex },
+      fields: { ...fields, modify_index: modifyIndex },
     });
   }
   return unexpectedResult(result);

@@ -31,7 +31,7 @@ export const ERROR = model("ErrorResponse", "an error; a revert that failed half
     name: string("the service that was not found"),
     id: string("the instance or session that was not found"),
     node_id: string("the server that the error is about"),
-    address: string("the address of the server that could not join"),
+    address: string("the address of the server that could not join, or of the instance that was not registered"),
     accessor_id: string("a token that still has the policy"),
     ...REVERT_COUNTS,
   }),

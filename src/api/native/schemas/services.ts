@@ -115,6 +115,7 @@ export const REGISTERED = model("Registered", "the instance was registered", {
   message: MESSAGE,
   name: SERVICE_NAME,
   id: INSTANCE_ID,
+  address: string("the address of the instance; empty if it follows the address of a client agent's node"),
   modify_index: integer("the index of the instance's last change"),
 });
 
