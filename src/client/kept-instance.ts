@@ -29,6 +29,8 @@ export class KeptInstance {
   /** As the agent has reported it. Empty: that of the client agent's node. */
   #address: string | undefined;
   #secret: string | undefined;
+  /** A registration has confirmed it. Repeating that would keep the other instance from expiring. */
+  #isReplaced = false;
   /** By then, a predecessor that had crashed before this instance found the name taken has turned critical. */
   #retryNameAt = Infinity;
 
@@ -117,7 +119,7 @@ export class KeptInstance {
     const body = JSON.stringify({ ...target, ...this.#instance.fields });
     const request = { method: "PUT", path: "/register", body, retry: "with-key", signal } as const;
     const { address = this.#instance.address } = await transport.json<Partial<Registered>>(request);
-    [this.#id, this.#address, this.#secret] = [target.id, address, secret];
+    [this.#id, this.#address, this.#secret, this.#isReplaced] = [target.id, address, secret, false];
   }
 
   /** False: the instance must be registered again. */
@@ -133,10 +135,11 @@ export class KeptInstance {
       return (await transport.secret(signal)) === this.#secret;
     } catch (error) {
       if (hasCode(error, "not_found") || (isReplaced(error) && id === undefined && this.#id === name)) return false;
-      if (!isReplaced(error)) throw error;
+      if (!isReplaced(error) || this.#isReplaced) throw error;
       // IDs are unique only within a node: a client agent that has lost the instance may have found another node's.
       await this.#put({ id: this.#id, cas: 0 }, signal).catch((cause: unknown) => {
-        throw hasCode(cause, "cas_conflict") ? error : cause;
+        this.#isReplaced = hasCode(cause, "cas_conflict");
+        throw this.#isReplaced ? error : cause;
       });
       return true;
     }
