@@ -8,12 +8,13 @@ import {
   type CheckRunnerOptions,
   type Probe,
   type ScriptRules,
+  type Servers,
   type UnrunChecks,
 } from "../check/index.ts";
 import { localNetworks, parseNetwork, type Config } from "../config/index.ts";
 import type { CheckDefinition } from "../fsm/index.ts";
 import type { RaftNode } from "../node/index.ts";
-import type { Replica } from "../replica/index.ts";
+import { HOSTS_SINCE, serverNodeNames, type Replica } from "../replica/index.ts";
 import type { Logger, Metrics } from "../telemetry/index.ts";
 
 export interface ActiveChecksOptions {
@@ -44,7 +45,7 @@ export class ActiveChecks {
       fsm: replica.fsm,
       clock,
       leadingTerm: replica.leadingTerm.bind(replica),
-      isInContact: () => node.status().core.leader !== undefined,
+      servers: () => serversOf(node),
       ownNode,
       otherNodes: options.otherNodes,
       write: replica.write.bind(replica),
@@ -95,4 +96,14 @@ export class ActiveChecks {
     }
     this.#hasUnrun = count > 0;
   }
+}
+
+function serversOf(node: RaftNode): Servers {
+  const { leader, membership } = node.status().core;
+  const names = serverNodeNames(membership.members);
+  return {
+    leader: leader === undefined ? undefined : (names.get(leader) ?? ""),
+    nodes: [...names.values()],
+    sharesNativeChecks: membership.clusterVersion >= HOSTS_SINCE,
+  };
 }

@@ -25,6 +25,8 @@ class World {
   isLeading = true;
   term = 1;
   isInContact = true;
+  otherLeader = "n3";
+  sharesNativeChecks = true;
   entries = 0;
   isLosing = false;
   /** How long each run takes. */
@@ -42,7 +44,11 @@ class World {
       fsm: this.fsm,
       clock,
       leadingTerm: () => (this.isLeading ? this.term : undefined),
-      isInContact: () => this.isInContact,
+      servers: () => ({
+        leader: this.isInContact ? (this.isLeading ? "n1" : this.otherLeader) : undefined,
+        nodes: ["n1", "n2", "n3"],
+        sharesNativeChecks: this.sharesNativeChecks,
+      }),
       ownNode: () => "n1",
       write: async (command) =>
         Promise.resolve(this.isLosing ? { kind: "unknown", reason: "timeout" as const } : this.write(command)),
@@ -65,7 +71,7 @@ class World {
     return { kind: "done" as const, index, result };
   }
 
-  register(more: Partial<ActiveCheck> = {}, id = "1"): void {
+  register(more: Partial<ActiveCheck> = {}, id = "1", address = "a"): void {
     const check = {
       name: "up",
       kind: "tcp" as const,
@@ -76,7 +82,7 @@ class World {
       failureThreshold: 1,
       ...more,
     };
-    const instance = { address: "a", port: 1, tags: [], meta: [], weight: 1, ttlMs: 0, deregisterAfterMs: 0 };
+    const instance = { address, port: 1, tags: [], meta: [], weight: 1, ttlMs: 0, deregisterAfterMs: 0 };
     this.write({ kind: "service-register", name: "web", id, instance: { ...instance, checks: [check] } });
   }
 
@@ -93,6 +99,18 @@ class World {
     const row = this.fsm.services.get("web", "1");
     return row === undefined ? undefined : overallStatus(row);
   }
+}
+
+function setServer(world: World, name: string, address: string, status: "passing" | "critical" = "passing") {
+  const checks = [checkInput("serfHealth", { status })];
+  world.write(registration(nodeInput(name, { kind: "server", address }), { checks }));
+}
+
+function threeServers() {
+  const world = new World();
+  world.write({ kind: "registry-convert" });
+  for (const at of [1, 2, 3]) setServer(world, `n${at}`, `10.0.0.${at}`);
+  return world;
 }
 
 describe("a check that the cluster runs", () => {
@@ -318,5 +336,40 @@ describe("a check that the cluster runs", () => {
     await world.pass(3000);
     expect(new Set(world.targets)).toEqual(new Set(["n1", "n2"]));
     expect(world.fsm.registry.checkOn("n2", "up n2")?.status).toBe("passing");
+  });
+
+  test.each([
+    { kind: "http", target: "http://0.0.0.0:4646/health" },
+    { kind: "http", target: "https://LOCALHOST/" },
+    { kind: "tcp", target: "127.0.0.1:80" },
+    { kind: "udp", target: "[::]:53" },
+    { kind: "grpc", target: "[::1]:90/health" },
+    { kind: "h2ping", target: "127.0.1.1:443" },
+    { kind: "script", target: "" },
+  ] as const)("of kind $kind for $target fails with its host, and runs only on a server there", async (fields) => {
+    const world = threeServers();
+    const definition = checkDefinition({ ...fields, intervalMs: 1000, timeoutMs: 500 });
+    const checks = [checkInput("up", { definition, runner: "node", status: "passing" })];
+    world.write(registration(nodeInput("n2"), { checks }));
+    setServer(world, "n2", "10.0.0.2", "critical");
+    await world.pass(5000);
+    expect([world.targets, world.fsm.registry.checkOn("n2", "up")?.status]).toEqual([[], "critical"]);
+    world.isLeading = false;
+    setServer(world, "n1", "10.0.0.2");
+    await world.pass(5000);
+    expect(world.fsm.registry.checkOn("n2", "up")?.status).toBe("passing");
+  });
+
+  test.each([
+    { host: "10.0.0.2", isLeading: true, sharesNativeChecks: true, isRun: false },
+    { host: "10.0.0.1", isLeading: false, sharesNativeChecks: true, isRun: true },
+    { host: "10.0.0.2", isLeading: true, sharesNativeChecks: false, isRun: true },
+    { host: "10.0.0.1", isLeading: false, sharesNativeChecks: false, isRun: false },
+    { host: "10.0.0.9", isLeading: true, sharesNativeChecks: true, isRun: true },
+  ])("of the native API for localhost runs at its instance's address: %j", async ({ host, isRun, ...role }) => {
+    const world = Object.assign(threeServers(), role);
+    world.register({ target: "localhost:80" }, "1", host);
+    await world.pass(5000);
+    expect(world.targets.length > 0).toBe(isRun);
   });
 });

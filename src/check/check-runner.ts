@@ -2,7 +2,6 @@ import { repeat, type Clock, type Term } from "../base/index.ts";
 import {
   checkKeyText,
   isKnownStatus,
-  SERF_HEALTH,
   UNCHECKED,
   UNRUN,
   type CheckRow,
@@ -17,6 +16,7 @@ import {
   type WriteOptions,
   type WriteOutcome,
 } from "../replica/index.ts";
+import { placementOf, type Servers } from "./check-placement.ts";
 import { ConcurrencyLimit } from "./concurrency-limit.ts";
 import { aliasResult, sessionResult } from "./derived-checks.ts";
 import type { ProbeResult } from "./probe-result.ts";
@@ -29,8 +29,7 @@ export interface CheckRunnerOptions {
   readonly clock: Clock;
   /** Undefined: this server is not the leader. */
   readonly leadingTerm: () => Term | undefined;
-  /** Whether this server is the leader, or in contact with it. */
-  readonly isInContact: () => boolean;
+  readonly servers: () => Servers;
   /** The name of this server's node. */
   readonly ownNode: () => string;
   /** Only on a client agent, whose `fsm` has its own node alone: the cache of the catalog, once it is there. */
@@ -52,6 +51,8 @@ interface Running {
   isRepeated: boolean;
   /** Since when this server should have run the check, but could not. */
   notRunSince: number | undefined;
+  /** At its last turn, the check had no server that could run it. */
+  wasStranded: boolean;
 }
 
 /** Checks that this server should run but is not allowed to. */
@@ -71,13 +72,11 @@ const LEARNED_MAX = 2500;
 const DERIVED_MS = 1000;
 /** The status of a check that this server may not run counts as unknown after this many intervals. */
 const UNRUN_INTERVALS = 3;
+/** A server registers its node within this time, such as after a restore. */
+const STRANDED_MS = 2000;
 const IDLE = new Set(["none", "ttl"]);
 
-/**
- * Runs health checks, each on its own schedule. A server runs the checks of its own node, since `localhost` in their
- * targets means that host. The leader runs the checks of the native API, and those of nodes whose server is
- * unreachable. Only changes are written to the log.
- */
+/** Runs the health checks that `placementOf` gives this server, each on its own schedule. Only changes are written to the log. */
 export class CheckRunner {
   readonly #options: CheckRunnerOptions;
   readonly #checks = new Map<string, Running>();
@@ -90,6 +89,9 @@ export class CheckRunner {
   /** The term in which this server is the leader. Undefined before the first sweep; `none`: it is not the leader. */
   #term: Term | "none" | undefined;
   #node = "";
+  #servers: Servers = { leader: undefined, nodes: [], sharesNativeChecks: false };
+  /** The address of this server, if it may have to run checks of other nodes there because the leader is elsewhere. */
+  #host: string | undefined;
   #isWriting = false;
   #isStopped = false;
   readonly #endSweeps: () => void;
@@ -122,7 +124,10 @@ export class CheckRunner {
   sweep(): void {
     const term = this.#options.leadingTerm() ?? "none";
     const node = this.#options.ownNode();
-    if (term !== this.#term || node !== this.#node) {
+    this.#servers = this.#options.servers();
+    const host = this.#hostWithoutLeader(node);
+    if (term !== this.#term || node !== this.#node || host !== this.#host) {
+      this.#host = host;
       this.#term = term;
       this.#node = node;
       this.#begin();
@@ -135,15 +140,24 @@ export class CheckRunner {
     if (this.#changed.length > 0 && !this.#isWriting) void this.#flush();
   }
 
-  /** Reloads the checks: all on the leader, and those of its own node on another server. */
+  #hostWithoutLeader(node: string): string | undefined {
+    const { leader } = this.#servers;
+    if (leader === undefined) return this.#host;
+    const [own, leaders] = [node, leader].map((name) => this.#options.fsm.registry.node(name)?.address);
+    return own === leaders ? undefined : own;
+  }
+
+  /** Reloads the checks: all on the leader, and those of its own host on another server. */
   #begin(): void {
     this.#checks.clear();
     this.#schedule.clear();
     this.#changed = [];
     this.#setUnrun(0, "");
     this.#batches.end();
-    if (this.#isLeading) this.#batches.start();
-    else for (const row of this.#options.fsm.registry.checksOn(this.#node)) this.#learn(row);
+    if (this.#isLeading) return this.#batches.start();
+    const { registry } = this.#options.fsm;
+    const others = this.#host === undefined ? [] : registry.nodesAt(this.#host).map(({ name }) => name);
+    for (const node of new Set([this.#node, ...others])) for (const row of registry.checksOn(node)) this.#learn(row);
   }
 
   #onChange({ checks, isReset }: RegistryChange): void {
@@ -177,6 +191,7 @@ export class CheckRunner {
       hasTimedOut: false,
       isRepeated: false,
       notRunSince: undefined,
+      wasStranded: false,
     };
     this.#checks.set(key, running);
     this.#schedule.add(running, now + random() * spreadMs);
@@ -190,15 +205,27 @@ export class CheckRunner {
 
   #mayConcern({ definition, runner, node }: CheckRow): boolean {
     if (IDLE.has(definition.kind) || runner === "nobody") return false;
-    return this.#isLeading || (runner === "node" && node === this.#node);
+    if (this.#isLeading || (runner === "node" && node === this.#node)) return true;
+    return this.#host !== undefined && this.#options.fsm.registry.node(node)?.address === this.#host;
   }
 
-  /** Whether this server has to run the check now. */
-  #isMine({ runner, node }: CheckRow): boolean {
-    const { isInContact, fsm } = this.#options;
-    if (runner === "node" && node === this.#node) return isInContact();
-    if (!this.#isLeading) return false;
-    return runner === "leader" || fsm.registry.checkOn(node, SERF_HEALTH)?.status !== "passing";
+  /** Whether this server has to run the check now. `stranded`: no server can, and this one has to report that. */
+  #dutyFor(row: CheckRow): "run" | "stranded" | "none" {
+    if (row.runner === "node" && row.node === this.#node) return this.#servers.leader === undefined ? "none" : "run";
+    const place = placementOf(this.#options.fsm.registry, row, this.#servers);
+    if (place.kind === "server")
+      return place.node === this.#node && this.#servers.leader !== undefined ? "run" : "none";
+    if (!this.#isLeading) return "none";
+    return place.kind === "leader" ? "run" : "stranded";
+  }
+
+  /** The output says that the status is no result, so `deregister_after` does not count, as in Consul. */
+  #strand(running: Running, now: number): void {
+    const { row, wasStranded } = running;
+    running.wasStranded = true;
+    this.#schedule.add(running, now + STRANDED_MS);
+    const output = `${UNRUN}: it can run only on the host of ${row.node}, which has no reachable server`;
+    if (wasStranded && row.output !== output) this.#changed.push({ row, status: "critical", output, isExpiry: false });
   }
 
   #isCurrent(running: Running): boolean {
@@ -210,7 +237,10 @@ export class CheckRunner {
     const { row } = running;
     const now = clock.now();
     const registry = this.#registryFor(row);
-    if (!this.#isMine(row) || registry === undefined) return this.#schedule.add(running, now + intervalOf(row));
+    const duty = this.#dutyFor(row);
+    if (duty === "stranded") return this.#strand(running, now);
+    running.wasStranded = false;
+    if (duty === "none" || registry === undefined) return this.#schedule.add(running, now + intervalOf(row));
     const derived = this.#derive(row, registry);
     if (derived !== undefined) {
       this.#judge(running, derived);

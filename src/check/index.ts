@@ -4,3 +4,4 @@ export type * from "./probe-result.ts";
 export * from "./probe.ts";
 export * from "./target.ts";
 export { openFilesMax } from "./concurrency-limit.ts";
+export type { Servers } from "./check-placement.ts";

@@ -33,6 +33,7 @@ export { withoutSecrets, type ChangedKeys } from "./registry/copied-rows.ts";
 export type { CopiedRow } from "./state/copied-row.ts";
 export { asciiLower, pairsOf } from "./registry/fields.ts";
 export { isServerInstance, type InstanceRow } from "./registry/instance-row.ts";
+export { hasLocalTarget, isOnHost } from "./registry/host-local.ts";
 export { copySourceOf } from "./registry/migrated-row.ts";
 export { registryScope, type RegistryScope } from "./registry/marks.ts";
 export { ownCheckId, SERVERS } from "./registry/native-view.ts";
@@ -45,7 +46,9 @@ export {
   hangsOnServer,
   healthCheck,
   healthOutput,
+  HOST_ALIVE_OUTPUT,
   isLookedAfter,
+  isOnServersHost,
   SERF_HEALTH,
 } from "./registry/node-health.ts";
 export type { LocatedInstance, PlacedInstance } from "./registry/placed-instance.ts";

@@ -23,7 +23,7 @@ export type { ReplicaOptions } from "./replica-options.ts";
 export { Replica } from "./replica.ts";
 export { RestoreKeeper } from "./restore-keeper.ts";
 export { NEW_LEADER_CONTACT_MS } from "./retry-membership-change.ts";
-export { serverNodeNames, ServerNodes } from "./server-nodes.ts";
+export { HOSTS_SINCE, serverNodeNames, ServerNodes } from "./server-nodes.ts";
 export { cacheKeyOf, keysOf, SharedLists, type FoundList } from "./shared-lists.ts";
 export { StepQueue } from "./step-queue.ts";
 export { TimeKeeper } from "./time-keeper.ts";

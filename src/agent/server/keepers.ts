@@ -70,6 +70,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     ...leading,
     clusterVersion: replica.clusterVersion.bind(replica),
     onHeartbeat: () => metrics.increase("konsul_service_heartbeats_total"),
+    onRenewed: (check) => servers.onRenewed(check),
     onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
   });
   const { sessions, leases } = keepLeases(replica.fsm, leading);
@@ -87,6 +88,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     status: node.status.bind(node),
     meta: () => options.config.nodeMeta,
     contactMsMax: options.config.health.lastContactMsMax,
+    hostTtlMs: () => options.config.agents.ttlMs,
     hasFullDisk,
   });
   const checks = new ActiveChecks({ ...options, node, replica, metrics, ownNode: () => servers.ownName });

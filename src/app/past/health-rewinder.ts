@@ -3,6 +3,7 @@ import {
   isLookedAfter,
   isMaintenance,
   SERF_HEALTH,
+  SERVERS,
   type CheckRow,
   type PlacedInstance,
   type RegistryMoment,
@@ -73,6 +74,8 @@ export class HealthRewinder {
   readonly #lists: Replica["lists"];
   readonly #services = new Map<string, PastService>();
   readonly #nodes = new Map<string, PastNode>();
+  /** The reachable servers. */
+  #servers: readonly PlacedInstance[] | undefined;
 
   constructor({ fsm, lists }: Pick<Replica, "fsm" | "lists">) {
     this.#moment = fsm.registry.moment();
@@ -149,7 +152,7 @@ export class HealthRewinder {
 
   #addCurrent(service: PastService, placed: PlacedInstance): void {
     const node = this.#node(placed.node.name);
-    const outlivesNode = isLookedAfter({ ...placed, checks: placed.checks.filter((check) => check.service !== "") });
+    const outlivesNode = isLookedAfter(placed, this.#isHostAlive(placed.node));
     const condition = conditionOf(placed);
     service.counts[condition] += 1;
     const instance = add({ service, instance: placed.instance.instance, node, outlivesNode }, condition);
@@ -159,6 +162,16 @@ export class HealthRewinder {
       owner.current.set(check.id, check);
       setStatus(owner, check.id, isMaintenance(check) ? "maintenance" : check.status);
     }
+  }
+
+  /** Whether another server on the node's host is reachable. That is assumed for the past, too. */
+  #isHostAlive({ name, address, kind }: PlacedInstance["node"]): boolean {
+    if (kind !== "server") return false;
+    this.#servers ??= Array.from(this.#moment.instances(SERVERS), (one) => this.#moment.place(one)).filter(
+      ({ node, checks }) =>
+        node.kind === "server" && checks.some(({ id, status }) => id === SERF_HEALTH && status === "passing"),
+    );
+    return this.#servers.some(({ node }) => node.address === address && node.name !== name);
   }
 
   #addDeregistered(service: PastService, { instance, node, was, now }: HealthChange): PastInstance {

@@ -1,4 +1,5 @@
 import type { CheckRow } from "./check-row.ts";
+import { hasLocalTarget, isOnHost } from "./host-local.ts";
 import type { InstanceRow } from "./instance-row.ts";
 import type { NodeRow } from "./node-row.ts";
 import type { RegistryChange } from "./registry-change.ts";
@@ -9,6 +10,9 @@ import { checkInput } from "./registry-input.ts";
 export const SERF_HEALTH = "serfHealth";
 
 const OUTPUTS = { passing: "Agent alive and reachable", critical: "Agent not live or unreachable" } as const;
+
+/** The output for an unreachable server whose host is alive. It is in the row, so that a change wakes blocking queries. */
+export const HOST_ALIVE_OUTPUT = `${OUTPUTS.critical}, but another server on its host is alive`;
 
 /** The result of that check, in Consul's words. */
 export function healthOutput(status: keyof typeof OUTPUTS): string {
@@ -32,30 +36,38 @@ interface Standing {
   readonly instance: Pick<InstanceRow, "address" | "origin">;
   readonly node: Pick<NodeRow, "address" | "kind">;
   /** With or without those of the node. */
-  readonly checks: readonly Pick<CheckRow, "service">[];
+  readonly checks: readonly Pick<CheckRow, "service" | "definition">[];
 }
 
-/**
- * Whether an instance has no other sign of life than that of its server: it stands at the server's address, and has no
- * check of its own. All others are renewed and checked by the cluster, whatever becomes of the server.
- */
+/** Whether an instance runs on the host of the server that it is registered at: its address or a check says so. */
+export function isOnServersHost({ instance, node, checks }: Standing): boolean {
+  if (node.kind !== "server") return false;
+  return (
+    isOnHost(instance.address, node.address) ||
+    checks.some(({ service, definition }) => service !== "" && hasLocalTarget(definition, node.address))
+  );
+}
+
+/** Whether an instance has no other sign of life than its server: it has the server's address, and no check of its own. */
 export function hangsOnServer({ instance, node, checks }: Standing): boolean {
   const isThere = instance.address === "" || instance.address === node.address;
   return node.kind === "server" && isThere && checks.every(({ service }) => service === "");
 }
 
 /**
- * Whether the cluster itself renews and checks an instance, so that it may work while its server is silent. On a machine
- * only its own agent looks after the instances.
+ * Whether an instance may work while its server is unreachable, because the cluster renews and checks it. On a machine
+ * only its own agent does that. `isHostAlive`: another server on the same host is reachable.
  */
-export function isLookedAfter(standing: Standing): boolean {
+export function isLookedAfter(standing: Standing, isHostAlive: boolean): boolean {
   const { origin } = standing.instance;
-  return standing.node.kind !== "machine" && (origin === "native" || origin === "agent") && !hangsOnServer(standing);
+  if (standing.node.kind === "machine" || (origin !== "native" && origin !== "agent")) return false;
+  return !(isHostAlive ? hangsOnServer(standing) : isOnServersHost(standing));
 }
 
 /** The checks of the node that say something about the instance. */
 export function countingChecks(standing: Standing, ofNode: readonly CheckRow[]): readonly CheckRow[] {
-  return isLookedAfter(standing)
-    ? ofNode.filter(({ id, status }) => id !== SERF_HEALTH || status === "passing")
-    : ofNode;
+  return ofNode.filter(
+    ({ id, status, output }) =>
+      id !== SERF_HEALTH || status === "passing" || !isLookedAfter(standing, output === HOST_ALIVE_OUTPUT),
+  );
 }

@@ -11,7 +11,7 @@ import type { NodeRow } from "./node-row.ts";
 type Checked = Pick<CheckRow, "node" | "service" | "instance" | "id" | "status">;
 type Placed = Pick<InstanceRow, "node" | "service" | "instance" | "id" | "address" | "extra">;
 
-/** Every migrated copy is also indexed under this place. */
+/** Every migrated copy and former server is also indexed under this place. */
 const ANYWHERE = "\u0001";
 
 /**
@@ -80,6 +80,11 @@ export class Places {
     return valuesUnder(this.#addresses, utf8(`${id}\0id\0`)).map(fromUtf8);
   }
 
+  /** Names of the nodes that servers have left behind with instances. */
+  formerServers(): readonly string[] {
+    return valuesUnder(this.#addresses, formerKey("")).map(fromUtf8);
+  }
+
   /** Keys of instances with an address of their own, not of those that have the address of their node. */
   instancesAt(address: string): readonly Uint8Array[] {
     return valuesUnder(this.#addresses, utf8(`${address}\0instance\0`));
@@ -100,14 +105,16 @@ export class Places {
     return first !== undefined;
   }
 
-  addNode({ name, address, id }: Pick<NodeRow, "name" | "address" | "id">): void {
+  addNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
     this.#addresses.set(utf8(`${address}\0node\0${asciiLower(name)}`), utf8(name));
     if (id !== "") this.#addresses.set(utf8(`${id}\0id\0${asciiLower(name)}`), utf8(name));
+    if (id !== "" && kind === "derived") this.#addresses.set(formerKey(name), utf8(name));
   }
 
-  removeNode({ name, address, id }: Pick<NodeRow, "name" | "address" | "id">): void {
+  removeNode({ name, address, id, kind }: Pick<NodeRow, "name" | "address" | "id" | "kind">): void {
     this.#addresses.delete(utf8(`${address}\0node\0${asciiLower(name)}`));
     if (id !== "") this.#addresses.delete(utf8(`${id}\0id\0${asciiLower(name)}`));
+    if (id !== "" && kind === "derived") this.#addresses.delete(formerKey(name));
   }
 
   addInstance(row: Placed): void {
@@ -180,6 +187,10 @@ function hasOwnAddress({ address, node }: Placed): boolean {
 
 function addressKey(row: Placed): Uint8Array {
   return utf8(`${row.address}\0instance\0${row.service}\0${row.instance}`);
+}
+
+function formerKey(node: string): Uint8Array {
+  return utf8(`${ANYWHERE}\0former\0${asciiLower(node)}`);
 }
 
 function copyKey(service: string, place: string, instance: string): Uint8Array {

@@ -4,9 +4,10 @@ import { createKonsulFsm, encodeCommand, type CheckInput } from "../index.ts";
 import { overallStatus } from "../services/service-row.ts";
 import { applyNext } from "../testing/log.ts";
 import { pairsOf } from "./fields.ts";
+import { HOST_ALIVE_OUTPUT } from "./node-health.ts";
 import { checkInput, instanceInput, nodeInput, registration } from "./registry-input.ts";
 
-test("a dead server takes along what has no other sign of life, in the lists of both APIs", () => {
+test("a dead server takes along what runs on its host, in the lists of both APIs", () => {
   const fsm = createKonsulFsm();
   const alive = [checkInput("serfHealth", { status: "passing" })];
   applyNext(fsm, registration(nodeInput("s1", { kind: "server", address: "10.0.0.1" }), { checks: alive }));
@@ -29,12 +30,14 @@ test("a dead server takes along what has no other sign of life, in the lists of 
     return listed[0];
   };
   expect(passing()).toEqual(["alone", "alone-by-address", "catalog", "checked", "elsewhere"]);
-  const report = (checkId: string, status: "passing" | "critical") =>
+  const report = (checkId: string, status: "passing" | "critical", output = "") =>
     applyNext(fsm, {
       kind: "registry-report",
-      results: [{ node: "s1", checkId, status, output: "", isExpiry: false }],
+      results: [{ node: "s1", checkId, status, output, isExpiry: false }],
     });
   report("serfHealth", "critical");
+  expect(passing()).toEqual(["elsewhere"]);
+  report("serfHealth", "critical", HOST_ALIVE_OUTPUT);
   expect(passing()).toEqual(["checked", "elsewhere"]);
   report("serfHealth", "passing");
   // Any other check of the node is about the machine, and counts for all that stands on it.

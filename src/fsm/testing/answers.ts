@@ -45,6 +45,7 @@ const REGISTRY: Questions<RegistryQueries, "onChange" | "moment"> = {
   nodeWithId: (registry) => registry.nodes().map(({ id }) => registry.nodeWithId(id)),
   nodes: (registry) => registry.nodes(),
   nodeNames: (registry) => registry.nodeNames(),
+  formerServers: (registry) => registry.formerServers(),
   nodesAt: (registry) => registry.nodes().map(({ address }) => registry.nodesAt(address)),
   instance: (registry) => placedOf(registry).map(({ service, instance }) => registry.instance(service, instance)),
   instanceOn: (registry) => placedOf(registry).map(({ node, id }) => registry.instanceOn(node, id)),

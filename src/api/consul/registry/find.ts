@@ -4,12 +4,13 @@ import { ConsulError } from "../consul-error.ts";
 import { awaitConsistency } from "../reads.ts";
 import type { Call } from "../route.ts";
 
-/** The nodes to search for an ID: this agent's node first, then those of the servers. */
+/** The nodes to search for an ID: this agent's node first, then those of the servers, and of former ones. */
 function* candidateNodes(call: Call): IterableIterator<string> {
   const { context } = call;
   yield localNode(context, call);
   for (const { node } of context.replica.fsm.registry.instancesOf(SERVERS))
     if (node.name !== localNode(context, call)) yield node.name;
+  yield* context.replica.fsm.registry.formerServers();
 }
 
 /** Finds a service by ID, whichever server it was registered at: any server can renew, update and deregister it. */
