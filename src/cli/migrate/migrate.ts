@@ -10,6 +10,7 @@ import { CopyRecord } from "./copy-record.ts";
 import { EtcdConnection } from "./etcd-connection.ts";
 import { copyFromEtcd } from "./etcd.ts";
 import { copyKeys, keysOfConsul } from "./keys.ts";
+import { nameLeftBehind } from "./left-behind.ts";
 import type { Run, Migration } from "./run.ts";
 import { copyServices } from "./services.ts";
 
@@ -57,6 +58,7 @@ export async function migrate(args: ParsedArgs): Promise<number> {
 const NOTHING = { policies: 0, tokens: 0, services: 0 };
 
 async function copyFromConsul(migration: Migration) {
+  await nameLeftBehind(migration);
   const access = await copyAcls(migration);
   // A run that is killed leaves doubt only about the kind that it was copying.
   await migration.record.save("running");
