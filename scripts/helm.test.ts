@@ -265,7 +265,9 @@ describe("the Helm chart", () => {
     const targets = services
       .flatMap((service) => service.ports)
       .map(({ targetPort, protocol = "TCP" }) => {
-        const port = ports.find((one) => one.name === targetPort && (one.protocol ?? "TCP") === protocol);
+        const port = ports.find(
+          (one) => [one.name, one.containerPort].includes(targetPort) && (one.protocol ?? "TCP") === protocol,
+        );
         return `${port?.containerPort}/${protocol}`;
       });
     expect(new Set(targets)).toEqual(new Set(open.map(({ port, protocol = "TCP" }) => `${port}/${protocol}`)));

@@ -142,7 +142,8 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
       const [kib = ""] = Bun.spawnSync(["du", "--summarize", "--apparent-size", "--block-size=1K", into])
         .stdout.toString()
         .split("\t");
-      const fields = { VERSION: version, ARCHITECTURE: debian, KIB: kib };
+      // dpkg sorts 1.0.0~rc.1 before 1.0.0, but 1.0.0-rc.1 after it.
+      const fields = { VERSION: version.replace("-", "~"), ARCHITECTURE: debian, KIB: kib };
       write(
         join(into, "DEBIAN", "control"),
         control.replaceAll(/@([A-Z]+)@/g, (_, name: keyof typeof fields) => fields[name]),

@@ -49,8 +49,9 @@ spec:
   {{- end }}
   selector: {{- include "konsul.selector" . | nindent 4 }}
   ports:
-    - { name: dns, port: 53, targetPort: dns, protocol: UDP }
-    - { name: dns-tcp, port: 53, targetPort: dns-tcp, protocol: TCP }
+    # By number: an upgrade merges container ports by their number, and loses the name of the second protocol.
+    - { name: dns, port: 53, targetPort: 8600, protocol: UDP }
+    - { name: dns-tcp, port: 53, targetPort: 8600, protocol: TCP }
 {{- end }}
 {{- if (.Values.etcd).enabled }}
 ---
