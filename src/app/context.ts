@@ -103,6 +103,7 @@ export interface Context {
   readonly ownNodeName: () => string;
   /** 0: DNS is off. */
   readonly dnsPort: number;
+  readonly dnsHosts: readonly string[];
   readonly random: () => number;
   /** Missing on a server without a peer port, and on a client agent. */
   readonly forwarder?: Forwarder;

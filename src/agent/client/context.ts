@@ -49,6 +49,7 @@ export function clientContext(
     startedAtMs: clock.wall() - performance.now(),
     ownNodeName: () => config.raft.nodeName,
     dnsPort: config.dns.port.value,
+    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
     random: Math.random,
     clusterId,
     datacenter,

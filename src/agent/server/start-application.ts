@@ -291,6 +291,7 @@ function serverContext(
     debug: { settings: redact(config), recentLines, collect: collectGarbage },
     version: VERSION,
     dnsPort: config.dns.port.value,
+    dnsHosts: config.dns.hosts.length > 0 ? config.dns.hosts : config.hosts,
     random: Math.random,
     clusterId: identity.clusterId,
     datacenter: config.datacenter.value,

@@ -185,7 +185,9 @@ function self(call: Call): Reply {
       GRPCPort: -1,
       GRPCTLSPort: -1,
       DNSPort: call.context.dnsPort,
-      DNSAddrs: [`udp://${node?.address ?? ""}:${call.context.dnsPort}`],
+      DNSAddrs: call.context.dnsHosts.map(
+        (one) => `udp://${one.includes(":") ? `[${one}]` : one}:${call.context.dnsPort}`,
+      ),
     },
     Coord: UNMEASURED,
     Member: member ?? null,

@@ -1,5 +1,5 @@
 import { utf8 } from "../../../base/index.ts";
-import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
+import { COMMAND_LIMITS, KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
 import type { Call } from "../route.ts";
@@ -22,6 +22,11 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
   const name = fields.text("Key");
   const isPrefix = verb === "get-tree" || verb === "delete-tree";
   if (name === "" && !isPrefix) throw badRequest("Missing key name");
+  const key = utf8(name);
+  // Not `limits.max_key_bytes`: Vault stores longer keys by transactions.
+  const { keyBytesMax } = COMMAND_LIMITS;
+  if (key.length > keyBytesMax)
+    throw new ConsulError(413, `Key name is too large (${key.length} bytes), max size: ${keyBytesMax} bytes.`);
   const value = fields.bytes("Value");
   const { valueBytesMax } = context.limits;
   if (value.length > valueBytesMax) {
@@ -29,7 +34,7 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
   }
   const operation = {
     verb,
-    key: utf8(name),
+    key,
     value,
     flags: fields.uint64("Flags"),
     index: fields.index("Index"),
