@@ -24,7 +24,7 @@ const OUTPUTS = {
 /**
  * Lets instances of the native API fail with the host of a server. They are on nodes of their own, so its `serfHealth`
  * does not count for them, and they survive the server. So an instance at the address of a lost host is reported
- * critical only if nothing else tells whether it lives, and any heartbeat or report ends that.
+ * critical only if nothing else tells whether it lives, and any heartbeat, report or changed registration ends that.
  */
 export class ServerHosts {
   readonly #fsm: State;
@@ -34,6 +34,8 @@ export class ServerHosts {
   readonly #renewed = new Set<string>();
   /** The state of the hosts for which nothing is left to write. */
   #settled: string | undefined;
+  /** The checks of the instances that have failed with a host, as of the last search. */
+  #failed: readonly CheckRow[] = [];
 
   constructor(fsm: State) {
     this.#fsm = fsm;
@@ -58,8 +60,9 @@ export class ServerHosts {
     this.#lostSince = new Map(lost.map(({ address }) => [address, this.#lostSince.get(address) ?? now]));
     if (lost.length === 0) this.#renewed.clear();
     const due = lost.filter(({ address }) => now - (this.#lostSince.get(address) ?? now) >= afterMs);
-    const state = JSON.stringify([hosts, due]);
+    const state = JSON.stringify([hosts, due, this.#failed.filter((check) => this.#isRegisteredAgain(check)).length]);
     if (state === this.#settled) return [];
+    this.#failed = this.#fsm.registry.checksWith("critical").filter((check) => statusBefore(check) !== undefined);
     const commands = [...due.flatMap((host) => this.#failures(host)), ...this.#recoveries(hosts)];
     this.#settled = commands.length === 0 ? state : undefined;
     return commands;
@@ -91,15 +94,20 @@ export class ServerHosts {
 
   #recoveries(hosts: readonly Host[]): readonly Command[] {
     const { registry } = this.#fsm;
-    return registry.checksWith("critical").flatMap((check): readonly Command[] => {
-      const status = (["passing", "warning"] as const).find((one) => OUTPUTS[one] === check.output);
-      const host = status === undefined ? undefined : registry.node(check.node)?.address;
-      if (status === undefined || !hosts.some(({ address, isAlive }) => isAlive && address === host)) return [];
+    return this.#failed.flatMap((check): readonly Command[] => {
+      const [status = "passing", host] = [statusBefore(check), registry.node(check.node)?.address];
+      const isBack = hosts.some(({ address, isAlive }) => isAlive && address === host);
+      if (!isBack && !this.#isRegisteredAgain(check)) return [];
       // The failure gave the instance this check.
       if (status === "passing" && check.definition.kind === "none")
         return [{ kind: "registry-deregister", node: check.node, checkId: check.id, ifCriticalSince: check.statusAt }];
       return [this.#report(check, status, "")];
     });
+  }
+
+  /** A registration keeps the status, even if the instance has moved to another host. */
+  #isRegisteredAgain({ service, instance, modifyIndex }: CheckRow): boolean {
+    return (this.#fsm.registry.instance(service, instance)?.instance.modifyIndex ?? 0) >= modifyIndex;
   }
 
   #report(of: Pick<CheckRow, "service" | "instance">, status: CheckRow["status"], output: string): Command {
@@ -133,6 +141,11 @@ function nativeAt({ registry }: State, address: string): readonly PlacedInstance
     .filter(({ kind }) => kind === "derived")
     .flatMap(({ name }) => registry.instancesOn(name))
     .filter(({ instance }) => instance.origin === "native");
+}
+
+/** Undefined: the check has not failed with its host. */
+function statusBefore({ output }: CheckRow): keyof typeof OUTPUTS | undefined {
+  return (["passing", "warning"] as const).find((status) => OUTPUTS[status] === output);
 }
 
 function ownCheckOf({ instance, checks }: PlacedInstance): CheckRow | undefined {

@@ -31,14 +31,14 @@ async function startHosts(hosts: readonly string[]) {
   const Check = { TTL: "1h", Status: "passing" };
   for (const fields of [{ ID: "own", Address: hosts[0] }, { ID: "unnamed" }, { ID: "far", Address: "127.0.9.9" }])
     await lost.call("PUT /v1/agent/service/register", { Name: "app", Check, ...fields });
-  for (const fields of [{ id: "native" }, { id: "native-ttl", ttl: "1h" }, { id: "native-far", address: "127.0.9.9" }])
+  for (const fields of [{ id: "native" }, { id: "native-stays" }, { id: "native-ttl", ttl: "1h" }, { id: "native-far", address: "127.0.9.9" }])
     await lost.call("PUT /register", { name: "app", port: 80, ...fields });
   await untilPassing(other, ALL);
   await lost.stop();
   return { lost, other, dns: resolverOf(`127.0.0.1:${ports[4]}`) };
 }
 
-const ALL = ["far", "native", "native-far", "native-ttl", "own", "unnamed"];
+const ALL = ["far", "native", "native-far", "native-stays", "native-ttl", "own", "unnamed"];
 const HOSTS = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
 
 async function untilPassing(server: TestAgent, ids: readonly string[], query = "&passing") {
@@ -53,10 +53,12 @@ async function untilPassing(server: TestAgent, ids: readonly string[], query = "
   await until("both APIs list the instances", listed, { equals: String([ids, ids]) });
 }
 
-test("the instances on a dead leader's host fail in both APIs and DNS, and pass when it is back", async () => {
+test("the instances on a dead leader's host fail in both APIs and DNS, and pass when they move or it is back", async () => {
   const { lost, other, dns } = await startHosts(HOSTS);
   await untilPassing(other, ["far", "native-far"]);
   expect(new Set(await dns.resolve4("app.service.consul"))).toEqual(new Set(["127.0.9.9"]));
+  await other.call("PUT /register", { name: "app", id: "native", address: "127.0.9.8", port: 80 });
+  await untilPassing(other, ["far", "native", "native-far"]);
   await lost.again();
   await untilPassing(other, ALL);
 });
