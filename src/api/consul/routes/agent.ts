@@ -185,7 +185,7 @@ function self(call: Call): Reply {
       GRPCPort: -1,
       GRPCTLSPort: -1,
       DNSPort: call.context.dnsPort,
-      DNSAddrs: call.context.dnsHosts.map(
+      DNSAddrs: (call.context.dnsPort === 0 ? [] : call.context.dnsHosts).map(
         (one) => `udp://${one.includes(":") ? `[${one}]` : one}:${call.context.dnsPort}`,
       ),
     },

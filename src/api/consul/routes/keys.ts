@@ -4,6 +4,7 @@ import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate }
 import { readBytes } from "../body.ts";
 import { badRequest, ConsulError, serverError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
+import { checkKeySize } from "../key-size.ts";
 import { readList, type Allows } from "../lists.ts";
 import { READ } from "../parameters.ts";
 import type { Query } from "../query.ts";
@@ -146,7 +147,7 @@ const VERBS = {
 
 async function deleteKey(call: ServerCall): Promise<Reply> {
   const { name, query, access } = call;
-  const key = keyOf(name);
+  const key = checkKeySize(keyOf(name));
   access.authorize({ resource: "key", level: "write", name });
   const index = query.index("cas", notNumber);
   const verb = query.has("cas") ? "delete-cas" : "delete";
@@ -162,7 +163,7 @@ async function deleteTree(call: ServerCall): Promise<Reply> {
   access.authorize({ resource: "key", level: "write", name, isPrefix: true });
   const command = {
     kind: "kv-delete-prefix",
-    prefix: utf8(name),
+    prefix: checkKeySize(utf8(name)),
     limit: KEYS_DELETED_IN_STEP,
     whenMore: "slice",
   } as const;
@@ -204,9 +205,7 @@ function keyOf(name: string): Uint8Array {
 function writtenKeyOf({ name, context }: Call): Uint8Array {
   const key = keyOf(name);
   if (name.split("/").includes("..")) throw badRequest('Invalid key name: ".." must not be a segment');
-  const { keyBytesMax } = context.limits;
-  if (key.length <= keyBytesMax) return key;
-  throw new ConsulError(413, `Key name is too large (${key.length} bytes), max size: ${keyBytesMax} bytes.`);
+  return checkKeySize(key, context.limits.keyBytesMax);
 }
 
 function notNumber(text: string): ConsulError {

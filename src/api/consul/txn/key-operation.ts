@@ -1,7 +1,8 @@
 import { utf8 } from "../../../base/index.ts";
-import { COMMAND_LIMITS, KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
+import { KEY_VERBS, type KeyVerb } from "../../../fsm/index.ts";
 import { badRequest, ConsulError } from "../consul-error.ts";
 import type { Fields } from "../fields.ts";
+import { checkKeySize } from "../key-size.ts";
 import type { Call } from "../route.ts";
 import type { RequestedOperation } from "./requested-operation.ts";
 
@@ -22,11 +23,7 @@ export function readKeyOperation({ context }: Call, fields: Fields): RequestedOp
   const name = fields.text("Key");
   const isPrefix = verb === "get-tree" || verb === "delete-tree";
   if (name === "" && !isPrefix) throw badRequest("Missing key name");
-  const key = utf8(name);
-  // Not `limits.max_key_bytes`: Vault stores longer keys by transactions.
-  const { keyBytesMax } = COMMAND_LIMITS;
-  if (key.length > keyBytesMax)
-    throw new ConsulError(413, `Key name is too large (${key.length} bytes), max size: ${keyBytesMax} bytes.`);
+  const key = checkKeySize(utf8(name));
   const value = fields.bytes("Value");
   const { valueBytesMax } = context.limits;
   if (value.length > valueBytesMax) {

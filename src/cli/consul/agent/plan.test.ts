@@ -114,6 +114,13 @@ describe("roles and defaults of Consul", () => {
     expect(at("ports { https = 8501 }")).toEqual(at());
   });
 
+  test("a size limit above Konsul's is rejected with the maximum", () => {
+    const limits = (kv, txn) => plan("-dev", `limits { kv_max_value_size = ${kv} txn_max_req_len = ${txn} }`);
+    expect(limits(2 ** 20, 2 ** 21).config.limits).toMatchObject({ valueBytesMax: 2 ** 20, txnBytesMax: 2 ** 21 });
+    expect(() => limits(2 ** 21, 2 ** 21)).toThrow(/limits\.kv_max_value_size .*(1048576|1 ?MiB)/);
+    expect(() => limits(2 ** 20, 2 ** 22)).toThrow(/limits\.txn_max_req_len .*(2097152|2 ?MiB)/);
+  });
+
   test("an empty string, list or block counts as unset", () => {
     const empty = [
       "node_meta = {}",
