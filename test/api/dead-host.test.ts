@@ -31,7 +31,12 @@ async function startHosts(hosts: readonly string[]) {
   const Check = { TTL: "1h", Status: "passing" };
   for (const fields of [{ ID: "own", Address: hosts[0] }, { ID: "unnamed" }, { ID: "far", Address: "127.0.9.9" }])
     await lost.call("PUT /v1/agent/service/register", { Name: "app", Check, ...fields });
-  for (const fields of [{ id: "native" }, { id: "native-stays" }, { id: "native-ttl", ttl: "1h" }, { id: "native-far", address: "127.0.9.9" }])
+  for (const fields of [
+    { id: "native" },
+    { id: "native-stays" },
+    { id: "native-ttl", ttl: "1h" },
+    { id: "native-far", address: "127.0.9.9" },
+  ])
     await lost.call("PUT /register", { name: "app", port: 80, ...fields });
   await untilPassing(other, ALL);
   await lost.stop();

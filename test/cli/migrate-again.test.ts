@@ -179,7 +179,10 @@ test("keys from etcd stay deleted, too, also where the record has several parts"
   expect((await next.call("GET /kv/konsul/last-migrate/1")).status).toBe(200);
   for (const key of ["k10/0", "k50/99"]) await next.call(`DELETE /kv/${key}`);
   await call(old.url, "PUT /kv/new", "1");
-  expect(await migrate()).toMatchObject({ written: 1, differences: [expect.stringMatching(/"k10\/0", "k50\/99"$/)] });
+  expect(await migrate()).toMatchObject({
+    written: 1,
+    differences: [expect.stringContaining("users, roles"), expect.stringMatching(/"k10\/0", "k50\/99"$/)],
+  });
 });
 
 const instances = async ({ api }, name) =>

@@ -1,9 +1,12 @@
 // Moves the keys of a running etcd by `konsul migrate --from-etcd`. Where none is installed, another agent stands in.
+import { connect } from "node:http2";
 import { afterAll, beforeAll, expect, test } from "bun:test";
+import { grpcClient } from "../../src/api/etcd/index.ts";
 import { startAgent, stopAgents } from "../api/agent.ts";
 import { answersOf } from "../conformance/etcd/ask.ts";
 import { ETCD, startEtcd } from "../conformance/etcd/server.ts";
 import { freePorts } from "../e2e/free-ports.ts";
+import { requires } from "../requires.ts";
 import { konsul } from "./command.ts";
 
 let old;
@@ -77,6 +80,63 @@ test("a deletion or a new lease in etcd deletes the copy, unless that was change
   expect(await Promise.all(left)).toEqual([404, 200, 404, 200]);
   await answersOf(old.url, [["kv/put", { key: "app/1", value: "again" }]]);
   expect(JSON.parse((await move()).out)).toMatchObject({ written: 1, deleted: 0 });
+});
+
+test.if(requires(["etcd", ETCD !== null])).each([
+  ["its gateway", []],
+  ["gRPC", ["--enable-grpc-gateway=false"]],
+])("what stays in etcd is named, by %s", async (_, flags) => {
+  const etcd = await startEtcd(...flags);
+  const client = grpcClient(etcd.url, {});
+  try {
+    // Konsul has no messages for these calls. Their first field is the name, as in Authenticate.
+    for (const [call, name] of [
+      ["UserAdd", "ada"],
+      ["RoleAdd", "reader"],
+    ])
+      await addNamed(etcd.url, call, name);
+    await client.call("lease/grant", { ID: 255, TTL: 1000 }, undefined);
+    const { url } = await startAgent();
+    const { code, problems } = await konsul(["migrate", "--from-etcd", etcd.url], { url });
+    expect([code, problems]).toEqual([
+      0,
+      expect.stringMatching(/users .*: "ada"\n.*roles .*: "reader"\n.*leases .*: "ff"\n/),
+    ]);
+  } finally {
+    client.close();
+    await etcd.stop();
+  }
+});
+
+async function addNamed(url: string, call: string, name: string) {
+  const session = connect(url);
+  const headers = { ":method": "POST", ":path": `/etcdserverpb.Auth/${call}`, "content-type": "application/grpc" };
+  const stream = session.request({ ...headers, te: "trailers" });
+  stream.end(Buffer.from([0, 0, 0, 0, name.length + 2, 0x0a, name.length, ...Buffer.from(name)]));
+  await Array.fromAsync(stream);
+  session.destroy();
+}
+
+test("alarms and keys of the v2 API are named, and so are the lists that etcd denies", async () => {
+  const denied = () => Response.json({ message: "etcdserver: permission denied" }, { status: 403 });
+  const own = {
+    "/v3/auth/user/list": denied,
+    "/v3/auth/role/list": denied,
+    "/v3/maintenance/alarm": () => Response.json({ alarms: [{ memberID: "171", alarm: "CORRUPT" }] }),
+    "/v2/keys/": () => Response.json({ node: { dir: true, nodes: [{ key: "/coreos.com", dir: true }] } }),
+  };
+  await using etcd = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: ({ url }) => own[new URL(url).pathname]?.() ?? Response.json({}),
+  });
+  const { url } = await startAgent();
+  const { out } = await konsul(["migrate", "--from-etcd", etcd.url.origin, "--json"], { url });
+  expect(JSON.parse(out).differences).toEqual([
+    expect.stringMatching(/alarms .*: "CORRUPT on member ab"$/),
+    expect.stringMatching(/: users, roles\. .*permission denied$/),
+    expect.stringMatching(/v2 API .*: "\/coreos.com"$/),
+  ]);
 });
 
 test("says what is wrong where there is no etcd", async () => {

@@ -49,13 +49,35 @@ export class EtcdConnection {
 
   /** @throws Unreachable, CommandFailed */
   async range(request: object): Promise<Json> {
-    let reply = await this.#send("kv/range", request);
+    return this.#bodyOf(await this.#call("kv/range", request));
+  }
+
+  /** The list in a field of the response, or why etcd rejects the call. @throws Unreachable, CommandFailed */
+  async list(path: string, field: string): Promise<readonly unknown[] | string> {
+    const reply = await this.#call(path, {});
+    if (!reply.ok || !isObject(reply.body)) return reasonOf(reply);
+    const items: readonly unknown[] = Array.isArray(reply.body[field]) ? reply.body[field] : [];
+    return items;
+  }
+
+  /** The top-level names in the separate store of the v2 API, which is off by default and gone since etcd 3.6. */
+  async rootsOfV2(): Promise<readonly string[]> {
+    const text = await fetch(`${this.#address}/v2/keys/`, { tls: this.#tls })
+      .then(async (one) => one.text())
+      .catch(() => "");
+    const root = parsed(text)?.["node"];
+    const nodes: readonly unknown[] = isObject(root) && Array.isArray(root["nodes"]) ? root["nodes"] : [];
+    return nodes.filter(isObject).map(({ key }) => String(key));
+  }
+
+  async #call(path: string, request: object): Promise<Reply> {
+    let reply = await this.#send(path, request);
     // etcd's tokens expire, and become invalid when its users change.
     if (!reply.ok && this.#token !== undefined && /invalid auth token|auth store is old/.test(reasonOf(reply))) {
       await this.#authenticate();
-      reply = await this.#send("kv/range", request);
+      reply = await this.#send(path, request);
     }
-    return this.#bodyOf(reply);
+    return reply;
   }
 
   async #authenticate(): Promise<void> {

@@ -5,6 +5,7 @@ import type { ParsedArgs } from "../command.ts";
 import { CommandFailed, Unreachable } from "../errors.ts";
 import type { EtcdConnection } from "./etcd-connection.ts";
 import { copyKeys, type CopiedKeys, type KeysToCopy } from "./keys.ts";
+import { nameLeftInEtcd } from "./left-in-etcd.ts";
 import { addDifference, type Run } from "./run.ts";
 import type { Pair } from "./read-keys.ts";
 
@@ -25,6 +26,7 @@ export async function copyFromEtcd(args: ParsedArgs, run: Run, etcd: EtcdConnect
     await etcd.open();
     const { header } = await etcd.range({ key: ZERO, count_only: true });
     const { cluster_id: id, revision = 0 } = isObject(header) ? header : {};
+    await nameLeftInEtcd(run, etcd);
     const agent = new Client(args);
     await advanceRevision(agent, run, Number(revision));
     const source = { id: `etcd ${String(id)}`, revision: Number(revision) };

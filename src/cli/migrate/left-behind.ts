@@ -1,6 +1,7 @@
 import { isObject } from "../../base/index.ts";
-import { CommandFailed, Unreachable } from "../errors.ts";
+import { CommandFailed } from "../errors.ts";
 import { addDifference, type Migration } from "./run.ts";
+import { Unlisted } from "./unlisted.ts";
 
 const CONFIG_KINDS =
   `service-defaults proxy-defaults service-router service-splitter service-resolver service-intentions
@@ -10,6 +11,7 @@ const CONFIG_KINDS =
 /** What Consul stores and the command does not copy, with the route that lists it. */
 const KINDS: readonly (readonly [plural: string, path: string])[] = [
   ["prepared queries", "query"],
+  ["sessions", "session/list"],
   ["ACL roles", "acl/roles"],
   ["auth methods", "acl/auth-methods"],
   ["binding rules", "acl/binding-rules"],
@@ -20,28 +22,33 @@ const KINDS: readonly (readonly [plural: string, path: string])[] = [
   ...CONFIG_KINDS.map((kind) => [`${kind} config entries`, `config/${kind}`] as const),
 ];
 
-/** Names what stays in Consul, and the kinds that the token cannot list completely. @throws Unreachable */
+/** How Consul responds if its version or edition lacks a feature, or has it disabled. Some of these have status 500. */
+const ABSENT = /code: 404 |ACL support disabled|invalid config entry kind|(?:connect|peering) must be enabled/i;
+
+/** Names what stays in Consul, and the kinds that cannot be listed completely. @throws Unreachable, CommandFailed */
 export async function nameLeftBehind(migration: Migration): Promise<void> {
-  const { from, differences } = migration;
+  const { from } = migration;
   const [, ...others] = await from.json<readonly string[]>("catalog/datacenters");
-  addDifference(migration, others, "other datacenters were not copied (each needs its own Konsul cluster and run)");
-  const hidden: string[] = [];
+  const sentence = "other datacenters were not copied (each needs its own Konsul cluster and run)";
+  addDifference(migration, others, sentence, Infinity);
+  const unlisted = new Unlisted();
   for (const [plural, path] of KINDS) {
     try {
       const { status, headers, value } = await from.request(path, { expected: [403] });
-      if (status === 403 || headers.has("x-consul-results-filtered-by-acls")) hidden.push(plural);
+      if (status === 403 || headers.has("x-consul-results-filtered-by-acls"))
+        unlisted.add(plural, "--from-token lacks a permission");
       const names = (Array.isArray(value) ? value : []).map(nameOf);
       // Everything that is copied is in the default namespace and partition.
       const isScope = path === "namespaces" || path === "partitions";
       const left = isScope ? names.filter((name) => name !== "default") : names;
-      addDifference(migration, left, `${plural} were not copied`);
+      // Nobody has to create sessions again by hand.
+      addDifference(migration, left, `${plural} were not copied`, plural === "sessions" ? undefined : Infinity);
     } catch (cause) {
-      // Consul responds with various errors if its version lacks the feature, or has it disabled.
-      if (!(cause instanceof CommandFailed) || cause instanceof Unreachable) throw cause;
+      if (!(cause instanceof CommandFailed)) throw cause;
+      if (!ABSENT.test(cause.message)) unlisted.add(plural, cause.message);
     }
   }
-  if (hidden.length > 0)
-    differences.push(`These are not copied, and --from-token may not list all of them: ${hidden.join(", ")}`);
+  unlisted.report(migration);
 }
 
 function nameOf(item: unknown): string {

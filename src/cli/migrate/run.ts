@@ -32,11 +32,11 @@ export async function attempt(migration: Run, what: string, copy: () => Promise<
 }
 
 /** Records a difference that several items share, with the first few names. */
-export function addDifference({ differences }: Run, names: readonly string[], sentence: string): void {
+export function addDifference({ differences }: Run, names: readonly string[], sentence: string, shownMax = 3): void {
   if (names.length === 0) return;
   const some = names
     .toSorted()
-    .slice(0, 3)
+    .slice(0, shownMax)
     .map((name) => JSON.stringify(name));
-  differences.push(`${names.length} ${sentence}: ${some.join(", ")}${names.length > 3 ? ", …" : ""}`);
+  differences.push(`${names.length} ${sentence}: ${some.join(", ")}${names.length > shownMax ? ", …" : ""}`);
 }

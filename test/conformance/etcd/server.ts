@@ -7,7 +7,7 @@ import { until } from "../../until.ts";
 
 export const ETCD = process.env["ETCD"] ?? Bun.which("etcd");
 
-export async function startEtcd() {
+export async function startEtcd(...flags: string[]) {
   const [port, peers] = freePorts(2);
   const folder = mkdtempSync(join(tmpdir(), "etcd-"));
   const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peers}`];
@@ -20,7 +20,7 @@ export async function startEtcd() {
     `--listen-peer-urls=${peerUrl}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
   ];
-  const etcd = Bun.spawn([ETCD ?? "etcd", ...words], { stdout: "ignore", stderr: "ignore" });
+  const etcd = Bun.spawn([ETCD ?? "etcd", ...words, ...flags], { stdout: "ignore", stderr: "ignore" });
   const isReady = async () => (await fetch(`${url}/health`).catch(() => undefined))?.ok === true;
   await until("the server is ready", isReady);
   return {

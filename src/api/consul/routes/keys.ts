@@ -2,7 +2,7 @@ import { lockLimitProblem, uncancellable, unexpectedResult } from "../../../app/
 import { fromUtf8, listText, utf8, type Rows } from "../../../base/index.ts";
 import { KEYS_DELETED_IN_STEP, type KeyOperation, type KvRows, type OutputGate } from "../../../fsm/index.ts";
 import { readBytes } from "../body.ts";
-import { badRequest, ConsulError, serverError } from "../consul-error.ts";
+import { badRequest, serverError, type ConsulError } from "../consul-error.ts";
 import { keyFields } from "../key-fields.ts";
 import { checkKeySize } from "../key-size.ts";
 import { readList, type Allows } from "../lists.ts";

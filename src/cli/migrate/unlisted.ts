@@ -1,0 +1,17 @@
+import type { Run } from "./run.ts";
+
+/** The kinds of data that are not copied, and of which the source gave no complete list. */
+export class Unlisted {
+  readonly #byReason = new Map<string, readonly string[]>();
+
+  add(plural: string, reason: string): void {
+    this.#byReason.set(reason, [...(this.#byReason.get(reason) ?? []), plural]);
+  }
+
+  report({ differences }: Run): void {
+    for (const [reason, kinds] of this.#byReason)
+      differences.push(
+        `These are not copied, and could not be listed completely: ${kinds.join(", ")}. The cause: ${reason}`,
+      );
+  }
+}
