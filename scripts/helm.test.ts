@@ -257,6 +257,17 @@ describe("the Helm chart", () => {
     }
   });
 
+  test("names no target port that shares its number, as an upgrade merges those and loses the name", () => {
+    const manifests = render(ALL_PORTS);
+    const { ports } = pick(manifests, "StatefulSet")[0].spec.template.spec.containers[0];
+    const shared = ports.filter((one) =>
+      ports.some((other) => other !== one && other.containerPort === one.containerPort),
+    );
+    const targets = pick(manifests, "Service").flatMap(({ spec }) => spec.ports.map(({ targetPort }) => targetPort));
+    expect(shared).not.toEqual([]);
+    expect(shared.filter(({ name }) => targets.includes(name))).toEqual([]);
+  });
+
   test("routes every Service port to a container port that the network policy opens", () => {
     const manifests = render([...ALL_PORTS, "service.type=LoadBalancer"]);
     const services = pick(manifests, "Service").map(({ spec }) => spec);

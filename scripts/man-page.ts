@@ -1,4 +1,4 @@
-// The man page of the packages, from the command table. To view it: bun scripts/man-page.ts | man -l -
+// The man pages of the packages, from the command table and the upgrade script. To view konsul(1): bun scripts/man-page.ts | man -l -
 import { join } from "node:path";
 import { AGENT_FLAGS, JSON_FLAG, synopsisOf, type Command, type Flag } from "../src/cli/command.ts";
 import { COMMANDS } from "../src/cli/commands.ts";
@@ -50,9 +50,31 @@ export function manPage(version: string): string {
       "FILES",
       FILES.flatMap(([path, purpose]) => item(path, purpose)),
     ),
-    ...section("SEE ALSO", paragraph("konsul-rolling-upgrade --help")),
+    ...section("SEE ALSO", paragraph("konsul-rolling-upgrade(1)")),
   ];
   return `${lines.join("\n")}\n`;
+}
+
+/** konsul-rolling-upgrade(1) in roff, from the help text in the source of that script. */
+export function upgradeManPage(version: string, script: string): string {
+  const [, synopsis = "", help = ""] = /^Usage: (.+?)\n\n(.+?)\nTEXT$/ms.exec(script) ?? [];
+  const lines = [
+    `.TH KONSUL-ROLLING-UPGRADE 1 "" "konsul ${version}" "Konsul Manual"`,
+    ".nr HY 0",
+    ".nh",
+    ".ad l",
+    ...section("NAME", [escape("konsul-rolling-upgrade - upgrade the servers of a Konsul cluster one at a time")]),
+    ...section("SYNOPSIS", [escape(synopsis)]),
+    ...section("DESCRIPTION", help.split("\n").filter(Boolean).flatMap(helpLine)),
+    ...section("SEE ALSO", paragraph("konsul(1), /usr/share/doc/konsul/docs/rolling-upgrades.md")),
+  ];
+  return `${lines.join("\n")}\n`;
+}
+
+/** An indented line has a term and its meaning, with several spaces between them. */
+function helpLine(line: string): readonly string[] {
+  const [, term, text = ""] = /^ +(.+?) {2,}(.+)$/.exec(line) ?? [];
+  return term === undefined ? paragraph(line) : item(term, text);
 }
 
 function commandSection(command: Command): readonly string[] {

@@ -1,11 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "bun:test";
 import { COMMANDS } from "../src/cli/commands.ts";
 import { EXAMPLES } from "../src/cli/examples.ts";
 import { requires } from "../test/requires.ts";
-import { manPage } from "./man-page.ts";
+import { manPage, upgradeManPage } from "./man-page.ts";
 import { packArchive, packDebian } from "./packages.ts";
 
 const root = join(import.meta.dir, "..");
@@ -68,4 +68,23 @@ test.if(requires("groff"))("the man page renders without warnings, with every fl
   const flags = COMMANDS.flatMap((command) => command.flags.map(({ name }) => `--${name}`));
   const examples = Object.values(EXAMPLES).flatMap(({ lines }) => lines);
   expect([...flags, ...examples].filter((text) => !page.includes(text))).toEqual([]);
+});
+
+test.if(requires("groff"))("the upgrade script's man page renders without warnings, with all of its help", () => {
+  const script = join(root, "scripts/rolling-upgrade.sh");
+  const roff = upgradeManPage("9.9.9", readFileSync(script, "utf8"));
+  const page = run(["groff", "-man", "-ww", "-Tutf8", "-P-cbou", "-rLL=200n"], roff);
+  const help = run(["bash", script, "--help"]).replace("Usage:", "");
+  expect(page.replaceAll(/\s+/g, " ").replace("DESCRIPTION ", "")).toContain(help.replaceAll(/\s+/g, " "));
+});
+
+test.if(requires("dpkg-deb"))("a release candidate sorts before its release, and has Debian's metadata", () => {
+  const file = packDebian({ ...built, version: "9.9.9-rc.1" });
+  const field = (name: string) => run(["dpkg-deb", "--field", file, name]).trim();
+  run(["dpkg", "--compare-versions", field("Version"), "lt", "9.9.9"]);
+  expect(field("Maintainer")).toMatch(/@\w+\.\w+>$/);
+  run(["dpkg-deb", "--extract", file, "candidate"]);
+  expect(run(["gzip", "-dc", "candidate/usr/share/doc/konsul/changelog.gz"])).toStartWith("konsul (9.9.9~rc.1) ");
+  for (const program of readdirSync(join(folder, "candidate/usr/bin")))
+    expect(run(["gzip", "-dc", `candidate/usr/share/man/man1/${program}.1.gz`])).toStartWith(".TH ");
 });

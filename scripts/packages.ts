@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { COMMANDS } from "../src/cli/commands.ts";
 import { completionScript } from "../src/cli/completion.ts";
-import { manPage } from "./man-page.ts";
+import { manPage, upgradeManPage } from "./man-page.ts";
 
 /** An executable for one target, and where its packages go. */
 export interface Built {
@@ -73,6 +73,11 @@ function extras(root: string, version: string): readonly Extra[] {
   return [
     { archive: "konsul-rolling-upgrade", debian: "usr/bin/konsul-rolling-upgrade", content: upgrade, mode: 0o755 },
     { archive: "man/konsul.1", debian: "usr/share/man/man1/konsul.1.gz", content: manPage(version) },
+    {
+      archive: "man/konsul-rolling-upgrade.1",
+      debian: "usr/share/man/man1/konsul-rolling-upgrade.1.gz",
+      content: upgradeManPage(version, upgrade.toString()),
+    },
     ...completions.map(([shell, name, path]) => ({
       archive: `completion/${name}`,
       debian: `usr/share/${path}`,
@@ -126,24 +131,25 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
     return undefined;
   }
   const source = join(root, "deploy", "debian");
+  const control = readFileSync(join(source, "control"), "utf8");
+  // dpkg sorts 1.0.0~rc.1 before 1.0.0, but 1.0.0-rc.1 after it. It reads any hyphen as the start of a Debian revision.
+  const debianVersion = version.replaceAll("-", "~");
   return pack(
     file,
     (into) => {
       put(executable, join(into, "usr", "bin", "konsul"), 0o755);
       const docs = join(into, "usr", "share", "doc", "konsul");
       put(join(root, "LICENSE"), join(docs, "copyright"));
-      write(join(docs, "changelog.gz"), gzipSync(readFileSync(join(root, "CHANGELOG.md"))));
+      write(join(docs, "changelog.gz"), gzipSync(debianChangelog(debianVersion, control), { level: 9 }));
       for (const { debian: path, content, mode } of extras(root, version))
         write(join(into, path), path.endsWith(".gz") ? gzipSync(content, { level: 9 }) : content, mode);
       const units = join(root, "deploy", "systemd");
       put(join(units, CONFIG_FILE), join(into, "etc", "konsul", CONFIG_FILE));
       for (const unit of SYSTEMD_UNITS) put(join(units, unit), join(into, "lib", "systemd", "system", unit));
-      const control = readFileSync(join(source, "control"), "utf8");
       const [kib = ""] = Bun.spawnSync(["du", "--summarize", "--apparent-size", "--block-size=1K", into])
         .stdout.toString()
         .split("\t");
-      // dpkg sorts 1.0.0~rc.1 before 1.0.0, but 1.0.0-rc.1 after it.
-      const fields = { VERSION: version.replace("-", "~"), ARCHITECTURE: debian, KIB: kib };
+      const fields = { VERSION: debianVersion, ARCHITECTURE: debian, KIB: kib };
       write(
         join(into, "DEBIAN", "control"),
         control.replaceAll(/@([A-Z]+)@/g, (_, name: keyof typeof fields) => fields[name]),
@@ -155,4 +161,12 @@ export function packDebian({ root, folder, executable, version, debian }: Built)
     // The default level, 9, takes nearly twice the time to save 0.3 %.
     (from) => ["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", from, join(folder, file)],
   );
+}
+
+/** Debian's tools expect their own format in `changelog.gz`. */
+function debianChangelog(version: string, control: string): string {
+  const [, maintainer = ""] = /^Maintainer: (.+)$/m.exec(control) ?? [];
+  const date = new Date().toUTCString().replace("GMT", "+0000");
+  const entry = "See /usr/share/doc/konsul/CHANGELOG.md.";
+  return `konsul (${version}) stable; urgency=medium\n\n  * ${entry}\n\n -- ${maintainer}  ${date}\n`;
 }

@@ -72,6 +72,7 @@ service:
   annotations: {}
 
 persistence:
+  # Size of each server's volume. An upgrade alone cannot change it: see "Grow the volumes" in docs/kubernetes.md.
   size: 10Gi
   # Defaults to the cluster's default class. The storage must honour fsync.
   storageClass: ""
@@ -118,6 +119,7 @@ agents:
   apiTlsSecret: ""
   # Host port of a client agent's HTTP API.
   httpPort: 8500
+  # Host port of a client agent's DNS. Delete the DaemonSet before you change it: an upgrade would move only the UDP port.
   dnsPort: 8600
   # Any other setting of the client agents, as environment variables.
   extraEnvironment: {}
