@@ -55,10 +55,10 @@ describe("a value is taken as it was written", () => {
 
   test("the spellings of other programs are understood, and their names lead to the setting", () => {
     const { acl, logLevel, raft } = loaded(
-      inFile("acl.enabled: yes\nlog_level: warning\nraft: {join_addresses: [10.0.1.10, a, 'b:1', '::1', '[::2]']}"),
+      inFile("acl.enabled: yes\nlog_level: warning\nraft: {join_addresses: [10.0.1.10, a.b, 'b:1', '::1', '[::2]']}"),
     );
     expect([acl.isEnabled, logLevel]).toEqual([true, "warn"]);
-    expect(raft.joinAddresses).toEqual(["10.0.1.10:7000", "a:7000", "b:1", "[::1]:7000", "[::2]:7000"]);
+    expect(raft.joinAddresses).toEqual(["10.0.1.10:7000", "a.b:7000", "b:1", "[::1]:7000", "[::2]:7000"]);
     expect(loaded(inFile("acl.enabled: Off")).acl.isEnabled).toBe(false);
     expect(
       load(inFile("retry_join: [a]\n\nbind_addr: a\nraft:\n  trailing_logs: x")).error.map((one) => one.message),

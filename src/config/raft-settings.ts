@@ -39,13 +39,14 @@ const JOIN_ADDRESSES = mapped(
   list({
     key: "raft.join_addresses",
     flag: "join",
-    help: "peer addresses (HOST:PORT) of the servers to join, with port 7000 by default; repeatable, or comma-separated",
+    help: "peer addresses (HOST:PORT) of the servers to join, where an IP address or a name with a dot has port 7000 by default; repeatable, or comma-separated",
   }),
   (addresses): readonly string[] => addresses.map(withPeerPort),
 );
 
+/** A single word stays an error, as it is more likely a mistake than a host. */
 function withPeerPort(address: string): string {
-  if (/^(?:[\w.-]*[.a-z][\w.-]*|\[.*\])$/i.test(address)) return `${address}:7000`;
+  if (/^(?:[\w-]+\.[\w.-]+|\[.*\])$/.test(address)) return `${address}:7000`;
   return ipVersion(address) === 6 ? `[${address}]:7000` : address;
 }
 
