@@ -1,5 +1,6 @@
 import {
   permissionsForRows,
+  policyDetail,
   tokenDetail,
   tokenRulesOf,
   toNativePermission,
@@ -88,8 +89,16 @@ export class ConsulAccess {
     return seen;
   }
 
-  /** Consul's "Permission denied" message. */
-  denial({ resource, level, name, isImplied = false }: ConsulPermission): string {
+  /** Consul's "Permission denied" message. For a token with native policies, it also names their capability. */
+  denial(permission: ConsulPermission): string {
+    const { acl } = this.#context.replica.fsm;
+    const policies = this.#caller.identity?.policies ?? [];
+    const isNative = policies.some((name) => acl.policy(name) !== undefined && policyDetail(acl, name) === undefined);
+    const denial = this.#denialOfConsul(permission);
+    return isNative ? withNativeName(denial, permission) : denial;
+  }
+
+  #denialOfConsul({ resource, level, name, isImplied = false }: ConsulPermission): string {
     const lacks = `lacks permission '${resource}:${level}'`;
     if (this.#caller.isAnonymous) {
       return `Permission denied: anonymous token ${lacks}. The anonymous token is used implicitly when a request does not specify a token.`;
@@ -125,6 +134,12 @@ export function mayDoNothing({ access, replica }: Pick<Context, "access" | "repl
   return (tokenDetail(replica.fsm.acl, identity.accessor)?.rules ?? []).length === 0;
 }
 
+function withNativeName(denial: string, permission: ConsulPermission): string {
+  const { resource, capability } = toNativePermission(permission);
+  const isSame = resource === permission.resource && capability === permission.level;
+  return isSame ? denial : `${denial} (in a native policy: ${resource}:${capability})`;
+}
+
 function isOfCluster(permission: ConsulPermission): boolean {
   return toNativePermission(permission).resource === "cluster";
 }
@@ -138,13 +153,19 @@ export async function registrationDenial(
   const caller = new Caller(context, secret === "" ? undefined : secret);
   const access = new ConsulAccess(context, caller);
   const permissions = permissionsForRows(context.replica.fsm.registry, command);
+  let last: ConsulPermission | undefined;
   try {
     await caller.whenKnown(() => {
-      for (const permission of permissions) access.authorize(permission);
+      for (const permission of permissions) {
+        last = permission;
+        access.authorize(permission);
+      }
     });
     return undefined;
   } catch (cause) {
-    if (isDenial(cause) && cause instanceof Error) return cause.message;
-    throw cause;
+    if (!isDenial(cause) || !(cause instanceof Error)) throw cause;
+    // The policy that is missing could be of either kind.
+    const hasNoPolicy = caller.identity?.policies.length === 0;
+    return hasNoPolicy && last !== undefined ? withNativeName(cause.message, last) : cause.message;
   }
 }

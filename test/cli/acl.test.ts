@@ -56,7 +56,7 @@ async function administered() {
   const get = async (name: string) => JSON.parse((await acl(["policy", "get", name, "--json"])).out);
   const set = async (name: string, policy: object | string) =>
     acl(["policy", "set", name, "--file", "-"], typeof policy === "string" ? policy : JSON.stringify(policy));
-  return { acl, consul, get, set };
+  return { acl, consul, get, set, url: agent.url };
 }
 
 test("a policy that was printed can be stored again, in either dialect and under any name", async () => {
@@ -85,3 +85,11 @@ test("a policy that was printed can be stored again, in either dialect and under
 function agentJson(body: unknown, { status = 200 } = {}): Response {
   return Response.json(body, { status, headers: { "X-Konsul-Index": "1" } });
 }
+
+test("a denial in Consul's terms also names the capability that a native policy needs", async () => {
+  const { acl, url } = await administered();
+  await acl(["policy", "set", "own", "--rule", "service:read"]);
+  const headers = { "x-consul-token": (await acl(["token", "create", "--policy", "own"])).out.trim() };
+  const denied = await fetch(`${url}/v1/agent/service/register`, { method: "PUT", headers, body: '{"Name": "web"}' });
+  expect(await denied.text()).toEndWith(`'service:write' on "web" (in a native policy: service:register)`);
+});
