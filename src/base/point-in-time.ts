@@ -66,6 +66,16 @@ export function formatPointInTime(timeMs: number, timeZone: string): string {
   return `${text.replace(/(\.000)?Z$/, "")} ${wall === timeMs ? "UTC" : offsetText(wall - timeMs)}`;
 }
 
+/**
+ * `2026-05-01 22:00:00.000`, for a table: always two words, which `parsePointInTime` reads back in the same zone. A time
+ * that occurs twice there has its offset.
+ */
+export function formatLocalTime(timeMs: number, timeZone: string): string {
+  const wall = wallTimeOf(timeMs, timeZone);
+  const text = new Date(wall).toISOString().replace("T", " ").slice(0, -1);
+  return instantsOf(wall, timeZone).length > 1 ? `${text}${offsetText(wall - timeMs)}` : text;
+}
+
 function indexOf(digits: string, { now, lastIndex }: TimeContext): Result<PointInTime, string> {
   const index = Number(digits);
   if (/^0\d{3}$/.test(digits))

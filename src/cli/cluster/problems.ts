@@ -97,10 +97,9 @@ function text(value: unknown): string {
   return printable(cell(value));
 }
 
+/** With the date and milliseconds, so that `kv get --at` reads it as the same point in time. */
 export function timeOf(iso: unknown): string {
-  if (typeof iso !== "string") return "";
-  const isToday = iso.slice(0, 10) === new Date().toISOString().slice(0, 10);
-  return `${isToday ? "" : `${iso.slice(0, 10)} `}${iso.slice(11, 19)} UTC`;
+  return typeof iso === "string" ? iso.replace("T", " ").replace("Z", " UTC") : "";
 }
 
 function namesOf(services: unknown): readonly string[] {

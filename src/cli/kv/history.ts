@@ -7,7 +7,7 @@ import { printResult, table, text } from "../terminal/output.ts";
 import { withProgress } from "../terminal/progress.ts";
 import { commandText } from "./command-text.ts";
 import { limitOf, pathOf, scopeOf } from "./keys.ts";
-import { localTime, timeFlag } from "./time-flag.ts";
+import { changeTime, timeFlag } from "./time-flag.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -97,19 +97,16 @@ export async function* differencePages(client: Client, parameters: Record<string
 
 /** Time, index, kind and author. */
 function columnsOf({ time, before, modify_index: index, kind, by, by_name: name }: Fields): readonly string[] {
-  const bound = typeof before === "string" ? `before ${shortTime(before)}` : "unknown";
-  return [typeof time === "string" ? shortTime(time) : bound, String(index), String(kind), text(name ?? by)];
-}
-
-function shortTime(iso: string): string {
-  return localTime(Date.parse(iso)).slice(0, 19);
+  const bound = typeof before === "string" ? `before ${changeTime(before)}` : "unknown";
+  return [typeof time === "string" ? changeTime(time) : bound, String(index), String(kind), text(name ?? by)];
 }
 
 /** One line of it. JSON shows the whole value. */
-function valueText({ value, value_base64: base64, erased }: Fields): string {
+function valueText({ value, value_base64: base64, erased, ttl }: Fields): string {
   if (erased === true) return "(erased)";
   const shown = typeof value === "string" ? JSON.stringify(value) : `base64 ${String(base64)}`;
-  return shown.length > VALUE_MAX ? `${shown.slice(0, VALUE_MAX)}…` : shown;
+  const line = shown.length > VALUE_MAX ? `${shown.slice(0, VALUE_MAX)}…` : shown;
+  return typeof ttl === "string" ? `${line} (TTL ${ttl})` : line;
 }
 
 /** The first line that differs. */

@@ -1,4 +1,4 @@
-import { formatPointInTime, parsePointInTime, printable, timeLookalike } from "../../base/index.ts";
+import { formatLocalTime, formatPointInTime, parsePointInTime, printable, timeLookalike } from "../../base/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError } from "../errors.ts";
 import { say } from "../terminal/messages.ts";
@@ -36,13 +36,21 @@ export function timeFlag(args: ParsedArgs, flag: string): TimeFlag | undefined {
   };
 }
 
-/** To the second, with its offset: the result is a valid flag value. */
-export function localTime(timeMs: number): string {
-  const whole = Math.floor(timeMs / 1000) * 1000;
+/** With its offset: the result is a valid flag value. */
+function localTime(timeMs: number): string {
   try {
-    return formatPointInTime(whole, localZone());
+    return formatPointInTime(timeMs, localZone());
   } catch {
-    return formatPointInTime(whole, "UTC");
+    return formatPointInTime(timeMs, "UTC");
+  }
+}
+
+/** The time of a change in a table. As a flag value, it selects that change. */
+export function changeTime(iso: string): string {
+  try {
+    return formatLocalTime(Date.parse(iso), localZone());
+  } catch {
+    return iso.replace("T", " ");
   }
 }
 

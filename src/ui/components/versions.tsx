@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 import { readVersions, type Versions } from "../api/keys.ts";
 import { to } from "../router.ts";
 import { useLive, type Live } from "../state/live.ts";
-import { changeTime } from "../text/times.tsx";
+import { changeTime, exactTime } from "../text/times.tsx";
 import { ChangeSummary } from "./key-change.tsx";
 import { width } from "./virtual-list.ts";
 
@@ -48,7 +48,9 @@ export function VersionList({
                 href={to("key", { name, at: position === 0 ? undefined : String(index) })}
                 {...(isShown ? { "aria-current": "true" } : {})}
               >
-                <span>{position === 0 && version.now !== null ? `Current, since ${at}` : at}</span>
+                <span title={version.time === null ? undefined : exactTime(Date.parse(version.time))}>
+                  {position === 0 && version.now !== null ? `Current, since ${at}` : at}
+                </span>
                 <span class="muted">{by}</span>
                 <small class="truncate">
                   {/* What preceded a version from before the history is not known: it was not "new". */}

@@ -7,7 +7,7 @@ import { EmptyState, Placeholder } from "../components/empty-state.tsx";
 import { updateQuery, to } from "../router.ts";
 import { useLive } from "../state/live.ts";
 import { errorMessage } from "../api/request.ts";
-import { changeTime, timeOfDay } from "../text/times.tsx";
+import { changeTime, exactTime, timeOfDay } from "../text/times.tsx";
 
 /** All changes in the selected time range, newest first. */
 export function ChangeLog(query: ChangeLogQuery): JSX.Element {
@@ -74,7 +74,7 @@ function ChangeRow({ change }: { readonly change: LoggedChange }): JSX.Element {
   const what = of === "keys" ? <ChangeSummary of={change} /> : <Text change={change} />;
   return (
     <tr>
-      <td class="muted nowrap with-icon">
+      <td class="muted nowrap with-icon" title={change.time === null ? undefined : exactTime(Date.parse(change.time))}>
         <StatusIcon of={kind} />
         {changeTime(change, timeOfDay)}
       </td>

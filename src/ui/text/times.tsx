@@ -85,6 +85,13 @@ export function changeTime(
   return before === null ? "unknown time" : `before ${when(Date.parse(before))}`;
 }
 
+/** For a tooltip: with milliseconds and offset, so that the CLI reads it as the same point in time. */
+export function exactTime(ms: number): string {
+  const minutes = isUtc.value ? 0 : -new Date(ms).getTimezoneOffset();
+  const offset = `${minutes < 0 ? "-" : "+"}${new Date(Math.abs(minutes) * MINUTE_MS).toISOString().slice(11, 16)}`;
+  return `${iso(ms).slice(0, -1).replace("T", " ")} ${minutes === 0 ? "UTC" : offset}`;
+}
+
 /** `ms` undefined: the time is unknown. */
 export function Time({
   of: ms,
@@ -97,7 +104,7 @@ export function Time({
 }): JSX.Element {
   if (ms === undefined || Number.isNaN(ms)) return <span class="muted">unknown</span>;
   return (
-    <time dateTime={new Date(ms).toISOString()} title={`${day(ms, true)}, ${clock(ms, true)} ${zone()}`}>
+    <time dateTime={new Date(ms).toISOString()} title={exactTime(ms)}>
       {before}
       {hasSeconds ? timeOfDay(ms) : when(ms)}
     </time>
