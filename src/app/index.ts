@@ -90,7 +90,7 @@ export { HealthRewinder, rewindHealth, type InstanceEvent } from "./past/health-
 export { diffKeys, type DiffQuery } from "./past/key-diff.ts";
 export { keyAt, keysAt, rowAfter, withOldRows } from "./past/past-keys.ts";
 export { pastOutages, type PastOutage, type ServerOutage } from "./past/past-outages.ts";
-export { rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
+export { leaseOf, rejectErased, rowOf, type PastRow } from "./past/past-row.ts";
 export {
   checkKnown,
   historyOf,
@@ -100,7 +100,8 @@ export {
   whileKnown,
   type PointInTimeUse,
 } from "./past/point-in-time.ts";
-export { planRevert, ttlOf, type SkipReason } from "./past/revert-plan.ts";
+export { planKeyRevert } from "./past/revert-key.ts";
+export { ttlOf, type SkipReason } from "./past/revert-plan.ts";
 export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";

@@ -918,6 +918,8 @@ export interface KeyDifferences {
       readonly lock_index?: number;
       /** The ID of the session that holds the lock. */
       readonly session?: string;
+      /** The key's own TTL, such as `1m`. */
+      readonly ttl?: string;
       /** A value was erased from the history. */
       readonly erased?: boolean;
     } | null;
@@ -939,6 +941,8 @@ export interface KeyDifferences {
       readonly lock_index?: number;
       /** The ID of the session that holds the lock. */
       readonly session?: string;
+      /** The key's own TTL, such as `1m`. */
+      readonly ttl?: string;
       /** A value was erased from the history. */
       readonly erased?: boolean;
     } | null;
@@ -1111,6 +1115,8 @@ export interface KeyVersion {
   readonly lock_index?: number;
   /** The ID of the session that holds the lock. */
   readonly session?: string;
+  /** The key's own TTL, such as `1m`. */
+  readonly ttl?: string;
   /** The first removed line; null: the key did not exist. */
   readonly was?: string | null;
   /** The first added line; null: the key was deleted. */
@@ -1592,7 +1598,7 @@ export interface PrefixReverted {
   readonly skipped: ReadonlyArray<{
     /** The key. */
     readonly key: string;
-    /** A lock is involved, the version's lease has expired, the key changed meanwhile, the version was erased, or `history.exclude` covers the key. */
+    /** A lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased, or `history.exclude` covers the key. */
     readonly reason: "locked" | "leased" | "changed" | "erased" | "excluded";
   }>;
   /** The keys of `skipped`. */

@@ -68,6 +68,8 @@ export interface KonsulFsm {
   readonly appliedTime: number;
   /** A cluster time as ms since 1970; undefined: no leader has written the time of day yet. */
   dateOf(time: number): number | undefined;
+  /** The index of the write to a key that had this idempotency key; undefined: there was none. */
+  writeIndexOf(onceKey: string): LogIndex | undefined;
   freeze(): FrozenState;
   /**
    * Forgets everything: an empty state at index 0. From the first part until `restoreEnd` returned, nothing may be

@@ -91,6 +91,45 @@ describe("a revert", () => {
     await put("held/otp", "1");
     expect((await call(`PUT /kv/held/otp?revert=${to}`)).body).toMatchObject({ changed: 1, ttl: "90s" });
   });
+
+  test("of one key leaves a lock or an etcd lease to its holder", async () => {
+    const absent = await put("busy", "1");
+    const plain = Math.max(await put("busy/job", "1"), await put("busy/member", "1"));
+    const { id } = (await call("POST /sessions", { ttl: "1h" })).body;
+    const held = (await call(`PUT /kv/busy/job?acquire=${id}`, "2")).body.modify_index;
+    const lease = (await etcd("lease/grant", { TTL: 3600 })).body.ID;
+    await etcd("kv/put", { key: btoa("busy/member"), value: btoa("2"), lease });
+    for (const [key, reason] of Object.entries({ job: "locked", member: "leased" }))
+      for (const query of [absent, plain, held, `${absent}&dry_run`]) {
+        const { status, body } = await call(`PUT /kv/busy/${key}?revert=${query}`);
+        expect([key, query, status, body.reason]).toEqual([key, query, 409, reason]);
+      }
+    expect((await call("GET /kv/?prefix=busy/")).body.entries).toMatchObject([{ session: id }, { leased: true }]);
+  });
+
+  test("restores a TTL that alone was changed, which a diff and the versions show", async () => {
+    await put("ttl/same?ttl=1h", "1");
+    const to = await put("ttl/a?ttl=1h", "1");
+    await put("ttl/same?ttl=1h", "1");
+    const end = await put("ttl/a?ttl=20m", "1");
+    const diff = async () => (await call(`GET /changes?differences&prefix=ttl/&since=${to}&until=${end}`)).body;
+    const differences = [{ key: "ttl/a", before: { ttl: "1h" }, after: { ttl: "20m" } }];
+    expect(await diff()).toMatchObject({ differences });
+    expect((await call(`PUT /kv/?prefix=ttl/&revert=${to}`)).body).toMatchObject({ reverted: 1, changed: 1 });
+    await call("DELETE /kv/ttl/same");
+    expect(await diff()).toMatchObject({ differences });
+    expect((await call("GET /kv/ttl/a?versions")).body.versions.map(({ ttl }) => ttl)).toEqual(["1h", "20m", "1h"]);
+  });
+});
+
+test("a diff that starts after its end is rejected", async () => {
+  const [first, second] = [await put("order", "1"), await put("order", "2")];
+  for (const range of [`since=${second}&until=${first}`, "since=1h&until=2h", `since=now&until=${first}`])
+    for (const kind of ["keys", "services"]) {
+      const { status, text } = await call(`GET /changes?differences&kind=${kind}&${range}`);
+      expect([range, status, text]).toEqual([range, 400, expect.stringContaining("is after until")]);
+    }
+  expect((await call(`GET /changes?differences&since=${second}&until=${second}`)).status).toBe(200);
 });
 
 describe("an erasure", () => {

@@ -6,7 +6,7 @@ afterAll(stopAgents);
 
 const service = { name: "web", address: "h", port: 1 };
 const puts = (path) =>
-  ["", "flags=1", "ttl=1h", "ttl=1h&cas=INDEX", "cas=INDEX", "revert=INDEX", "release=SESSION"].map((query) => [
+  ["", "flags=1", "ttl=1h", "ttl=1h&cas=INDEX", "cas=INDEX", "revert=1", "release=SESSION"].map((query) => [
     `${path}${query}`,
     "2",
   ]);
@@ -50,13 +50,14 @@ test.each(Object.entries(REQUESTS))("a retry of %s gets the first response and c
   for (const [at, [path, body]] of all.entries()) {
     await call("PUT /register", { ...service, ttl: "1h" });
     const index = (await call(`PUT /kv/txn?acquire=${session}`, "1")).body.modify_index;
+    if (path.includes("revert")) await call(`PUT /kv/txn?release=${session}`, "1");
     const request = `${name.split(" ")[0]} ${path.replace("INDEX", index).replace("SESSION", session)}`;
     const send = async () => (await call(request, body, { "Idempotency-Key": `job-${at}` })).body;
     const first = await send();
     expect([request, first.error]).toEqual([request, undefined]);
     expect([request, await send()]).toEqual([request, first]);
     // Also after others have written.
-    await call("PUT /kv/txn", "later");
+    await call(`PUT /kv/txn?acquire=${session}`, "later");
     await call("PUT /register", { ...service, port: 9, ttl: "1h" });
     const later = await state();
     expect([request, await send(), await state()]).toEqual([request, first, later]);

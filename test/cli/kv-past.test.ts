@@ -42,6 +42,16 @@ describe("the past of keys", () => {
     expect(await run("get", "a", "--at", "soon")).toMatchObject({ code: 2, problems: expect.stringContaining("--at") });
   });
 
+  test("a plain revert skips the versions that are identical to the current one", async () => {
+    for (const value of ["good", "typo", "typo", "typo"]) await put({ twice: value });
+    await run("revert", "twice");
+    expect(await under("twice")).toEqual({ twice: "good" });
+    for (const ttl of ["2h", "1h", "1h"]) await put({ [`twice?ttl=${ttl}`]: "good" });
+    expect((await run("revert", "twice")).problems).toContain("Its TTL of 2h starts again");
+    for (const value of ["1", "1"]) await put({ same: value });
+    expect(await run("revert", "same")).toMatchObject({ code: 1, problems: expect.stringContaining("are identical") });
+  });
+
   test("a folder that was deleted, and into which the wrong file was imported, comes back with one command", async () => {
     const entries = Object.fromEntries(Array.from({ length: 120 }, (_, at) => [`app/${at}`, `v${at}`]));
     const before = await put(entries);

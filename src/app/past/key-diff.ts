@@ -3,16 +3,18 @@ import { KEYS_TABLE } from "../../fsm/index.ts";
 import type { DatedEntry } from "../../history/index.ts";
 import type { ServerContext } from "../context.ts";
 import { keyAt, PAGE_BYTES_MAX } from "./past-keys.ts";
-import { rowOf, sizeOf, type PastRow } from "./past-row.ts";
+import { leaseOf, rowOf, sizeOf, type PastRow } from "./past-row.ts";
 import { historyOf, whileKnown } from "./point-in-time.ts";
+import { ttlOf } from "./revert-plan.ts";
 
 /** A key that differs between two indexes, with its last change. */
 export interface KeyDiff extends DatedEntry {
   readonly key: Uint8Array;
   readonly before: PastRow;
   readonly after: PastRow;
-  /** With `wantsTtls`: the TTL of `before`, if its lease has ended. */
-  readonly ttlMs: number | undefined;
+  /** The key's own TTL in each version. */
+  readonly beforeTtlMs: number | undefined;
+  readonly afterTtlMs: number | undefined;
 }
 
 export interface DiffQuery {
@@ -24,7 +26,6 @@ export interface DiffQuery {
   readonly from?: Uint8Array;
   /** The number of changed keys to examine. */
   readonly limit: number;
-  readonly wantsTtls?: boolean;
 }
 
 /**
@@ -33,13 +34,15 @@ export interface DiffQuery {
  */
 export async function diffKeys(
   context: ServerContext,
-  { since, until, prefix, from = prefix, limit, wantsTtls = false }: DiffQuery,
+  { since, until, prefix, from = prefix, limit }: DiffQuery,
 ): Promise<{ readonly found: readonly KeyDiff[]; readonly next: Uint8Array | undefined }> {
   const { fsm } = context.replica;
   const [present, now] = [fsm.kv.moment(), fsm.stateIndex];
   const end = Math.min(until ?? now, now);
   const query = { table: KEYS_TABLE, prefix, from, limit, bytesMax: PAGE_BYTES_MAX, afterIndex: since, until: end };
-  const { rows, next } = await whileKnown(context, since, async () => historyOf(context).rows({ ...query, wantsTtls }));
+  const { rows, next } = await whileKnown(context, since, async () =>
+    historyOf(context).rows({ ...query, wantsTtls: true }),
+  );
   const found: KeyDiff[] = [];
   let size = 0;
   for (const { key, row, last, ttlMs } of rows) {
@@ -47,7 +50,11 @@ export async function diffKeys(
     const { after, ...change } = last;
     // A large value is not stored with its own change, and a restore gives rows new indexes without a change.
     const late = end === now ? present.get(key) : after === "large" ? await keyAt(context, key, end) : rowOf(after);
-    const one = { key, before: rowOf(row), after: late, ttlMs, ...change };
+    const before = rowOf(row);
+    const afterTtlMs = await ttlOf(context, late, end);
+    // A lease that did not end within the range is that of both versions.
+    const beforeTtlMs = ttlMs ?? (leaseOf(before) === leaseOf(late) ? afterTtlMs : undefined);
+    const one = { key, before, after: late, beforeTtlMs, afterTtlMs, ...change };
     if (isSame(one)) continue;
     found.push(one);
     size += sizeOf(one.before) + sizeOf(late);
@@ -56,9 +63,9 @@ export async function diffKeys(
 }
 
 /** It was changed and changed back. */
-function isSame({ before, after }: KeyDiff): boolean {
+function isSame({ before, after, beforeTtlMs, afterTtlMs }: KeyDiff): boolean {
   if (before === undefined || after === undefined) return before === after;
   if (before === "erased" || after === "erased") return false;
-  if ((before.lease === undefined) !== (after.lease === undefined)) return false;
+  if ((before.lease === undefined) !== (after.lease === undefined) || beforeTtlMs !== afterTtlMs) return false;
   return before.flags === after.flags && compareBytes(before.value, after.value) === 0;
 }

@@ -19,6 +19,10 @@ export function rejectErased(row: PastRow): KvRow | undefined {
   return row;
 }
 
+export function leaseOf(row: PastRow): string | undefined {
+  return typeof row === "object" ? row.lease : undefined;
+}
+
 export function sizeOf(row: PastRow): number {
   return typeof row === "object" ? row.value.length : 0;
 }

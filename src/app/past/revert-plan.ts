@@ -43,7 +43,7 @@ export function planRevert(context: Context, { key, old, current, ttlMs }: Rever
   return isReleasedLock ? "locked" : { kind: "set-on-lease", row: old, lease };
 }
 
-/** Why a bulk revert must skip this key: it belongs to a client that is still running. */
+/** Why a revert must skip this key: it belongs to a client that is still running. */
 export function currentHolder({ replica }: Context, { old, current }: RevertedKey): SkipReason | undefined {
   if (holderOf(current) !== "") return "locked";
   const lease = current?.lease;
@@ -55,11 +55,21 @@ function holderOf(row: KvRow | undefined): string {
   return row?.lock?.session ?? "";
 }
 
-/** The TTL of one old version whose lease has ended. Undefined also where 0.3.0 wrote the history: it recorded no leases. */
-export async function ttlOf(context: ServerContext, old: PastRow, at: LogIndex): Promise<number | undefined> {
+/**
+ * The TTL of the version that a key had at an index. `until`: it was replaced by then. Undefined: it had none of its own,
+ * or 0.3.0 wrote the history, which recorded no leases.
+ */
+export async function ttlOf(
+  context: ServerContext,
+  old: PastRow,
+  at: LogIndex,
+  until = context.replica.fsm.stateIndex,
+): Promise<number | undefined> {
   if (typeof old !== "object" || old.lease === undefined) return undefined;
+  const live = context.replica.fsm.leases.get(old.lease);
+  if (live !== undefined) return live.isOfKey ? live.ttlMs : undefined;
   const query = { table: RECORDED_TABLES.leases, key: utf8(old.lease), afterIndex: at, limit: 1 };
-  const [ended] = (await historyOf(context).changes({ ...query, until: context.replica.fsm.stateIndex })).changes;
+  const [ended] = (await historyOf(context).changes({ ...query, until })).changes;
   const lease = ended?.before instanceof Uint8Array ? readRecorded.leases(ended.before) : undefined;
   return lease?.isOfKey === true ? lease.ttlMs : undefined;
 }

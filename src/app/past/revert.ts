@@ -94,9 +94,9 @@ async function planPage(
   report: RevertReport,
   { to, until = Infinity, prefix, from, limit }: RevertQuery,
 ): Promise<{ readonly steps: readonly CheckedStep[]; readonly next: Uint8Array | undefined }> {
-  const { found, next } = await diffKeys(context, { since: to, prefix, from, limit, wantsTtls: true });
+  const { found, next } = await diffKeys(context, { since: to, prefix, from, limit });
   const steps: CheckedStep[] = [];
-  for (const { key, before, after, index, ttlMs } of found) {
+  for (const { key, before, after, index, beforeTtlMs: ttlMs } of found) {
     const one = { key, old: before, current: after === "erased" ? undefined : after, ttlMs };
     const step = currentHolder(context, one) ?? (index > until ? "changed" : planRevert(context, one));
     if (typeof step === "string") report.skipped.push({ key, reason: step });

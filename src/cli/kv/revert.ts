@@ -17,6 +17,9 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Keys of one request, which stays well below the timeout. */
 const PAGE = "2000";
 
+/** Values may be large, so more versions are read only when needed. */
+const VERSION_LIMITS = ["2", "30", "1000"];
+
 interface Times {
   readonly to: TimeFlag | undefined;
   readonly until: TimeFlag | undefined;
@@ -79,19 +82,38 @@ async function revertParameters(
   { to, until }: Times,
 ): Promise<Record<string, string> | undefined> {
   if (to !== undefined && until === undefined) return { revert: to.parameter() };
-  const body = await client.json("GET", pathOf(key, { versions: "true", limit: "2", consistent: "true" }));
-  const [newest, previous] = listIn(body, "versions");
-  if (to === undefined && previous === undefined) {
+  const versions = await newestVersions(client, key, to === undefined);
+  const [newest] = versions;
+  const previous = versions.findIndex((version) => !isSameVersion(version, newest));
+  if (to === undefined && previous === -1) {
     const hint = key.endsWith("/") ? `.${prefixHint(args, key)}` : "";
-    throw new CommandFailed(`No earlier version of ${printable(key)} is known${hint}`);
+    const same = versions.length > 1 ? `: its last ${versions.length} versions are identical` : "";
+    throw new CommandFailed(`No earlier version of ${printable(key)} is known${same}${hint}`);
   }
   const index = Number(newest?.["modify_index"]);
-  const revertTo = to?.parameter() ?? String(index - 1);
+  const revertTo = to?.parameter() ?? String(Number(versions[previous - 1]?.["modify_index"]) - 1);
   if (newest === undefined) return { revert: revertTo };
   // A version whose time is not even bounded may be of any time.
   const timeMs = Date.parse(String(newest["time"] ?? newest["before"]));
   if (until?.includes({ index, timeMs }) === false) return undefined;
   return { revert: revertTo, cas: String(newest["kind"] === "delete" ? 0 : index) };
+}
+
+/** Newest first. `wantsOther`: up to one that differs from the newest, if the API lists that many. */
+async function newestVersions(client: Client, key: string, wantsOther: boolean): Promise<readonly Fields[]> {
+  let versions: readonly Fields[] = [];
+  for (const limit of VERSION_LIMITS) {
+    const body = await client.json("GET", pathOf(key, { versions: "true", limit, consistent: "true" }));
+    versions = listIn(body, "versions");
+    const [newest] = versions;
+    if (!wantsOther || body["more"] === false || versions.some((version) => !isSameVersion(version, newest))) break;
+  }
+  return versions;
+}
+
+/** A deletion has none of these fields. */
+function isSameVersion(one: Fields, other: Fields | undefined): boolean {
+  return ["value", "value_base64", "erased", "flags", "ttl"].every((field) => one[field] === other?.[field]);
 }
 
 async function revertPrefix(args: ParsedArgs, range: Range): Promise<number> {

@@ -1,4 +1,4 @@
-import { fromUtf8, utf8, type Steps } from "../../base/index.ts";
+import { fromUtf8, isObject, utf8, type Steps } from "../../base/index.ts";
 import { RowHasher } from "../state/row-hash.ts";
 import type { StateTable } from "../state/state-table.ts";
 import type { Once } from "./once-command.ts";
@@ -77,6 +77,14 @@ export class OnceResults {
     this.#ages.delete(key);
     this.#ages.set(key, time);
     return result;
+  }
+
+  /** The index at which the command of this key changed a key. Undefined: it has not run, or changed none. */
+  writeIndexOf(key: string): number | undefined {
+    const known = this.#rows.get(utf8(key));
+    const result = known && firstResult(known);
+    if (!isObject(result) || !["kv-set", "kv-delete", "etcd-done"].includes(String(result["kind"]))) return undefined;
+    return Number(result["modifyIndex"] ?? result["revision"]);
   }
 
   /** Drops the results that hold such a version of a key. A repetition is still recognised. */

@@ -46,7 +46,9 @@ function lockFields({ index, session }: NonNullable<KvRow["lock"]>): KeyFields {
 }
 
 /** The fields of a past version in responses; null: the key did not exist. */
-export function pastFields(key: string, row: PastRow, gate: OutputGate): KeyFields | null {
+export function pastFields(key: string, row: PastRow, gate: OutputGate, ttlMs?: number): KeyFields | null {
   if (row === undefined) return null;
-  return row === "erased" ? { key: gate.key(key), erased: true } : keyFields(key, row, gate);
+  if (row === "erased") return { key: gate.key(key), erased: true };
+  const fields = keyFields(key, row, gate);
+  return ttlMs === undefined ? fields : { ...fields, ttl: formatDuration(ttlMs) };
 }

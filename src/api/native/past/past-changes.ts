@@ -6,6 +6,7 @@ import {
   diffServices,
   diffValues,
   historyOf,
+  isoOf,
   knownSince,
   permissionToSee,
   type Caller,
@@ -34,7 +35,8 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   const now = context.replica.fsm.stateIndex;
   const use = query.flag("differences") ? "difference" : "list";
   const since = await indexParameter(context, query, "since", use);
-  const until = Math.min((await indexParameter(context, query, "until", use)) ?? now, now);
+  const end = await indexParameter(context, query, "until", use);
+  const until = Math.min(end ?? now, now);
   const limit = query.integer("limit", { min: 1, max: LIMIT.max }) ?? LIMIT.default;
   const kind = query.raw("kind") ?? "keys";
   if (!KINDS.has(kind)) throw badRequest("kind", `must be ${[...KINDS.keys()].join(", ")}: it is "${kind}"`);
@@ -51,6 +53,7 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
   if (query.flag("differences")) {
     if (since === undefined) throw badRequest("since", "is required, as the start of the range");
     for (const name of ["by", "filter"]) if (query.has(name)) throw badRequest(name, "does not go with differences");
+    if (end !== undefined) checkOrder(context, query, { since, until: end });
     if (kind !== "keys") return catalogDifferences(context, caller, { since, until });
     await demandKeys(caller, prefix);
     return differenceFields(
@@ -76,6 +79,17 @@ export async function pastChanges(context: ServerContext, { caller }: Call, quer
 async function listStart(context: ServerContext, query: Query, since: LogIndex): Promise<LogIndex> {
   if (timeParameter(context, query, "since")?.kind === "index") await checkKnown(context, since);
   return Math.max(since, knownSince(await historyOf(context).state()));
+}
+
+/** Two times may have the same index, so they are compared themselves. @throws ApiError */
+function checkOrder(context: Context, query: Query, indexes: Readonly<Record<"since" | "until", LogIndex>>): void {
+  const [since, until] = [timeParameter(context, query, "since"), timeParameter(context, query, "until")];
+  const areTimes = since?.kind === "time" && until?.kind === "time";
+  if (areTimes ? since.timeMs <= until.timeMs : indexes.since <= indexes.until) return;
+  const [start, end] = areTimes
+    ? [isoOf(since.timeMs), isoOf(until.timeMs)]
+    : [`index ${indexes.since}`, `index ${indexes.until}`];
+  throw badRequest("since", `is after until: the range would start at ${start} and end at ${end}. Swap them`);
 }
 
 function countedSince(context: Context, query: Query): number {
@@ -108,8 +122,8 @@ async function differenceFields(
         }
       : {
           key: gate.key(fromUtf8(key)),
-          before: pastFields(fromUtf8(key), before, gate),
-          after: pastFields(fromUtf8(key), after, gate),
+          before: pastFields(fromUtf8(key), before, gate, change.beforeTtlMs),
+          after: pastFields(fromUtf8(key), after, gate, change.afterTtlMs),
         },
   );
   const { since, until } = between;

@@ -3,7 +3,9 @@ import {
   historyOf,
   isExcluded,
   knownSince,
+  leaseOf,
   rowOf,
+  ttlOf,
   type Context,
   type PastRow,
   type ServerContext,
@@ -48,16 +50,19 @@ export async function versionsOf(
   const found = await history.changes({ table: KEYS_TABLE, key, afterIndex, until, isNewestFirst: true, limit });
   const versions: KeyFields[] = [];
   let after: PastRow = now;
+  let ttlMs = isBrief ? undefined : await ttlOf(context, now, until);
   for (const change of found.changes) {
     const before = rowOf(change.before);
-    const value = isBrief ? diffValues(before, after) : pastFields(name, after, gate);
+    const value = isBrief ? diffValues(before, after) : pastFields(name, after, gate, ttlMs);
     versions.push({ modify_index: change.index, ...value, kind: kindOf(before, after), ...authorOf(context, change) });
+    if (!isBrief && leaseOf(before) !== leaseOf(after))
+      ttlMs = await ttlOf(context, before, change.index - 1, change.index);
     after = before;
   }
   const oldest = found.hasMore || after === "erased" ? undefined : after;
   const more = found.hasMore || (oldest !== undefined && versions.length === limit);
   if (oldest !== undefined && !more) {
-    const value = isBrief ? diffValues(undefined, oldest) : pastFields(name, oldest, gate);
+    const value = isBrief ? diffValues(undefined, oldest) : pastFields(name, oldest, gate, ttlMs);
     const next = found.changes.at(-1);
     const latest = state.gaps.length === 0 ? state.begun : next?.dating === "after" ? undefined : next?.time;
     const before = latest === undefined ? null : new Date(latest).toISOString();

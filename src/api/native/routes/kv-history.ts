@@ -5,12 +5,10 @@ import {
   checkPrefix,
   formatDuration,
   indexOf,
-  keyAt,
   keysAt,
-  planRevert,
+  planKeyRevert,
   revertKeys,
   RevertReport,
-  ttlOf,
   untilReadable,
   write,
   writeStep,
@@ -32,9 +30,9 @@ import type { Call } from "../route.ts";
 type KeyCall = WriteCall & NamedKey & Pick<Call, "respond">;
 
 const NOT_REVERTED: Readonly<Record<SkipReason, string>> = {
-  locked: "that version was a lock, and its holder no longer has it",
+  locked: "a session holds its lock, or that version was a lock that has been released",
   leased:
-    "that version had a lease or TTL that has expired, and whose duration is not known. Write the value with a TTL instead",
+    "it is attached to an etcd lease that it did not have then, or that version had a lease that has expired. Write the value instead",
   changed: "it was changed concurrently",
   erased: "that version was erased",
   excluded: "history.exclude covers it, so its past values are not retained",
@@ -57,11 +55,9 @@ export async function revertKey(context: ServerContext, call: KeyCall, query: Qu
   const { keyText, caller, respond } = call;
   const [key, cas, isDryRun] = [checkKey(call.key), query.index("cas"), query.flag("dry_run")];
   const target = await targetOf(context, call, query);
-  const old = await keyAt(context, key, target.to);
-  const current = context.replica.fsm.kv.get(key);
-  const step = planRevert(context, { key, old, current, ttlMs: await ttlOf(context, old, target.to) });
-  if (typeof step === "string")
-    throw new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[step]}`, { fields: { reason: step } });
+  const { step, current } = await planKeyRevert(context, call, key, target.to);
+  if (typeof step === "string") throw notReverted(step);
+  const seenIndex = current?.modifyIndex ?? 0;
   if (step.kind === "delete")
     await caller.demand([{ resource: "kv", capability: "delete", scope: { exact: keyText } }]);
   const report = new RevertReport();
@@ -71,19 +67,28 @@ export async function revertKey(context: ServerContext, call: KeyCall, query: Qu
     ...(step.kind === "set-with-ttl" ? { ttl: formatDuration(step.ttlMs) } : {}),
   };
   if (isDryRun) {
-    const modifyIndex = current?.modifyIndex ?? 0;
-    if (cas !== undefined && cas !== modifyIndex) throw failureOf({ kind: "cas-conflict", modifyIndex });
+    if (cas !== undefined && cas !== seenIndex) throw failureOf({ kind: "cas-conflict", modifyIndex: seenIndex });
     if (step.kind === "delete" && current === undefined) throw failureOf({ kind: "not-found" });
     report.add({ step }, current !== undefined, undefined);
     return respond.json({ message: "Dry run", ...about, ...report.fields });
   }
-  const result = await writeStep(context, call, { key, step, cas });
+  // Only a delete could remove a lock that is acquired meanwhile.
+  const result = await writeStep(context, call, {
+    key,
+    step,
+    cas: cas ?? (step.kind === "delete" ? seenIndex : undefined),
+  });
+  if (result.kind === "cas-conflict" && cas === undefined) throw notReverted("changed");
   if (result.kind !== "kv-set" && result.kind !== "kv-delete") throw failureOf(result);
   const { modifyIndex } = result;
   context.kvCounters[result.kind === "kv-set" ? "put" : "delete"].increase();
   report.add({ step }, result.kind === "kv-delete" || result.createIndex !== modifyIndex, modifyIndex);
   const message = result.kind === "kv-set" ? "Stored" : "Deleted";
   return respond.json({ message, ...about, modify_index: modifyIndex, ...report.fields });
+}
+
+function notReverted(reason: SkipReason): ApiError {
+  return new ApiError("conflict", `The key was not reverted: ${NOT_REVERTED[reason]}`, { fields: { reason } });
 }
 
 export async function revertPrefix(context: ServerContext, call: Call, query: Query): Promise<Response> {

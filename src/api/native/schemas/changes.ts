@@ -1,5 +1,5 @@
 import { AUTHOR_FIELDS, CHANGE_KINDS, DIFF_FIELDS, TIME_FIELDS } from "./history.ts";
-import { ENTRY_FIELDS, KEY } from "./keys.ts";
+import { ENTRY_FIELDS, KEY, TTL_FIELD } from "./keys.ts";
 import {
   anyOf,
   array,
@@ -91,7 +91,7 @@ const RANGE_FIELDS = {
 
 const NEXT_KEY = { "next?": string("pass it as `from` for the next page") };
 
-const PAST_ENTRY_FIELDS = { ...optional(ENTRY_FIELDS), "erased?": DIFF_FIELDS["erased?"] };
+const PAST_ENTRY_FIELDS = { ...optional(ENTRY_FIELDS), ...TTL_FIELD, "erased?": DIFF_FIELDS["erased?"] };
 
 const KEY_DIFFERENCES = model(
   "KeyDifferences",

@@ -1,4 +1,4 @@
-import { ENTRY_FIELDS, KEY, KEY_ENTRY, WRITE_INDEX } from "./keys.ts";
+import { ENTRY_FIELDS, KEY, KEY_ENTRY, TTL_FIELD, WRITE_INDEX } from "./keys.ts";
 import {
   anyOf,
   array,
@@ -45,6 +45,7 @@ const KEY_VERSION = model(
     kind: choice(CHANGE_KINDS, "what the change did"),
     ...AUTHOR_FIELDS,
     ...optional(ENTRY_FIELDS),
+    ...TTL_FIELD,
     ...DIFF_FIELDS,
   },
 );
@@ -98,7 +99,7 @@ export const PREFIX_REVERTED = model("PrefixReverted", "the keys were reverted, 
       key: KEY,
       reason: choice(
         ["locked", "leased", "changed", "erased", "excluded"],
-        "a lock is involved, the version's lease has expired, the key changed meanwhile, the version was erased, or `history.exclude` covers the key",
+        "a lock is involved, an etcd lease is involved, the key changed meanwhile, the version was erased, or `history.exclude` covers the key",
       ),
     }),
     "the keys that were left as they are",

@@ -27,9 +27,11 @@ export const ENTRY_FIELDS = {
   "session?": string("the ID of the session that holds the lock"),
 };
 
+export const TTL_FIELD = { "ttl?": string("the key's own TTL, such as `1m`") };
+
 const EXPIRY_FIELDS = {
   "expires?": nullable(time("the earliest time at which the key expires; null: not known")),
-  "ttl?": string("the key's own TTL, such as `1m`"),
+  ...TTL_FIELD,
   "leased?": boolean("the key is attached to an etcd lease"),
 };
 
