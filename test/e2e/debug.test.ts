@@ -1,6 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "bun:test";
+import { entryFromJson } from "../../src/agent/offline/entry-json.ts";
+import { chainAfter } from "../../src/raft/entry.ts";
 import { cleanUp, konsul, startAgent, temporaryFolder } from "./agent-process.ts";
 import { freePorts } from "./free-ports.ts";
 import manifest from "../../package.json";
@@ -160,6 +162,12 @@ describe("konsul debug log", () => {
     const shown = await konsul(["debug", "log", folder, "--values", `--from=${at}`, `--to=${at}`]);
     expect(shown.out.trim().split("\n").length).toBe(1);
     expect(shown.out).toContain(Buffer.from(VALUE).toString("base64"));
+    const lossless = (await konsul(["debug", "log", folder, "--secrets"])).out.trim().split("\n");
+    const parsed = lossless.map((line) => entryFromJson(record(line)));
+    // The chain is a checksum of the bytes.
+    expect(parsed.slice(1).map((entry, before) => chainAfter(parsed[before].chain, entry))).toEqual(
+      entries.slice(1).map(({ chain }) => chain),
+    );
     const none = await konsul(["debug", "log", "/nowhere"]);
     expect([none.code, none.problems]).toEqual([
       1,

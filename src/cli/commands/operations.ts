@@ -35,6 +35,7 @@ export const OPERATIONS_COMMANDS: readonly Command[] = [
       { name: "from", value: "INDEX", help: "first entry to print" },
       { name: "to", value: "INDEX", help: "last entry to print" },
       { name: "values", help: "print the values of keys in base64, instead of only their sizes" },
+      { name: "secrets", help: "like --values, and also the secrets of tokens, so that nothing is left out" },
       ACCEPT_LOSS,
       JSON_FLAG,
     ],

@@ -94,7 +94,8 @@ export async function debugLog(args: ParsedArgs): Promise<number> {
   const dump = {
     from: integer(args, "from", 0, Number.MAX_SAFE_INTEGER),
     to: integer(args, "to", Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
-    hasValues: args.has("values"),
+    hasValues: args.has("values") || args.has("secrets"),
+    hasSecrets: args.has("secrets"),
     acceptLoss: args.has("accept-loss"),
   };
   const dumped = await dumpLog(resolve(directory), dump, (entry) => print(JSON.stringify(entry)));
