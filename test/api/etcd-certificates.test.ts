@@ -70,6 +70,16 @@ test("a request with a token of its own never gets that of its certificate, nor 
   expect((await own({})).SecretID).toBe("<hidden>");
 });
 
+test("a certificate does not learn a secret that is stored for Consul's API", async () => {
+  const { agent, root, ask, folder } = await setUp();
+  const { body } = await agent.call("PUT /v1/acl/token", { Policies: [{ Name: "app" }] }, root);
+  writeFileSync(join(folder, "app.token"), body.SecretID);
+  const own = await until("the file is read again", async () => (await ask("/v1/acl/token/self")).json(), {
+    is: ({ AccessorID }) => AccessorID === body.AccessorID,
+  });
+  expect(own.SecretID).toBe("<hidden>");
+});
+
 test("a watch takes the certificate's new token, and ends with that one", async () => {
   const { agent, root, token, rotate, url, tls, ask } = await setUp();
   const events = [];

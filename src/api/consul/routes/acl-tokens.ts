@@ -134,10 +134,10 @@ function rowOf({ context }: Call, accessor: string): TokenEntry | undefined {
   return tokenWith(context.replica.fsm.acl, accessor);
 }
 
-function tokenResponse(call: Call, accessor: string): Readonly<Record<string, unknown>> {
+function tokenResponse(call: Call, accessor: string, showsSecret = true): Readonly<Record<string, unknown>> {
   const row = rowOf(call, accessor);
   if (row === undefined) throw new ConsulError(404, "Requested token does not exist: ACL not found");
-  return tokenFields(call.context.replica.fsm.acl, row, true);
+  return tokenFields(call.context.replica.fsm.acl, row, showsSecret);
 }
 
 async function listTokens(call: Call): Promise<Reply> {
@@ -181,10 +181,10 @@ function ownToken(call: Call): Reply {
   const accessor = call.caller.accessor;
   if (accessor === undefined) throw new ConsulError(403, "ACL not found");
   // Native tokens store only a hash of the secret, but the caller has just presented it.
-  const isPresented = call.caller.secret !== undefined && !call.request.headers.has(TOKEN_SOURCE_HEADER);
-  const secret = isPresented ? { SecretID: call.caller.secret } : {};
+  const isOwn = !call.request.headers.has(TOKEN_SOURCE_HEADER);
+  const secret = isOwn && call.caller.secret !== undefined ? { SecretID: call.caller.secret } : {};
   return json(
-    { ...tokenResponse(call, accessor), ...secret },
+    { ...tokenResponse(call, accessor, isOwn), ...secret },
     {
       state: { consistency: "leader", index: call.context.replica.fsm.indexOf(ALL) },
     },
