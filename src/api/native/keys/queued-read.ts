@@ -1,4 +1,5 @@
 import { badRequest, DURATION, untilReadable, untilTurn, type Context, type WriteCall } from "../../../app/index.ts";
+import { fromUtf8 } from "../../../base/index.ts";
 import { parameter } from "../../http/index.ts";
 import type { Query } from "../query.ts";
 
@@ -32,6 +33,12 @@ export async function prepareQueuedRead(
   if (blocking === undefined) throw badRequest("queue", "requires index");
   // Catches up with the index first.
   await untilReadable(replica, { ...options, blocking: { ...blocking, waitMs: 0 } });
-  await untilTurn(replica, caller, { key, purpose, turnMs, waitMs: blocking.waitMs, signal: request.signal });
+  // A caller that cannot use a turn must not make others wait for it.
+  const scope = { exact: fromUtf8(key) };
+  const mayChange = (["write", "delete"] as const).some((capability) =>
+    caller.may({ resource: "kv", capability, scope }),
+  );
+  const { waitMs } = blocking;
+  await untilTurn(replica, caller, { key, purpose, turnMs: mayChange ? turnMs : 0, waitMs, signal: request.signal });
   return untilReadable(replica, options);
 }
