@@ -23,7 +23,7 @@ import { replaceByParts, replaceByTables } from "./restore/replace-state.ts";
 import { tellingReplaced } from "./restore/replaced-rows.ts";
 import { applyRestore } from "./restore/restore-apply.ts";
 import type { RestoreCommand, RestoreResult } from "./restore/restore-command.ts";
-import { applySession } from "./sessions/session-apply.ts";
+import { applySession, delayingDeletedLocks } from "./sessions/session-apply.ts";
 import { moveSessions } from "./sessions/session-state.ts";
 import { applyErasure, isErasedKey, keepingErasures, type EraseHistory, type Erasure } from "./settings/erasures.ts";
 import { advanceIndex } from "./settings/advance-index.ts";
@@ -73,6 +73,10 @@ export class Commands {
       return state.places.refusal(command) ?? applySession(state.sessions, { index, time }, command);
     }
     if (isSessionCommand(command)) return applySession(state.sessions, { index, time }, command);
+    if (command.kind === "lease-expire") {
+      const keys = (): readonly Uint8Array[] => command.ids.flatMap((id) => state.leases.keysOf(id));
+      return delayingDeletedLocks(state.sessions, { keys, time }, () => state.leases.apply(command, { index, time }));
+    }
     if (isLeaseCommand(command)) return state.leases.apply(command, { index, time });
     if (command.kind === "event-fire") return state.events.apply(command, index);
     if (command.kind === "txn") return runTxn(state, { index, time }, command);

@@ -76,6 +76,7 @@ function otherCommand(prng, index) {
     { kind: "lease-grant", id: prng.pick(["l1", "l2"]), ttlMs: 1000 },
     { kind: "lease-put", id: prng.pick(["l1", "l2", "l3"]), ttlMs: 1000, key, value: key, flags: 0n },
     { kind: "lease-revoke", ids: ["l1", "l3"] },
+    { kind: "lease-expire", ids: ["l2"] },
     etcdTxn(prng, key),
     { kind: "authored", by: "me", command: encodeCommand({ kind: "kv-delete", key }) },
     { kind: "settings-advance-index", to: index * 100 },

@@ -63,6 +63,16 @@ describe.each([
         }
   });
 
+  test("the expiry of a held key lets nobody in before the lock delay", async () => {
+    await using konsul = connect();
+    const key = `${name}/expiring`;
+    const { id } = (await agent.call("POST /sessions", { ttl: "1h", lock_delay: "60s" })).body;
+    await agent.call(`PUT /kv/${key}?acquire=${id}`, "");
+    await agent.call(`PUT /kv/${key}?ttl=1s`, "v");
+    await until("the key expires", async () => (await konsul.kv.get(key)) === undefined);
+    expect(await konsul.withLock(key, { wait: "0s" }, () => "free").catch(({ code }) => code)).toBe("lock_held");
+  });
+
   test("a value replaces only the value, and a write under the lock outlasts it", async () => {
     await using konsul = connect();
     const key = `${name}/value`;

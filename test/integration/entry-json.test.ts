@@ -23,6 +23,7 @@ const ENCODED = {
   "kv-delete-prefix": "011200000000e803000001",
   "kv-set": "0110010000006b010201000000000000070000000000000000000000",
   "kv-txn": "0113040001010000006b0100000000000000010000007602010000006b03010000006b04010000006b0900000000000000",
+  "lease-expire": "01c30100010000006c010300000000000000",
   "lease-grant": "01c0010000006c0500000000000000",
   "lease-put": "01c2010000006c0500000000000000010000006b01000000760000000000000000010200000000000000",
   "lease-revoke": "01c10100010000006c010300000000000000",
@@ -92,7 +93,7 @@ test("the JSON of every kind of command is parsed into the same bytes (seed 3)",
     kinds.add(kind);
     expect(entryToJson(entryOf(data), ALL).command.kind).toBe(kind);
     expect(roundTrip(entryOf(data), ALL)).toEqual(entryOf(data));
-    if (!/^acl-(token|bootstrap)/.test(kind))
+    if (!/^acl-(token|bootstrap)|^restore-(chunk|.*rows)/.test(kind))
       expect(roundTrip(entryOf(data), { hasValues: true })).toEqual(entryOf(data));
   }
   expect(
@@ -112,4 +113,6 @@ test("JSON that hides a value or a secret is rejected", () => {
   const token = entryOf(samples().find((data) => decodeCommand(data).kind === "acl-token-create"));
   expect(() => roundTrip(set, { hasValues: false })).toThrow("--secrets");
   expect(() => roundTrip(token, { hasValues: true })).toThrow("secretHash is hidden");
+  for (const kind of ["restore-chunk", "restore-rows", "restore-leased-rows"])
+    expect(() => roundTrip(entryOf(Uint8Array.fromHex(ENCODED[kind])), { hasValues: true })).toThrow("is hidden");
 });

@@ -18,7 +18,8 @@ type Encoding = "utf8" | "base64" | "bigint" | "command" | "hidden";
 
 /** The byte fields of commands that are shown as text. */
 const NAMES = new Set(["key", "prefix"]);
-const SECRETS = new Set(["secret", "secretHash"]);
+/** `rows` and `bytes` are parts of a backup that is restored, which has the tokens. */
+const SECRETS = new Set(["secret", "secretHash", "rows", "bytes"]);
 
 /**
  * An entry as an object for JSON. With values, it also has what `entryFromJson` needs: the `encodings` of a command's
@@ -76,7 +77,7 @@ class FieldsWriter {
     if (value instanceof Uint8Array) return this.#bytes(path, name, value);
     if (typeof value === "bigint") return this.#as(path, "bigint", value.toString());
     if (this.#shown.hasSecrets !== true) {
-      if (SECRETS.has(name)) return this.#as(path, "hidden", "(secret)");
+      if (SECRETS.has(name) && !Array.isArray(value)) return this.#as(path, "hidden", "(secret)");
       if (name === "detail" && typeof value === "string") return this.#detail(path, value);
     }
     return mapFields(path, value, (inner, field) => this.write(inner, field));
@@ -85,7 +86,8 @@ class FieldsWriter {
   #bytes(path: string, name: string, bytes: Uint8Array): unknown {
     if (name === "command") return this.#as(path, "command", this.write(path, decodeCommand(bytes)));
     if (NAMES.has(name) && isUtf8(bytes)) return this.#as(path, "utf8", fromUtf8(bytes));
-    if (!this.#shown.hasValues) return this.#as(path, "hidden", `(${bytes.length} bytes)`);
+    const { hasValues, hasSecrets = false } = this.#shown;
+    if (!hasValues || (SECRETS.has(name) && !hasSecrets)) return this.#as(path, "hidden", `(${bytes.length} bytes)`);
     return this.#as(path, "base64", Buffer.from(bytes).toString("base64"));
   }
 

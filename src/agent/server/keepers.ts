@@ -3,7 +3,7 @@ import type { Clock, MemberKey } from "../../base/index.ts";
 import type { UnrunChecks } from "../../check/index.ts";
 import { Autopilot, type AutopilotSettings, type FullDisks, type ServerClocks } from "../../cluster/index.ts";
 import type { Config } from "../../config/index.ts";
-import { INDEX_MARGIN, type CheckDefinition, type KonsulFsm } from "../../fsm/index.ts";
+import { commandSince, INDEX_MARGIN, type CheckDefinition, type KonsulFsm } from "../../fsm/index.ts";
 import type { RaftNode } from "../../node/index.ts";
 import {
   LeaseKeeper,
@@ -73,7 +73,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
     onRenewed: (check) => servers.onRenewed(check),
     onExpired: (count) => metrics.increase("konsul_expired_services_total", {}, count),
   });
-  const { sessions, leases } = keepLeases(replica.fsm, leading);
+  const { sessions, leases } = keepLeases(replica.fsm, leading, () => replica.clusterVersion());
   replica.fsm.onRestored(() => leases.restart());
   const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
   const tokens = new TokenKeeper({ ...leading, isTimeAgreed });
@@ -124,6 +124,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
 export function keepLeases(
   fsm: Pick<KonsulFsm, "sessions" | "leases" | "stateIndex">,
   leading: Omit<LeaseKeeperOptions, "rows" | "toEnd" | "endedMax">,
+  clusterVersion: () => number,
 ): { readonly sessions: LeaseKeeper; readonly leases: LeaseKeeper } {
   return {
     sessions: new LeaseKeeper({
@@ -136,7 +137,11 @@ export function keepLeases(
       ...leading,
       rows: fsm.leases,
       // A restore may be applied first and bring back leases with these IDs. Only a restore lifts indexes this far.
-      toEnd: (ids) => ({ kind: "lease-revoke", ids, seenAt: fsm.stateIndex + INDEX_MARGIN / 2 }),
+      toEnd: (ids) => ({
+        kind: clusterVersion() < commandSince("lease-expire") ? "lease-revoke" : "lease-expire",
+        ids,
+        seenAt: fsm.stateIndex + INDEX_MARGIN / 2,
+      }),
       endedMax: ENDED_AT_ONCE,
       keyCountOf: (id) => fsm.leases.keyCountOf(id),
     }),

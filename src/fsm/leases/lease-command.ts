@@ -9,14 +9,16 @@ export const LEASES_ENDED_MAX = 1000;
 
 const id = where(text(64), "A lease's id must not be empty", (value) => value !== "");
 
-/** Type bytes 0xc0 to 0xcf belong to this domain. All are of cluster version 3. */
+const ended = { ids: list(id, LEASES_ENDED_MAX), seenAt: optional(u53) };
+
+/** Type bytes 0xc0 to 0xcf belong to this domain. Those up to 0xc2 are of cluster version 3. */
 export const leaseCommands = commandFormat({
   "lease-grant": [0xc0, { id, ttlMs: u53 }],
   /**
    * Ends leases, and deletes all keys that hang on them. `seenAt`: not if one of the keys was written behind this index,
    * as the caller may lack the right to delete it.
    */
-  "lease-revoke": [0xc1, { ids: list(id, LEASES_ENDED_MAX), seenAt: optional(u53) }],
+  "lease-revoke": [0xc1, ended],
   /** Sets a key that has a lease of its own. `cas` is as in `kv-set`. */
   "lease-put": [
     0xc2,
@@ -29,6 +31,8 @@ export const leaseCommands = commandFormat({
       cas: optional(u53),
     },
   ],
+  /** Of cluster version 5: as `lease-revoke`, and begins the lock delay of the keys that are held. */
+  "lease-expire": [0xc3, ended],
 });
 
 export type LeaseCommand<Kind = unknown> = CommandOf<typeof leaseCommands, Kind>;

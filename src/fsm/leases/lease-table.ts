@@ -101,7 +101,7 @@ export class LeaseTable implements LeaseQueries {
 
   apply(command: LeaseCommand, moment: Moment): LeaseResult | KvResult {
     if (command.kind === "lease-grant") return this.#grant(command, moment);
-    return command.kind === "lease-revoke" ? this.#revoke(command, moment) : this.#put(command, moment);
+    return command.kind === "lease-put" ? this.#put(command, moment) : this.#revoke(command, moment);
   }
 
   #grant({ id, ttlMs }: LeaseCommand<"lease-grant">, { time }: Moment): LeaseResult {
@@ -110,7 +110,7 @@ export class LeaseTable implements LeaseQueries {
     return { kind: "lease-granted" };
   }
 
-  #revoke({ ids, seenAt }: LeaseCommand<"lease-revoke">, { index }: Moment): LeaseResult {
+  #revoke({ ids, seenAt }: LeaseCommand<"lease-revoke" | "lease-expire">, { index }: Moment): LeaseResult {
     const indexOf = (key: Uint8Array): LogIndex => this.#kv.getPart(key, readKvHead)?.modifyIndex ?? 0;
     if (seenAt !== undefined && ids.some((id) => this.keysOf(id).some((key) => indexOf(key) > seenAt)))
       return { kind: "lease-changed" };

@@ -10,6 +10,7 @@ const keysOf = (fsm, id = "l") => fsm.leases.keysOf(id).map(fromUtf8);
 
 test.each([
   [{ kind: "lease-grant", id: "l", ttlMs: 5 }, "01 c0 01000000 6c 0500000000000000"],
+  [{ kind: "lease-expire", ids: ["l"] }, "01 c3 0100 01000000 6c 00"],
   [{ kind: "lease-revoke", ids: ["l"] }, "01 c1 0100 01000000 6c 00"],
   [{ kind: "lease-revoke", ids: ["l"], seenAt: 3 }, "01 c1 0100 01000000 6c 01 0300000000000000"],
   [

@@ -47,6 +47,21 @@ export function delayHeldLocks({ sessions, delays, holders }: SessionTables, tim
   }
 }
 
+/** Runs `end`, and begins the lock delay of each held key that it deletes, since the holder still works. */
+export function delayingDeletedLocks<Result>(
+  tables: SessionTables,
+  { keys, time }: { readonly keys: () => readonly Uint8Array[]; readonly time: number },
+  end: () => Result,
+): Result {
+  const { sessions, delays, kv } = tables;
+  const delayOf = (key: Uint8Array): number => sessions.get(utf8(kv.get(key)?.lock?.session ?? ""))?.lockDelayMs ?? 0;
+  const held = (sessions.size === 0 ? [] : keys()).map((key) => [key, delayOf(key)] as const);
+  const result = end();
+  forgetOldDelays(tables, time);
+  for (const [key, ms] of held) if (ms > 0 && kv.get(key) === undefined) delays.set(key, { until: time + ms });
+  return result;
+}
+
 function create(
   tables: SessionTables,
   { index, time }: Moment,
