@@ -15,6 +15,8 @@ export function isOfAgent(response: Response, path: string, body?: Uint8Array): 
   if (hasAgentHeaders(response)) return true;
   const { headers } = response;
   if (!isJson(headers) || !headers.has("x-request-id")) return false;
+  // etcd's gateway has no header of its own.
+  if (path.startsWith("/v3/")) return true;
   if (/^\/(?:health|cluster)\//.test(path) && headers.get("cache-control") === "no-store") return true;
   const { error, request_id: id } = parseObject(new TextDecoder().decode(body)) ?? {};
   return typeof error === "string" && id === headers.get("x-request-id");

@@ -42,7 +42,7 @@ const move = async (...words: string[]) =>
 
 test("all keys are copied but those with a lease, and a second run writes what has changed", async () => {
   const first = await move();
-  expect([first.code, JSON.parse(first.out).written]).toEqual([0, 1013]);
+  expect([first.code, JSON.parse(first.out)]).toMatchObject([0, { written: 1013, failures: [] }]);
   expect(first.problems).toContain('were not copied, as the copies would never expire: "leased"');
   expect((await next.call("GET /kv/app/999")).body.value).toBe("app/999");
   expect((await next.call("GET /kv/leased")).status).toBe(404);
