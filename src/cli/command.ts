@@ -109,7 +109,11 @@ export const AGENT_FLAGS: readonly Flag[] = [
   },
   { name: "token", value: "TOKEN", help: "secret of the ACL token (KONSUL_TOKEN)" },
   { name: "token-file", value: "FILE", help: "file with the token's secret" },
-  { name: "ca-cert", value: "FILE", help: "CA certificate for verifying an HTTPS agent (KONSUL_CA_CERT)" },
+  {
+    name: "ca-cert",
+    value: "FILE",
+    help: "CA certificate for verifying an HTTPS agent: a file, or the PEM text (KONSUL_CA_CERT)",
+  },
   { name: "client-cert", value: "FILE", help: "client certificate for an HTTPS agent (KONSUL_CLIENT_CERT)" },
   { name: "client-key", value: "FILE", help: "private key of the client certificate (KONSUL_CLIENT_KEY)" },
   {

@@ -2,7 +2,7 @@ export type { Config, TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { loadConfig } from "./load-config.ts";
 export { availableMemoryBytes } from "./memory.ts";
-export { readCertificates, readPrivateKey } from "./pem-file.ts";
+export { certificatesIn, readCertificates, readPrivateKey } from "./pem-file.ts";
 export { parseDuration } from "./quantities.ts";
 export { redact } from "./redact.ts";
 export { applyReload } from "./reload.ts";

@@ -7,6 +7,18 @@ export function readCertificates(path: string, source?: string): Result<string, 
   return readPem({ path, source }, "certificate");
 }
 
+/** Certificates that a flag or variable holds in place of a file's name. The error names `source`, not the text. */
+export function certificatesIn(text: string, source: string): Result<string, string> {
+  const pem = rewrap(text);
+  const begun = pem.split("-----BEGIN CERTIFICATE-----").length - 1;
+  if (begun === 0) return err(`${source} contains no PEM certificate`);
+  const intact = Array.from(pem.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g)).filter(
+    ([, body = ""]) => sequenceIn(Buffer.from(body, "base64")) !== undefined,
+  );
+  if (intact.length < begun) return err(`${source} contains an incomplete certificate: copy all its lines, in quotes`);
+  return ok(intact.map(([block]) => `${block}\n`).join(""));
+}
+
 /** Reads a private key in PEM. The file may also contain certificates. */
 export function readPrivateKey(path: string, source?: string): Result<string, string> {
   const pem = readPem({ path, source }, "private key");

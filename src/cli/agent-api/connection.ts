@@ -1,6 +1,12 @@
 import { messageOf } from "../../base/index.ts";
 import { isValidToken, parseAddresses } from "../../client/index.ts";
-import { parseDuration, readCertificates, readPrivateKey, readSingleToken } from "../../config/index.ts";
+import {
+  certificatesIn,
+  parseDuration,
+  readCertificates,
+  readPrivateKey,
+  readSingleToken,
+} from "../../config/index.ts";
 import type { ParsedArgs } from "../command.ts";
 import { UsageError, valueOrFail } from "../errors.ts";
 import { inputPath } from "../input.ts";
@@ -64,9 +70,12 @@ export function checkToken(token: string, source: string): string {
 
 function tlsOf(args: ParsedArgs): Connection["tls"] {
   const files = TLS_FILES.flatMap(({ option, flag, variable, read }) => {
-    const [file, source] =
+    const [given, source] =
       args.one(flag) === undefined ? [process.env[variable], variable] : [args.one(flag), `--${flag}`];
-    return file === undefined || file === "" ? [] : [[option, valueOrFail(read(inputPath(file), source))] as const];
+    if (given === undefined || given === "") return [];
+    const isText = given.includes("-----BEGIN");
+    if (isText && option !== "ca") throw new UsageError(`${source} must name a file: it holds PEM text`);
+    return [[option, valueOrFail(isText ? certificatesIn(given, source) : read(inputPath(given), source))] as const];
   });
   const tls: Connection["tls"] = Object.fromEntries(files);
   if ((tls.cert === undefined) !== (tls.key === undefined))

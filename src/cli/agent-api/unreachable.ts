@@ -69,16 +69,24 @@ export function shortReason(cause: unknown): string {
   return REASONS.get(code) ?? cause.message;
 }
 
+/** The runtime's codes for a chain that ends at no trusted CA. */
+const UNKNOWN_CA = /SELF_SIGNED|ISSUER|SIGNATURE/;
+
 function certificateRemedy(code: string): string {
+  const clocks = `Compare the clocks of this machine (${new Date().toISOString()}) and the agent's`;
   if (code.includes("EXPIRED"))
-    return "Renew the agent's certificate or its CA, for example with konsul tls cert create. The agent reloads it without a restart";
-  if (code.includes("NOT_YET")) return "Compare the clocks of this machine, the agent's machine and the issuer";
+    return `${clocks}. If they agree, renew the agent's certificate or its CA, for example with konsul tls cert create. The agent reloads it without a restart`;
+  if (code.includes("NOT_YET")) return `${clocks}, and that of the machine that issued the certificate`;
+  if (UNKNOWN_CA.test(code))
+    return "Pass this cluster's CA with --ca-cert or KONSUL_CA_CERT. If you did, that CA is of another cluster, or has been replaced";
   return "Pass its CA with --ca-cert, and use a name from the certificate in --http-addr or --tls-server-name";
 }
 
 function certificateReason(code: string): string {
   if (code.includes("ALTNAME")) return "it is for another name";
   if (code.includes("EXPIRED")) return "it has expired";
-  if (code.includes("SELF_SIGNED")) return "it is self-signed, or signed by an unknown CA";
+  if (code.includes("NOT_YET")) return "it is not valid yet";
+  if (code.includes("ZERO_SELF_SIGNED")) return "it is self-signed";
+  if (UNKNOWN_CA.test(code)) return "it is signed by an unknown CA";
   return code.toLowerCase().replaceAll("_", " ");
 }
