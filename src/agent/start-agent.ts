@@ -1,6 +1,7 @@
 import { STARTING, type HttpServer } from "../api/http/index.ts";
 import { err, ok, pause, type Result } from "../base/index.ts";
 import type { ForeignCluster } from "../cluster/index.ts";
+import { setOwnAddress } from "../config/index.ts";
 import { createBudget } from "./agent-budget.ts";
 import { openTlsFiles, type CertificateFiles } from "./certificates.ts";
 import { startClientAgent } from "./client/start-client.ts";
@@ -31,6 +32,11 @@ export async function startAgent(given: Omit<StartOptions, "budget" | "security"
   const problem =
     given.isDev || isClient ? undefined : (dataDirectoryProblem(dataDir) ?? dataDirectoryProblem(raft.dataDir));
   if (problem !== undefined) return err(problem);
+  if (raft.isEnabled && given.config.isAddressAuto) {
+    const address = await (await import("./own-address.ts")).untilOwnAddress(given);
+    if (!address.ok) return address;
+    setOwnAddress(given.config, address.value);
+  }
   const files = openTlsFiles(given);
   if (!files.ok) return files;
   const options = { ...given, security: startSecurityReport(given), budget: createBudget(given, files.value.metrics) };

@@ -25,6 +25,9 @@ interface Survey {
 /**
  * Bootstraps a cluster with `bootstrap_expect`. The voter with the smallest key proposes it, and creates it only when
  * `expect` nodes, itself included, have promised on disk to join no other. Undefined: there is a cluster to join.
+ *
+ * Two groups of `expect` share a node only among fewer than twice as many servers. With `listed` there may be more. Then
+ * enough listed servers must respond, and every node that responds must promise, so two groups share a listed server.
  */
 export async function bootstrapExpected(options: BootstrapOptions): Promise<BootstrapOutcome | undefined> {
   const { clock, random, formations, note } = options;
@@ -66,7 +69,8 @@ function bothToldTo({ self }: BootstrapOptions, { answer, address }: Pristine): 
   );
 }
 
-function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: Survey): string {
+function waitingFor(options: BootstrapOptions, seen: Survey): string {
+  const [{ expect }, { pristine, silent, former }] = [options, seen];
   if (former.length > 0) {
     return `Waiting: ${former.join(", ")} lost the data of a cluster that may still exist or be recovered, so no new one is bootstrapped`;
   }
@@ -78,7 +82,9 @@ function waitingFor({ expect }: BootstrapOptions, { pristine, silent, former }: 
   const missing = silent.length === 0 ? "" : `; unreachable: ${silent.join(", ")}`;
   const others = pristine.filter(({ answer }) => answer.expect !== expect).map(({ address }) => address);
   const different = others.length === 0 ? "" : `; with another bootstrap_expect: ${others.join(", ")}`;
-  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}`;
+  const isBlocked = pristine.length + 1 >= expect && awaited(options, seen).length > 0;
+  const unlisted = isBlocked ? "; other servers do not replace a join address that is unreachable" : "";
+  return `Waiting for ${expect} empty nodes to start a cluster: found ${pristine.length + 1}${nonVoters}${missing}${different}${unlisted}`;
 }
 
 /** Whether this node may withdraw its promise: every address has responded, and none still proposes that formation. */
@@ -95,7 +101,7 @@ function isForsaken(
 function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[] | undefined {
   const { pristine, silent, former } = seen;
   const { self, expect, formations } = options;
-  if (former.length > 0) return undefined;
+  if (former.length > 0 || awaited(options, seen).length > 0) return undefined;
   const key = `${self.id}~${self.incarnation}`;
   const fitting = pristine.filter(({ answer }) => answer.expect === expect);
   if (fitting.length + 1 < expect) return undefined;
@@ -105,7 +111,15 @@ function proposedTo(options: BootstrapOptions, seen: Survey): readonly Pristine[
   // The proposer is the first voter.
   const isFirst = !self.nonVoter && fitting.every(({ answer }) => answer.isNonVoter || key < answer.key);
   if (known === undefined ? !isFirst : !known.isOwn) return undefined;
+  if (options.listed !== undefined) return fitting;
   return fitting.toSorted((a, b) => (a.answer.key < b.answer.key ? -1 : 1)).slice(0, expect - 1);
+}
+
+/** The listed servers that must still respond. No unlisted server replaces one, since it may be in a cluster. */
+function awaited({ listed, expect }: BootstrapOptions, { silent }: Survey): readonly string[] {
+  const addresses = new Set(listed?.().addresses);
+  const missing = silent.filter((address) => addresses.has(address));
+  return missing.length > addresses.size - expect ? missing : [];
 }
 
 function isAccepted({ outcome }: CallResult): boolean {

@@ -12,6 +12,10 @@ export type BootstrapOutcome =
   /** Continuing would risk a split brain. */
   | { readonly kind: "stop"; readonly reason: string };
 
+export interface ListedServers {
+  readonly addresses: readonly string[];
+}
+
 export interface BootstrapOptions {
   readonly clock: Clock;
   readonly random: () => number;
@@ -24,6 +28,11 @@ export interface BootstrapOptions {
   readonly joinAddresses: () => readonly string[];
   /** `bootstrap_expect`; 0: off. */
   readonly expect: number;
+  /**
+   * Set if any number of servers may have these settings, so that `expect` of them need not be a majority. It returns
+   * the configured join addresses, which decide then. Missing: there are fewer than twice `expect` servers.
+   */
+  readonly listed?: (() => ListedServers) | undefined;
   readonly formations: FormationStore;
   readonly found: DiscoveredNodes;
   readonly note: (message: string) => void;

@@ -9,6 +9,8 @@ type ValuesOf<Part> = {
 export interface Config extends ValuesOf<typeof SETTING_TREE> {
   /** The keys of the settings that the operator wrote, in any source, when the agent started. */
   readonly writtenKeys: readonly string[];
+  /** `raft.advertise_addr` was written as `auto`. A starting server replaces that with `setOwnAddress`. */
+  readonly isAddressAuto: boolean;
 }
 
 /** Paths of the TLS files; empty if unset. */
@@ -16,7 +18,13 @@ export type TlsPaths = Pick<Config["tls"], "caFile" | "certFile" | "keyFile">;
 
 /** Builds the `Config` tree from the value of each setting. */
 export function buildConfig(of: ValueOf, writtenKeys: readonly string[]): Config {
-  return { ...valuesIn(SETTING_TREE, of), writtenKeys };
+  const values = valuesIn(SETTING_TREE, of);
+  return { ...values, writtenKeys, isAddressAuto: values.raft.advertiseAddress === "auto" };
+}
+
+/** Replaces `raft.advertise_addr: auto` with the address that was found, before any part of the agent reads it. */
+export function setOwnAddress({ raft }: Config, address: string): void {
+  Reflect.set(raft, "advertiseAddress", address);
 }
 
 function valuesIn<Part extends Section>(section: Part, of: ValueOf): ValuesOf<Part>;

@@ -1,4 +1,4 @@
-export type { Config, TlsPaths } from "./config.ts";
+export { setOwnAddress, type Config, type TlsPaths } from "./config.ts";
 export { misspeltCliVariables, misspeltSettingVariables } from "./environment.ts";
 export { loadConfig } from "./load-config.ts";
 export { availableMemoryBytes } from "./memory.ts";

@@ -86,7 +86,7 @@ export const RAFT = {
   advertiseAddress: text({
     key: "raft.advertise_addr",
     computeDefault: (of) => of(BIND_ADDRESS),
-    help: "HOST:PORT at which peers reach this node; unset: raft.bind_addr",
+    help: "HOST:PORT at which peers reach this node; auto: found at startup from the join addresses; unset: raft.bind_addr",
   }),
   isBootstrap: IS_BOOTSTRAP,
   bootstrapExpect: BOOTSTRAP_EXPECT,

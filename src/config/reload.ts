@@ -11,7 +11,7 @@ export interface ReloadResult {
 
 /**
  * Writes the changed reloadable settings into `running`. Every part of the agent reads its settings from this object,
- * and only this function changes it.
+ * and only this function changes it while the agent runs.
  */
 export function applyReload(running: Config, next: Config): ReloadResult {
   const changed: string[] = [];
@@ -29,6 +29,8 @@ export function applyReload(running: Config, next: Config): ReloadResult {
       } else waiting.push(part.key);
     }
   };
-  compare(SETTING_TREE, running, next);
+  // The address that was found at startup is no change of `auto`.
+  const { advertiseAddress } = (running.isAddressAuto && next.isAddressAuto ? running : next).raft;
+  compare(SETTING_TREE, running, { ...next, raft: { ...next.raft, advertiseAddress } });
   return { changed, waiting };
 }

@@ -232,23 +232,22 @@ function checkJoinAddresses({ joinAddresses }: Config["raft"], report: Report): 
   }
 }
 
-function checkPeers({ raft, isInsecure }: Config, report: Report): void {
-  for (const [key, address] of [
-    ["raft.bind_addr", raft.bindAddress],
-    ["raft.advertise_addr", raft.advertiseAddress],
-  ] as const) {
-    if (!isHostPort(address)) report(key, `must be HOST:PORT: current value is "${address}"`);
-  }
+function checkPeers({ raft, isInsecure, isAddressAuto }: Config, report: Report): void {
+  if (!isHostPort(raft.bindAddress))
+    report("raft.bind_addr", `must be HOST:PORT: current value is "${raft.bindAddress}"`);
+  if (!isAddressAuto && !isHostPort(raft.advertiseAddress))
+    report("raft.advertise_addr", `must be HOST:PORT or auto: current value is "${raft.advertiseAddress}"`);
   checkJoinAddresses(raft, report);
   checkNames(raft, report);
-  if (/:0+$/.test(raft.advertiseAddress)) {
+  const withPort = isAddressAuto ? raft.bindAddress : raft.advertiseAddress;
+  if (/:0+$/.test(withPort)) {
     const wanted = "needs a fixed port, because peers store this node's address";
-    report("raft.advertise_addr", `${wanted}: current value is "${raft.advertiseAddress}"`);
+    report(isAddressAuto ? "raft.bind_addr" : "raft.advertise_addr", `${wanted}: current value is "${withPort}"`);
   }
   if (isUnspecified(hostOf(raft.advertiseAddress))) {
     report(
       "raft.advertise_addr",
-      `${raft.advertiseAddress} is not an address that peers can connect to: set raft.advertise_addr`,
+      `${raft.advertiseAddress} is not an address that peers can connect to: set raft.advertise_addr to HOST:PORT or auto`,
     );
   }
   const hasToken = raft.joinTokens.length > 0 || raft.joinTokenFile !== "";
@@ -261,18 +260,21 @@ function checkPeers({ raft, isInsecure }: Config, report: Report): void {
   }
 }
 
-function checkExpected({ raft }: Config, report: Report, arePeersDiscovered: boolean): void {
+function checkExpected({ raft, isAddressAuto }: Config, report: Report, arePeersDiscovered: boolean): void {
   const { bootstrapExpect: expected, joinAddresses } = raft;
   const serverCount = new Set([...joinAddresses, raft.advertiseAddress]).size;
+  // With `auto` this node may be among the join addresses. If not, it forms no cluster without them.
+  const serverCountMin = isAddressAuto ? serverCount - 1 : serverCount;
+  const isTooFew = expected * 2 <= serverCountMin;
   if (expected > 0 && raft.isBootstrap) {
     report("raft.bootstrap_expect", "conflicts with raft.bootstrap: set only one of them");
   }
   if (expected > 1 && joinAddresses.length === 0 && !arePeersDiscovered) {
     report("raft.bootstrap_expect", "needs the other servers' addresses: set raft.join_addresses (--join)");
-  } else if (expected > 0 && (expected * 2 <= serverCount || (expected > serverCount && !arePeersDiscovered))) {
+  } else if (expected > 0 && (isTooFew || (expected > serverCount && !arePeersDiscovered))) {
     report(
       "raft.bootstrap_expect",
-      `must be more than half of, and at most, the ${serverCount} servers (the join addresses and this node): current value is ${expected}`,
+      `must be more than half of, and at most, the ${isTooFew ? serverCountMin : serverCount} servers (the join addresses and this node): current value is ${expected}`,
     );
   }
 }

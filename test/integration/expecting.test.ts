@@ -5,6 +5,7 @@ import {
   DiscoveredNodes,
   handleClusterCall,
   joinResponseFormat,
+  type BootstrapOptions,
   type BootstrapOutcome,
   type Formation,
   type FormationStore,
@@ -30,6 +31,8 @@ class World {
   readonly #found = new Map<string, DiscoveredNodes>();
   /** The addresses that the settings of a node name. */
   joinsOf = (_address: string): readonly string[] => this.addresses;
+  /** Set if any number of servers may share the settings. */
+  listedOf: ((address: string) => ReturnType<NonNullable<BootstrapOptions["listed"]>>) | undefined;
   lossChance: number;
   /** Pairs "from to" whose link is cut. */
   readonly cut = new Set<string>();
@@ -75,6 +78,7 @@ class World {
       isBootstrap: false,
       joinAddresses: () => [...this.joinsOf(address), ...found.addresses],
       expect: this.#expect,
+      listed: this.listedOf && (() => this.listedOf(address)),
       formerCluster: "",
       formations: this.#store(address),
       found,
@@ -219,4 +223,54 @@ test("the others make a cluster again when its founder lost everything before it
   world.clock.advance(600_000);
   expect(new Set(world.addresses.map((address) => world.clusterOf(address))).size).toBe(1);
   expect(world.clusterOf(world.addresses[0] ?? "")).toBeDefined();
+});
+
+/** The first `count` servers are the join addresses of all. */
+function withExtraServers(world: World, count: number): World {
+  const addresses = world.addresses.slice(0, count);
+  world.joinsOf = () => addresses;
+  world.listedOf = () => ({ addresses });
+  return world;
+}
+
+test("any number of servers beyond the join addresses never makes a second cluster", () => {
+  for (let seed = 1; seed <= 300; seed += 1) {
+    const prng = createPrng(seed);
+    const [size, count, expected] = prng.pick([
+      [2, 1, 1],
+      [4, 3, 3],
+      [7, 3, 3],
+      [7, 3, 2],
+      [8, 5, 3],
+    ] as const);
+    const world = withExtraServers(new World(prng, size, expected, prng.pick([0, 0.1])), count);
+    for (let step = 0; step < 60; step += 1) {
+      const address = prng.pick(world.addresses);
+      if (prng.chance(0.5)) world.start(address);
+      const lost = prng.chance(0.4) ? world.addresses.filter(() => prng.chance(0.6)) : [];
+      for (const to of lost) world.cut.add(`${address} ${to}`);
+      if (prng.chance(0.1)) world.cut.clear();
+      world.clock.advance(prng.between(1, 3000));
+    }
+    world.cut.clear();
+    world.lossChance = 0;
+    for (const address of world.addresses) world.start(address);
+    world.clock.advance(200_000);
+    const clusters = new Set(world.addresses.map((address) => world.clusterOf(address)));
+    expect([seed, world.creators.length, clusters.size, clusters.has(undefined)]).toEqual([seed, 1, 1, false]);
+  }
+});
+
+test("extra servers and a listed one that lost its disk make no cluster while the others are unreachable", () => {
+  const world = withExtraServers(new World(createPrng(1), 5, 3, 0), 3);
+  const [a, b, c, ...extra] = world.addresses;
+  for (const address of [a, b, c]) world.start(address);
+  world.clock.advance(60_000);
+  for (const from of [a, ...extra]) for (const to of [b, c]) world.cut.add(`${from} ${to}`);
+  for (const address of [a, ...extra]) world.wipe(address);
+  world.clock.advance(200_000);
+  expect(world.creators.length).toBe(1);
+  world.cut.clear();
+  world.clock.advance(200_000);
+  expect(new Set(world.addresses.map((address) => world.clusterOf(address)))).toEqual(new Set([world.clusterOf(b)]));
 });

@@ -253,6 +253,7 @@ export class Peers implements OwnCluster {
         ...(bootstrapExpect > 0 ? this.#found.addresses : []),
       ],
       expect: bootstrapExpect,
+      listed: config.isAddressAuto ? () => ({ addresses: config.raft.joinAddresses }) : undefined,
       formations,
       found: this.#found,
       note,
