@@ -33,6 +33,7 @@ test("a follower that has no state yet, as a snapshot takes its place, denies no
       isAllowedByDefault: false,
       staleMsMax: 1000,
       initialManagementToken: "",
+      initialManagementTokenHash: "",
     },
   };
   const needs: readonly AclNeed[] = [{ resource: "kv", capability: "read", scope: { exact: "k" } }];
@@ -75,6 +76,7 @@ test("a new leader that has not applied all entries of the last one denies no to
       isEnabled: true,
       isAllowedByDefault: false,
       initialManagementToken: "",
+      initialManagementTokenHash: "",
     },
   };
   const event = encodeCommand({ kind: "acl-token-update", accessor: "anonymous", description: "", policies: [] });

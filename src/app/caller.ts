@@ -1,5 +1,5 @@
 import { hasPermission, tokenScopeOf, type TokenPolicies, type TokenScope } from "../acl/index.ts";
-import { pause, type Clock } from "../base/index.ts";
+import type { Clock } from "../base/index.ts";
 import {
   ANONYMOUS,
   grantOf,
@@ -12,9 +12,9 @@ import {
 import type { Replica } from "../replica/index.ts";
 import { ApiError, Failure, isDenial } from "./errors.ts";
 import { readFailure } from "./failures.ts";
+import { isInitialTokenDue, untilInitialToken, type InitialToken } from "./initial-token.ts";
 
-export interface AclOptions {
-  readonly isEnabled: boolean;
+export interface AclOptions extends InitialToken {
   /** Whether a request is allowed if no rule covers it. Permissions over the ACLs themselves always need a rule. */
   readonly isAllowedByDefault: boolean;
   /**
@@ -23,8 +23,6 @@ export interface AclOptions {
    */
   readonly staleMsMax: number;
   readonly isMetricsPublic: boolean;
-  /** Not empty: the first leader creates a token with this secret. */
-  readonly initialManagementToken: string;
   /** On a client agent: fetches a token's permissions if they may have changed. Empty: the anonymous token. */
   readonly refresh?: (secretHash: string) => Promise<unknown>;
 }
@@ -49,10 +47,6 @@ export const TOKEN_SOURCE_HEADER = "x-konsul-token-source";
 
 /** A token with this permission can give itself every other one. */
 const MANAGEMENT: AclNeed = { resource: "acl", capability: "admin", scope: { exact: "" } };
-
-/** A new leader creates the bootstrap token within this time. */
-const FIRST_TOKEN_MS = 7000;
-const ASK_AGAIN_MS = 50;
 
 /**
  * The caller of one request, in any API: the identity of its token, from this node's own state, and all that it was
@@ -376,22 +370,17 @@ export class Caller {
 
   /** Whether this cluster is about to create its bootstrap token with the configured secret. */
   #isFirstTokenDue(): boolean {
-    const { access, replica } = this.#context;
-    const isAwaited = this.#secretHash !== undefined && access.initialManagementToken !== "";
-    return isAwaited && replica.fsm.acl.bootstrapIndex === undefined;
+    return this.#secretHash !== undefined && isInitialTokenDue(this.#context);
   }
 
   async #catchUp(): Promise<undefined> {
-    const { replica, clock } = this.#context;
-    const failure = await replica.prepareRead({ isConsistent: true });
+    const failure = await this.#context.replica.prepareRead({ isConsistent: true });
     if (failure?.kind === "no-leader") {
       this.#unheard = alone("no_leader", "No cluster leader");
       return;
     }
     if (failure !== undefined) throw readFailure(failure);
-    if (!this.#isFirstTokenDue()) return;
-    const end = clock.now() + FIRST_TOKEN_MS;
-    while (this.#isFirstTokenDue() && clock.now() < end) await pause(clock, ASK_AGAIN_MS);
+    if (this.#isFirstTokenDue()) await untilInitialToken(this.#context);
   }
 }
 
@@ -409,6 +398,11 @@ export function hashSecret(secret: string): string;
 export function hashSecret(secret: string | undefined): string | undefined;
 export function hashSecret(secret: string | undefined): string | undefined {
   return secret === undefined ? undefined : Bun.CryptoHasher.hash("sha256", secret, "hex");
+}
+
+/** The value of `acl.initial_management_token_hash` for a secret. */
+export function initialTokenHashOf(secret: string): string {
+  return `sha256:${hashSecret(secret)}`;
 }
 
 function denied(

@@ -6,7 +6,7 @@ export { compareBackup } from "./backup/compare-backup.ts";
 export { inspectBackup, type BackupSummary } from "./backup/read-backup.ts";
 export { damagedBackupError, leftOutCounts, restore, toRestoreError } from "./backup/restore.ts";
 export { takeBackup } from "./backup/take-backup.ts";
-export { Caller, hashSecret, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
+export { Caller, hashSecret, initialTokenHashOf, TOKEN_SOURCE_HEADER, type CallerContext } from "./caller.ts";
 export { AUTOPILOT_BODY, autopilotFields, mergeAutopilot } from "./cluster/autopilot-settings.ts";
 export { changeAutopilot } from "./cluster/autopilot.ts";
 export { leaveCluster } from "./cluster/leave.ts";
@@ -106,6 +106,7 @@ export { writeStep } from "./past/revert-write.ts";
 export { revertKeys, RevertReport } from "./past/revert.ts";
 export { diffServices } from "./past/service-diff.ts";
 export { diffValues } from "./past/value-diff.ts";
+export { hasInitialToken, settledBootstrapIndex } from "./initial-token.ts";
 export { notReady } from "./readiness.ts";
 export {
   FROM_CLIENT,

@@ -1,8 +1,9 @@
 import { REMOVED_MESSAGE } from "../replica/index.ts";
 import type { ServerContext } from "./context.ts";
+import { INITIAL_TOKEN_DUE, isInitialTokenDue } from "./initial-token.ts";
 
 /** Undefined: ready. Else why this node should not get requests. */
-export function notReady(context: Pick<ServerContext, "replica" | "health">): string | undefined {
+export function notReady(context: Pick<ServerContext, "replica" | "health" | "access">): string | undefined {
   const { condition, core, leaderCommit } = context.replica.status();
   if (condition.kind === "untrusted" || condition.kind === "halted") return condition.reason;
   if (condition.kind !== "running") return "this node is not running";
@@ -16,6 +17,7 @@ export function notReady(context: Pick<ServerContext, "replica" | "health">): st
   if (!context.replica.hasCaughtUp()) return `this node has not caught up since it started: ${lag} entries are missing`;
   if (lag > lagEntriesMax) return `this node is ${lag} entries behind the leader`;
   if (lagMs > lagMsMax) return `this node has been behind for ${Math.round(lagMs)} ms`;
+  if (isInitialTokenDue(context)) return INITIAL_TOKEN_DUE;
   return lastContactMs > lastContactMsMax
     ? `this node has had no contact with the leader for ${Math.round(lastContactMs)} ms`
     : undefined;

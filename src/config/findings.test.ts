@@ -55,6 +55,8 @@ test.each([
   ["servers_unauthenticated", { "raft.enabled": true, "agents.join_tokens": ["a"] }],
   ["acl_disabled", { "acl.default_policy": "deny" }],
   ["acl_disabled", { "acl.initial_management_token_file": TOKEN }],
+  ["acl_disabled", { "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}` }],
+  ["unused_bootstrap_token", { ...CLIENT, "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}` }],
   ["acl_disabled", { "http.metrics_public": false }],
   ["acl_disabled", { ...MUTUAL, "etcd.port": 2379, "etcd.certificate_tokens": [`a=${TOKEN}`] }],
   ["default_allow", { ...ACL, "acl.default_policy": "allow" }],

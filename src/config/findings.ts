@@ -120,7 +120,17 @@ function hasInitialToken(acl: Config["acl"]): boolean {
 /** Whether a client agent enforces ACLs is the servers' decision. */
 function clientAclFindings({ acl }: Config): readonly Finding[] {
   const why = "on a client agent, and leaves a token with all permissions on this host. Remove it";
-  return withoutEffect("unused_bootstrap_token", { [initialTokenKey(acl)]: hasInitialToken(acl) }, why);
+  return [
+    ...withoutEffect("unused_bootstrap_token", { [initialTokenKey(acl)]: hasInitialToken(acl) }, why),
+    ...withoutEffect("unused_bootstrap_token", harmlessInitialAcl(acl), "on a client agent"),
+  ];
+}
+
+function harmlessInitialAcl(acl: Config["acl"]): Readonly<Record<string, boolean>> {
+  return {
+    "acl.initial_management_token_hash": acl.initialManagementTokenHash !== "",
+    "acl.initial_policies": acl.hasInitialPolicies,
+  };
 }
 
 function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
@@ -129,6 +139,7 @@ function* aclFindings(config: Config, isDev: boolean): Generator<Finding> {
     const given = {
       "acl.default_policy": writtenKeys.includes("acl.default_policy") && !acl.isAllowedByDefault,
       [initialTokenKey(acl)]: hasInitialToken(acl),
+      ...harmlessInitialAcl(acl),
       "http.metrics_public": !acl.isMetricsPublic,
       "etcd.certificate_tokens": Object.keys(etcd.certificateTokenFiles).length > 0,
     };

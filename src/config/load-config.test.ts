@@ -139,6 +139,8 @@ const OTHER: Readonly<Record<string, string>> = {
   node_meta: "rack=a",
   "acl.initial_management_token": "a",
   "acl.initial_management_token_file": TOKEN_FILE,
+  "acl.initial_management_token_hash": `sha256:${"0".repeat(64)}`,
+  "acl.initial_policies": "true",
   "checks.scripts": "true",
   "checks.commands": '["/bin/true"]',
   "consul.port": "8500",
@@ -168,6 +170,7 @@ const OTHER_BESIDES: Readonly<Record<string, Readonly<Record<string, string>>>> 
   "raft.advertise_addr": { KONSUL_RAFT_ENABLED: "true" },
   "raft.bootstrap_expect": { KONSUL_RAFT_JOIN_ADDRESSES: "a:1,b:1,c:1" },
   client: { KONSUL_RAFT_JOIN_ADDRESSES: "a:1" },
+  "acl.initial_policies": { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN: "a" },
   "machine.leave": OF_CLIENT,
   "machine.services": OF_CLIENT,
   "raft.tls.enabled": prefixed("KONSUL_RAFT_TLS"),
@@ -402,10 +405,14 @@ describe("loadConfig()", () => {
     expect(secrets.map(({ key }) => key)).toEqual([
       "checks.commands",
       "acl.initial_management_token",
+      "acl.initial_management_token_hash",
       "raft.join_tokens",
       "agents.join_tokens",
     ]);
-    const config = load({ environment: Object.fromEntries(secrets.map((secret) => [variableOf(secret), "canary"])) });
+    const hash = { KONSUL_ACL_INITIAL_MANAGEMENT_TOKEN_HASH: `sha256:${"0".repeat(64)}` };
+    expect(JSON.stringify(redact(load({ environment: hash })))).not.toContain("sha256:");
+    const texts = secrets.map(variableOf).filter((name) => !(name in hash));
+    const config = load({ environment: Object.fromEntries(texts.map((name) => [name, "canary"])) });
     expect([config.acl.initialManagementToken, config.raft.joinTokens]).toEqual(["canary", ["canary"]]);
     expect(JSON.stringify(redact(config))).not.toContain("canary");
   });

@@ -4,10 +4,11 @@ import type { Config } from "./config.ts";
 export function redact(config: Config): Config {
   const endpoint = withoutPassword(config.tracing.endpoint);
   const initialManagementToken = config.acl.initialManagementToken === "" ? "" : "(secret)";
+  const initialManagementTokenHash = config.acl.initialManagementTokenHash === "" ? "" : "(secret)";
   return {
     ...config,
     checks: { ...config.checks, commands: hidden(config.checks.commands) },
-    acl: { ...config.acl, initialManagementToken },
+    acl: { ...config.acl, initialManagementToken, initialManagementTokenHash },
     raft: { ...config.raft, joinTokens: hidden(config.raft.joinTokens) },
     agents: { ...config.agents, joinTokens: hidden(config.agents.joinTokens) },
     tracing: { ...config.tracing, endpoint },

@@ -41,6 +41,15 @@ function tokenIn(file: string): string {
   return token?.ok === true ? token.value : "";
 }
 
+function tokenHashProblem(hash: string): string | undefined {
+  if (hash === "") return undefined;
+  if (!/^sha256:[0-9a-fA-F]{64}$/.test(hash)) return "must be sha256: and 64 hex digits";
+  // What a script computes from an unset variable.
+  return hash.toLowerCase() === `sha256:${Bun.CryptoHasher.hash("sha256", "", "hex")}`
+    ? "must not be the hash of an empty secret"
+    : undefined;
+}
+
 /** All settings in the shape of `Config`, in the order of the help and the reference. */
 export const SETTING_TREE = {
   hosts: mapped(
@@ -180,6 +189,19 @@ export const SETTING_TREE = {
       help: "secret of the bootstrap token, which has all permissions; created when the cluster starts without tokens",
     }),
     initialManagementTokenFile: INITIAL_TOKEN_FILE,
+    /** Empty: none. */
+    initialManagementTokenHash: text({
+      key: "acl.initial_management_token_hash",
+      // The secret itself may be put here by mistake, and a weak one can be guessed from its hash.
+      isSecret: true,
+      check: tokenHashProblem,
+      help: "in place of the bootstrap token's secret, its SHA-256 hash: sha256: and 64 hex digits",
+    }),
+    hasInitialPolicies: flag({
+      key: "acl.initial_policies",
+      default: "false",
+      help: "create the policies read-only, operator, monitoring and backup together with the configured bootstrap token",
+    }),
   },
   tls: API_TLS,
   hasUi: flag({ key: "http.ui", isReloadable: true, default: "true", help: "serve the web UI at /ui" }),

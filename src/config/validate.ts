@@ -50,6 +50,7 @@ export function validateConfig(
   checkCertificates(config, report);
   checkCertificateTokens(config, report);
   checkApi(config, report);
+  checkInitialAcl(config, report);
   // A file may be validated on a machine that does not have the tokens, or by a user who may not read them.
   checkTokenFiles(config, report, (path) => path !== "" && (!isFileOnly || whyUnreadable(path) === undefined));
   if (config.tracing.isEnabled) checkTracing(config, report);
@@ -134,6 +135,18 @@ function checkCertificateTokens({ etcd, tls }: Config, report: Report): void {
   }
   for (const [name] of files.filter(([, file]) => file === ""))
     report("etcd.certificate_tokens", `names no file for ${name}`);
+}
+
+function checkInitialAcl({ acl }: Config, report: Report): void {
+  const secret = "acl.initial_management_token";
+  const [file, hash] = [`${secret}_file`, `${secret}_hash`];
+  const other = acl.initialManagementTokenFile === "" ? (acl.initialManagementToken === "" ? undefined : secret) : file;
+  const isHashed = acl.initialManagementTokenHash !== "";
+  if (isHashed && other !== undefined) report(hash, `conflicts with ${other}: remove one of the two`);
+  if (acl.hasInitialPolicies && !isHashed && other === undefined) {
+    const message = `needs the bootstrap token with which they are created: set ${hash}, ${file} or ${secret}`;
+    report("acl.initial_policies", message, [secret, file, hash]);
+  }
 }
 
 function checkTokenFiles(

@@ -36,6 +36,7 @@ export function clientContext(
       ...access,
       staleMsMax: Infinity,
       initialManagementToken: "",
+      initialManagementTokenHash: "",
       refresh: async (secretHash) => acl.resolve(secretHash),
     },
     security: options.security,

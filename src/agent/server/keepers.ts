@@ -77,7 +77,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
   replica.fsm.onRestored(() => leases.restart());
   const isTimeAgreed = (): boolean => parts.clocks.areAgreed;
   const tokens = new TokenKeeper({ ...leading, isTimeAgreed });
-  const initialToken = keepInitialToken(options, replica);
+  const stopInitialToken = keepInitialToken(options, replica);
   const leader = recordLeader(options.clock, replica);
   const restores = new RestoreKeeper(leading);
   const time = new TimeKeeper({ replica, clock: options.clock, isTimeAgreed });
@@ -108,7 +108,7 @@ export function startKeepers(options: KeeperOptions, parts: KeeperParts): Keeper
       sessions.leading.stop();
       leases.leading.stop();
       tokens.leading.stop();
-      initialToken.stop();
+      stopInitialToken();
       restores.leading.stop();
       time.stop();
       leader.stop();

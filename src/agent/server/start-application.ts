@@ -130,7 +130,7 @@ export function startApplication(given: ApplicationParts): NodeAgent {
   // Without a snapshot, the next restart would replay the whole restore.
   replica.fsm.onRestored(() => clock.defer(() => void replica.takeSnapshot()));
   return {
-    notReady: () => notReady({ replica, health: config.health }),
+    notReady: () => notReady({ replica, health: config.health, access: config.acl }),
     reload: () => {
       keepers.reload();
       // The history retries by itself.

@@ -51,8 +51,8 @@ export function Login(): JSX.Element {
           </button>
         </p>
       )}
-      <p class="muted">An administrator can create a token:</p>
-      <Command text="konsul acl token create --policy POLICY --ttl 12h" />
+      <p class="muted">An administrator can create a token, with this policy or another:</p>
+      <Command text="konsul acl token create --policy read-only --ttl 12h" />
     </div>
   );
 }

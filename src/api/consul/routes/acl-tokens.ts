@@ -1,5 +1,13 @@
 import { tokenDetail, type TokenDetail } from "../../../acl/index.ts";
-import { hashSecret as hashOf, TOKEN_SOURCE_HEADER, unexpectedResult, type AclView } from "../../../app/index.ts";
+import {
+  hashSecret as hashOf,
+  hasInitialToken,
+  retryWithoutLeader,
+  settledBootstrapIndex,
+  TOKEN_SOURCE_HEADER,
+  unexpectedResult,
+  type AclView,
+} from "../../../app/index.ts";
 import { ACL_LIMITS, ANONYMOUS, MANAGEMENT_POLICY, type AclCommand } from "../../../fsm/index.ts";
 import { readGrants } from "../acl/grants.ts";
 import {
@@ -101,6 +109,9 @@ async function bootstrap(call: Call): Promise<Reply> {
   const fields = await readAclFields(call.request, true, 4096);
   fields.rejectUnknown("BootstrapSecret");
   const secret = chosenSecret(fields, "BootstrapSecret");
+  const { context } = call;
+  if (hasInitialToken(context.access))
+    throw alreadyBootstrapped(await retryWithoutLeader(context.clock, async () => settledBootstrapIndex(context)));
   const accessor = crypto.randomUUID();
   const detail = { ...NEW_TOKEN, secret, createTime: now(call) };
   const token = { accessor, description: "Bootstrap Token (Global Management)", policies: [MANAGEMENT_POLICY] };
@@ -108,11 +119,13 @@ async function bootstrap(call: Call): Promise<Reply> {
     { kind: "acl-bootstrap", accessor, secretHash: hashOf(secret), resetIndex: 0 },
     toCommand({ ...token, expiresAt: 0, detail }),
   ]);
-  if (result.kind === "acl-bootstrapped") {
-    throw new ConsulError(403, `Permission denied: ACL bootstrap no longer allowed (reset index: ${result.index})`);
-  }
+  if (result.kind === "acl-bootstrapped") throw alreadyBootstrapped(result.index);
   if (result.kind !== "acl-changed") throw unexpectedResult(result);
   return json({ ...tokenResponse(call, accessor), ID: secret });
+}
+
+function alreadyBootstrapped(index: number): ConsulError {
+  return new ConsulError(403, `Permission denied: ACL bootstrap no longer allowed (reset index: ${index})`);
 }
 
 const NEW_TOKEN: TokenDetail = {

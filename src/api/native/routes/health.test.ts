@@ -28,6 +28,7 @@ async function askedOf(change: Partial<Node>): Promise<readonly [status: number,
   const { condition, role, leader, hasCaughtUp, lag, lagMs, lastContactMs } = { ...SOUND, ...change };
   const context = {
     health: { lagEntriesMax: 100, lagMsMax: 5_000, lastContactMsMax: 2_000 },
+    access: { isEnabled: false },
     replica: {
       status: () => ({ condition, core: { role, leader, applied: 1_000 }, leaderCommit: 1_000 + lag }),
       freshness: () => ({ lastContactMs }),

@@ -1,4 +1,13 @@
-import { ApiError, hashSecret, write, type Context, type ServerContext } from "../../../app/index.ts";
+import {
+  ApiError,
+  hashSecret,
+  hasInitialToken,
+  settledBootstrapIndex,
+  write,
+  writeFailure,
+  type Context,
+  type ServerContext,
+} from "../../../app/index.ts";
 import { messageOf } from "../../../base/index.ts";
 import { ANONYMOUS, MANAGEMENT_POLICY, type AclTokenRow } from "../../../fsm/index.ts";
 import { ACLS_DISABLED, changeAcl, changeAclFromState, failureOf, requireEnabled } from "../acl-writes.ts";
@@ -84,8 +93,8 @@ async function bootstrapAcl(context: ServerContext, call: Call): Promise<Respons
   const { request, respond } = call;
   requireEnabled(context);
   const { accessor, secret, secretHash } = newCredentials(await readBootstrapSecret(request));
+  const done = await lastBootstrapIndex(context);
   const resetIndex = readReset(context);
-  const done = context.replica.leadingTerm() === undefined ? undefined : context.replica.fsm.acl.bootstrapIndex;
   // Rejected without a log entry, because this route needs no token.
   if (done !== undefined && done !== resetIndex) throw alreadyBootstrapped(context, done);
   const command = { kind: "acl-bootstrap", accessor, secretHash, resetIndex } as const;
@@ -95,6 +104,15 @@ async function bootstrapAcl(context: ServerContext, call: Call): Promise<Respons
   clearReset(context);
   context.logger.warn("The ACL bootstrap token was created", { accessor, request_id: respond.requestId });
   return respond.json({ accessor_id: accessor, secret, policies: [MANAGEMENT_POLICY] });
+}
+
+/** Undefined: there was none, or this server is not the leader. @throws ApiError */
+async function lastBootstrapIndex(context: ServerContext): Promise<number | undefined> {
+  const { access, replica } = context;
+  const isLeader = replica.leadingTerm() !== undefined;
+  if (!hasInitialToken(access)) return isLeader ? replica.fsm.acl.bootstrapIndex : undefined;
+  if (!isLeader) throw writeFailure({ kind: "refused", refusal: replica.notLeaderRefusal() });
+  return settledBootstrapIndex(context);
 }
 
 function alreadyBootstrapped({ aclReset }: ServerContext, index: number): ApiError {

@@ -1,0 +1,54 @@
+import { pause, type Clock, type LogIndex } from "../base/index.ts";
+import type { Replica } from "../replica/index.ts";
+import { ApiError } from "./errors.ts";
+import { readFailure } from "./failures.ts";
+
+/** The settings that give the bootstrap token. At most one of the secret and its hash is not empty. */
+export interface InitialToken {
+  readonly isEnabled: boolean;
+  readonly initialManagementToken: string;
+  readonly initialManagementTokenHash: string;
+}
+
+interface InitialTokenContext {
+  readonly access: InitialToken;
+  readonly replica: Replica;
+  readonly clock: Clock;
+}
+
+/** A cluster with a leader creates the bootstrap token within this time. */
+const FIRST_TOKEN_MS = 7000;
+const ASK_AGAIN_MS = 50;
+
+export const INITIAL_TOKEN_DUE = "the configured bootstrap token has not been created yet";
+
+export function hasInitialToken(access: InitialToken): boolean {
+  return access.isEnabled && (access.initialManagementToken !== "" || access.initialManagementTokenHash !== "");
+}
+
+/** Whether this cluster is about to create the configured bootstrap token, as far as this server knows. */
+export function isInitialTokenDue({ access, replica }: Omit<InitialTokenContext, "clock">): boolean {
+  return hasInitialToken(access) && replica.fsm.acl.bootstrapIndex === undefined;
+}
+
+/** Waits for a limited time while the token is due. */
+export async function untilInitialToken(context: InitialTokenContext): Promise<void> {
+  const { clock } = context;
+  const end = clock.now() + FIRST_TOKEN_MS;
+  while (isInitialTokenDue(context) && clock.now() < end) await pause(clock, ASK_AGAIN_MS);
+}
+
+/**
+ * The index of the last bootstrap, on a server with a configured token. Such a server proposes a client's bootstrap only
+ * as a reset of this index: any other could be applied before the configured token. @throws ApiError
+ */
+export async function settledBootstrapIndex(context: InitialTokenContext): Promise<LogIndex> {
+  const failure = await context.replica.prepareRead({ isConsistent: true });
+  if (failure !== undefined) throw readFailure(failure);
+  await untilInitialToken(context);
+  const index = context.replica.fsm.acl.bootstrapIndex;
+  if (index !== undefined) return index;
+  throw new ApiError("no_leader", `No token was created: ${INITIAL_TOKEN_DUE}, and no other can take its place`, {
+    headers: { "Retry-After": "1" },
+  });
+}
